@@ -33,7 +33,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 4 };
+    pub const BUILD: Self = Self { min: 1, max: 5 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
