@@ -7,6 +7,7 @@
 //! while too much waits behind such methods, while it publishes and a broker is short of memory or disk,
 //! or while too much output waits for a slow reader; nothing is taken from queues while output waits.
 
+mod cancel;
 mod clock;
 mod dispatch;
 mod events;

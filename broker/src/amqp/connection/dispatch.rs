@@ -169,33 +169,6 @@ impl Connection {
         Ok(())
     }
 
-    fn cancel(&mut self, number: u16, cancel: &basic::Cancel) {
-        let Some(channel) = self.channels.get_mut(&number) else {
-            return;
-        };
-        channel
-            .replies
-            .take_if(|replies| *replies.tag == *cancel.consumer_tag);
-        let known = channel.consumer_by_tag(&cancel.consumer_tag);
-        let Some(consumer) = known else {
-            // Unknown tags are no error, and a consumer of direct replies is gone at once.
-            if !cancel.no_wait {
-                let consumer_tag = cancel.consumer_tag.clone();
-                self.wire.send(number, &basic::CancelOk { consumer_tag });
-            }
-            return;
-        };
-        if let Some(tag) = channel.consumers.get_mut(&consumer) {
-            tag.cancel = Some(if cancel.no_wait {
-                Answer::Unwanted
-            } else {
-                Answer::Wanted
-            });
-        }
-        // cancel-ok follows the deliveries under way.
-        self.session.cancel(consumer);
-    }
-
     fn settle(
         &mut self,
         number: u16,

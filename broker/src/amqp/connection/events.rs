@@ -196,7 +196,8 @@ impl Connection {
         consume::give_back_held(&mut self.session, channel, consumer);
         self.metrics.consumers.dec();
         let consumer_tag = amqp_wire::ShortStr::from(&*known.tag);
-        if by_client {
+        // Its queue may have gone while its cancel was under way: the client waits all the same.
+        if by_client || known.cancel.is_some() {
             if known.cancel == Some(Answer::Wanted) {
                 self.wire.send(number, &basic::CancelOk { consumer_tag });
             }

@@ -146,7 +146,7 @@ async fn give_up_queues(client: &Client, auto_delete: Vec<Arc<Queue>>) {
 
 /// Waits until auto-delete queues that have lost their last consumer are gone, but not for ever: the
 /// metadata group may not have answered their host.
-async fn await_deletion(client: &Client, queues: Vec<Arc<Queue>>) {
+pub(super) async fn await_deletion(client: &Client, queues: Vec<Arc<Queue>>) {
     let deletion = topology::queue::await_deletion(client, queues);
     if timeout(GIVE_UP_TIMEOUT, deletion).await.is_err() {
         tracing::warn!("an auto-delete queue is still there; its host goes on to try to delete it");

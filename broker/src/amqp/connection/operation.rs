@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use amqp_wire::method::{Method, basic};
-use amqp_wire::{Content, Exception};
+use amqp_wire::{Content, Exception, ShortStr};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
@@ -21,7 +21,7 @@ use crate::amqp::channel::Answer;
 use crate::amqp::consume;
 use crate::amqp::outage::Outage;
 use crate::amqp::reply_code::Error;
-use crate::queue::{ChannelId, Delivery};
+use crate::queue::{ChannelId, Consumer, Delivery};
 
 /// Class and method id of `queue.declare`.
 pub(super) const DECLARE_QUEUE: (u16, u16) = (50, 10);
@@ -53,6 +53,8 @@ pub(super) enum Done {
     /// The queue is the channel's last declared one from now on.
     Declared(Arc<str>, Option<Method>),
     Attached,
+    /// The consumer with that tag is owed cancel-ok.
+    Cancelled(Option<Consumer>, ShortStr),
     Got {
         no_ack: bool,
         got: Option<(Delivery, u64)>,
@@ -183,6 +185,7 @@ impl Connection {
                 }
             }
             Ok(Done::Attached) => self.attached(number),
+            Ok(Done::Cancelled(consumer, tag)) => self.cancel_ok(number, consumer, tag),
             Ok(Done::Got { got: None, .. }) => self.wire.send(number, &basic::GetEmpty::default()),
             Ok(Done::Got {
                 no_ack,

@@ -211,3 +211,47 @@ async fn an_auto_delete_queue_is_gone_before_close_ok() {
         assert!(!there("by connection"));
     }
 }
+
+/// As Celery's remote control does with its queue for replies.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_auto_delete_queue_that_is_declared_behind_its_last_cancel_is_a_new_one() {
+    let fixture = Fixture::new().await;
+    let replies = queue::Declare {
+        auto_delete: true,
+        ..declare("replies")
+    };
+    let id = || {
+        let image = fixture.front.metadata.image();
+        image.vhosts["/"]
+            .queues
+            .get("replies")
+            .map(|queue| queue.id)
+    };
+    let mut client = fixture.client().await;
+    client.ask(replies.clone()).await;
+    for no_wait in [false, true].repeat(20) {
+        let former = id();
+        let consume = basic::Consume {
+            consumer_tag: "only".into(),
+            ..consume("replies")
+        };
+        let consumer_tag = consume.consumer_tag.clone();
+        client.ask(consume).await;
+        client
+            .say(
+                1,
+                basic::Cancel {
+                    consumer_tag,
+                    no_wait,
+                },
+            )
+            .await;
+        if !no_wait {
+            let consumer_tag = "only".into();
+            assert_eq!(client.hear().await, basic::CancelOk { consumer_tag }.into());
+            assert_eq!(id(), None);
+        }
+        client.ask(replies.clone()).await;
+        assert!(id() > former);
+    }
+}
