@@ -20,6 +20,7 @@ mod probe;
 mod queue;
 mod replay;
 mod restart;
+mod shard;
 #[cfg(test)]
 mod tests;
 mod topic;
@@ -148,6 +149,12 @@ fn routes() -> Router<Api> {
             "/v1/vhosts/{vhost}/exchanges/{name}/bindings",
             post(exchange::bind).delete(exchange::unbind),
         )
+        .route("/v1/shards", get(shard::list))
+        .route(
+            "/v1/shards/{id}/members/{broker}",
+            axum::routing::put(shard::add_member).delete(shard::remove_member),
+        )
+        .route("/v1/shards/{id}/digests", post(shard::digests))
         .route("/v1/groups", get(group::list))
         .route("/v1/groups/{id}", get(group::show).delete(group::delete))
         .route("/v1/brokers/{id}/verdict", get(restart::verdict))

@@ -131,6 +131,7 @@ impl Handle {
             preferred,
             // Only the metadata could tell, and they are what would be lost.
             original: false,
+            joining: false,
         };
         let replica = Replica::new(image.clone());
         let group = groups

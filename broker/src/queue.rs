@@ -11,6 +11,7 @@
 //!
 //! Nothing here reads a client's socket, and nothing here knows AMQP frames.
 
+pub mod digest;
 pub mod message;
 pub mod parked;
 pub mod protocol;
@@ -51,7 +52,7 @@ use std::thread::JoinHandle;
 
 use commitlog::Shutdown;
 use machine::metadata::image::{Image, Queue, QueueKind};
-use model::BrokerId;
+use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -285,6 +286,11 @@ impl Queues {
             QueueKind::Quorum { shard } => self.links.shard_leader(shard),
             QueueKind::Stream { topic, .. } => self.links.streams()?.leader(topic),
         }
+    }
+
+    /// Who leads a shard, where this broker carries it.
+    pub fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
+        self.links.shard_leader(shard)
     }
 
     /// This broker is, and not one of the others.

@@ -41,7 +41,7 @@ mod wal;
 
 pub use config::Config;
 pub use group::{Group, ProposeError, Status};
-pub use groups::Groups;
+pub use groups::{Groups, Remains};
 
 /// The Raft of one group.
 type Raft = openraft::Raft<TypeConfig, Applier>;
@@ -68,6 +68,16 @@ pub struct Members {
     /// Whether this broker is known to have the data directory that it had when the group was made: an
     /// empty log is a new one then. Otherwise it may be a lost one.
     pub original: bool,
+    /// Whether this broker is none of `voters` and is about to become one. It may have been one before, so it
+    /// comes in as a voter that has forgotten; and it never begins the group.
+    pub joining: bool,
+}
+
+impl Members {
+    /// Whether `this` broker may be asked for its vote, now or soon.
+    fn may_count_on(&self, this: BrokerId) -> bool {
+        self.joining || self.voters.contains(&this)
+    }
 }
 
 /// One committed entry.

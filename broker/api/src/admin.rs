@@ -23,6 +23,9 @@
 //! | `PUT /v1/vhosts/{vhost}/exchanges/{name}` | [`ExchangeSpec`] | [`Put`]`<`[`Exchange`]`>` |
 //! | `DELETE /v1/vhosts/{vhost}/exchanges/{name}?if_unused` | | 204 |
 //! | `POST`, `DELETE /v1/vhosts/{vhost}/exchanges/{name}/bindings` | [`Binding`] | 204; both are idempotent |
+//! | `GET /v1/shards` | | `[`[`Shard`]`]`; none before the first quorum queue |
+//! | `PUT`, `DELETE /v1/shards/{id}/members/{broker}` | | 202: the broker is joining, or leaving; both are idempotent |
+//! | `POST /v1/shards/{id}/digests` | | [`ShardDigests`] |
 //! | `GET /v1/groups` | | `[`[`GroupSummary`]`]` of the whole cluster |
 //! | `GET /v1/groups/{id}` | | [`Group`] |
 //! | `DELETE /v1/groups/{id}` | | 204; refused while it has members |
@@ -40,6 +43,7 @@ mod cluster;
 mod error;
 mod group;
 mod restart;
+mod shard;
 mod topic;
 mod vhost;
 
@@ -50,6 +54,7 @@ pub use group::{Group, GroupMember, GroupPartition, GroupSummary, MemberPartitio
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
+pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, Topic, TopicSpec};
 pub use vhost::{
     Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec, Parked,

@@ -19,6 +19,7 @@ use crate::admin::{
     TopicSpec, Verdict,
 };
 
+mod shard;
 #[cfg(test)]
 mod tests;
 

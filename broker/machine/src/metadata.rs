@@ -22,6 +22,7 @@ pub mod policy;
 pub mod quota;
 mod reassignment;
 mod restart;
+pub mod shard;
 pub mod submission;
 mod topic;
 pub mod topology;
@@ -187,6 +188,8 @@ impl Image {
                 name,
                 value,
             } => parameter::set(self, vhost.as_deref(), &component, &name, value),
+            Command::ChangeShard { shard, change } => shard::begin(self, shard, change),
+            Command::EndShardChange { shard, epoch } => shard::end(self, shard, epoch),
             command => topology::carry_out(self, command),
         }
     }

@@ -3,7 +3,8 @@
 
 use model::BrokerId;
 
-use crate::metadata::image::{Image, Shard};
+use crate::metadata::image::Image;
+use crate::metadata::shard::Shard;
 
 /// Fewer brokers than replicas asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,10 +58,8 @@ pub fn shards(image: &Image, count: u32, replicas_max: usize) -> Vec<Shard> {
             let incarnation = |id: &BrokerId| Some(image.brokers.get(id)?.incarnation);
             let directories = members.iter().filter_map(incarnation).collect();
             Some(Shard {
-                id: model::ShardId(id),
-                members,
-                preferred,
                 directories,
+                ..Shard::new(model::ShardId(id), members, preferred)
             })
         })
         .collect()

@@ -44,10 +44,14 @@ pub fn judge(question: &Question<'_>) -> Verdict {
         }
     }
     let shards = image.shards.values();
-    let shards = shards.map(|s| (QuorumGroup::Shard(s.id.0), s.members.as_slice()));
-    let groups = [(QuorumGroup::Metadata, question.voters)];
+    // While members change, those before and those after may both be needed.
+    let shards = shards.flat_map(|shard| {
+        [shard.members.clone(), shard.target()]
+            .map(|members| (QuorumGroup::Shard(shard.id.0), members))
+    });
+    let groups = [(QuorumGroup::Metadata, question.voters.to_vec())];
     for (group, members) in groups.into_iter().chain(shards) {
-        if !members.contains(&broker) || keeps_majority(image, members, broker) {
+        if !members.contains(&broker) || keeps_majority(image, &members, broker) {
             continue;
         }
         if members.len() <= 2 {
@@ -98,5 +102,7 @@ fn sort(verdict: &mut Verdict) {
     verdict.would_go_offline.sort();
     verdict.tolerated.sort();
     verdict.quorum_critical.sort();
+    verdict.quorum_critical.dedup();
     verdict.tolerated_groups.sort();
+    verdict.tolerated_groups.dedup();
 }

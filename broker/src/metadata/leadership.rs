@@ -38,7 +38,8 @@ impl Handle {
         }
     }
 
-    async fn catch_up_together(&self) -> Result<(), Unavailable> {
+    /// Has the image hold all that was committed before this call.
+    pub(crate) async fn catch_up_together(&self) -> Result<(), Unavailable> {
         let since = Instant::now();
         let mut asked = self.0.asked.lock().await;
         if asked.is_some_and(|began| began >= since) {

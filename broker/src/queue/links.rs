@@ -163,6 +163,13 @@ impl Links {
         }
     }
 
+    /// The image with all that was committed before this call; `None` when the quorum does not answer.
+    pub(crate) async fn current_image(&self) -> Option<Arc<Image>> {
+        let metadata = self.metadata.as_ref()?;
+        metadata.catch_up_together().await.ok()?;
+        Some(metadata.image())
+    }
+
     /// Follows the metadata; `None` in a handle without hosts.
     pub(crate) fn images(&self) -> Option<watch::Receiver<Arc<Image>>> {
         self.metadata.as_ref().map(metadata::Handle::watch)
@@ -226,6 +233,16 @@ impl Links {
 
     pub(crate) fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         self.remote.get()?.shard_leader(shard)
+    }
+
+    /// See [`Remote::digest`].
+    pub(super) async fn digest(
+        &self,
+        shard: ShardId,
+        member: BrokerId,
+        index: u64,
+    ) -> Option<Bytes> {
+        self.remote.get()?.digest(shard, member, index).await
     }
 
     /// See [`Remote::command`].

@@ -20,6 +20,7 @@ pub(crate) mod feeder;
 pub(crate) mod keeper;
 mod leaving;
 mod letters;
+pub(crate) mod membership;
 pub(crate) mod parking;
 mod queues;
 mod snapshot;
@@ -153,7 +154,8 @@ impl Shard {
         }
     }
 
-    fn carry_out(&mut self, command: Bytes, now_ms: i64) -> Result<Bytes, Stuck> {
+    fn carry_out(&mut self, command: Bytes, entry: &Entry) -> Result<Bytes, Stuck> {
+        let now_ms = entry.now_ms;
         let command =
             Command::decode(command).map_err(|error| Stuck::UnknownCommand(error.to_string()))?;
         match command {
@@ -169,6 +171,7 @@ impl Shard {
             Command::Rewind(sources) => return Ok(self.rewind(sources, now_ms)),
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
             Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
+            Command::Digest => return Ok(self.digest(entry.index)),
             Command::Tick => self.tick(now_ms),
             Command::Gone { broker } => self.gone(broker, false, now_ms),
             Command::Adopt { level } => self.adopt(level, now_ms),
@@ -176,6 +179,13 @@ impl Shard {
             Command::Buried { positions } => self.bury(positions),
         }
         Ok(Bytes::new())
+    }
+
+    /// Takes down a digest of the state at this entry; the reply is its index.
+    fn digest(&self, index: u64) -> Bytes {
+        let digest = snapshot::digest(&self.state).ok();
+        *self.outlook.digest.lock() = digest.map(|digest| (index, digest));
+        Bytes::copy_from_slice(&index.to_be_bytes())
     }
 
     /// After an entry: what the keeper has to know, and what sessions hear.
@@ -234,7 +244,7 @@ impl StateMachine for Shard {
         self.leading = entry.leading;
         let commands = entry.commands.iter().cloned();
         let replies = commands
-            .map(|command| self.carry_out(command, entry.now_ms))
+            .map(|command| self.carry_out(command, entry))
             .collect::<Result<_, _>>()?;
         if let Some(error) = self.lost.take() {
             return Err(Stuck::Disk(error.to_string()));

@@ -120,6 +120,22 @@ impl Remote {
         answer.reply.ok()
     }
 
+    /// The digest that a member of a shard took at that index; `None` when it does not tell in time.
+    pub(crate) async fn digest(
+        &self,
+        shard: ShardId,
+        member: BrokerId,
+        index: u64,
+    ) -> Option<Bytes> {
+        let frame = Frame::Digest(shard, index).encode();
+        let answer = if member == self.0.links.broker() {
+            self.call(member, frame).await
+        } else {
+            self.0.mesh.call(member, Service::Queue, frame).await.ok()?
+        };
+        (!answer.is_empty() && answer != MALFORMED).then_some(answer)
+    }
+
     /// Gives the batch back when its link has ended.
     pub(crate) fn send(&self, host: Host, batch: Batch) -> Option<Batch> {
         let at = Instant::now();
@@ -299,6 +315,15 @@ impl Handler for Remote {
                     let proposed = timeout(bound, shards.propose(shard, command)).await;
                     // Who asked has stopped waiting.
                     proposed.unwrap_or(Proposed::Unknown).encode()
+                }
+                .boxed()
+            }
+            Ok(Frame::Digest(shard, index)) => {
+                let shards = self.0.shards.clone();
+                let bound = self.0.mesh.call_timeout();
+                async move {
+                    let digest = timeout(bound, shards.digest(shard, index)).await;
+                    digest.ok().flatten().unwrap_or_default()
                 }
                 .boxed()
             }

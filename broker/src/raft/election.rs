@@ -144,7 +144,7 @@ pub(super) struct Parts {
     pub(super) raft: Raft,
     pub(super) applier: Applier,
     pub(super) mesh: Mesh,
-    pub(super) members: Members,
+    pub(super) members: watch::Receiver<Members>,
 }
 
 /// What the users of a group see of it.
@@ -170,7 +170,7 @@ pub(super) async fn supervise(
         raft,
         applier,
         mesh,
-        members,
+        mut members,
     } = parts;
     let this = mesh.this_broker();
     let mut alive = mesh.alive();
@@ -213,7 +213,7 @@ pub(super) async fn supervise(
                 this,
                 voters: &voters,
                 may_vote,
-                preferred: members.preferred,
+                preferred: members.borrow_and_update().preferred,
                 leader: view_leader,
                 leading,
                 voted_for: match state {
@@ -245,6 +245,7 @@ pub(super) async fn supervise(
                 // It ends with the writer of the log, and the group soon after.
                 Ok(()) = room.changed() => true,
                 Ok(()) = leaving.changed() => true,
+                Ok(()) = members.changed() => true,
             }
         };
         let changed = match due {

@@ -102,7 +102,7 @@ pub(super) fn decide(
 pub(super) struct Formation {
     pub(super) raft: Raft,
     pub(super) group: GroupId,
-    pub(super) members: Members,
+    pub(super) members: watch::Receiver<Members>,
     pub(super) mesh: Mesh,
     pub(super) store: Store,
     pub(super) goals: Goals,
@@ -124,13 +124,23 @@ impl Formation {
     }
 
     async fn take_part(&self) -> io::Result<()> {
-        if !self.members.voters.contains(&self.mesh.this_broker()) {
+        let this = self.mesh.this_broker();
+        let mut members = self.members.borrow().clone();
+        if !members.may_count_on(this) {
             return Ok(());
         }
         let mut told = None;
         let begun = Instant::now();
-        let mut voters = self.members.voters.clone();
+        let mut voters = members.voters.clone();
         loop {
+            // A voter that is removed meanwhile is waited for no longer.
+            if *self.members.borrow() != members {
+                members = self.members.borrow().clone();
+                voters.clone_from(&members.voters);
+            }
+            if !voters.contains(&this) {
+                voters.push(this);
+            }
             let part = *self.part.borrow();
             if let Part::Rejoining(goal) = part {
                 return self.reach(goal).await;
@@ -138,9 +148,10 @@ impl Formation {
             if part == Part::Voter && self.raft.is_initialized().await.unwrap_or(true) {
                 return Ok(());
             }
-            let own = self.store.standing(part, self.members.original);
+            let own = self.store.standing(part, members.original);
             let (others, memberships) = self.ask(&mut voters).await;
-            match decide(self.mesh.this_broker(), &voters, own, &others, &memberships) {
+            match decide(this, &voters, own, &others, &memberships) {
+                Verdict::Begin { .. } if members.joining => {}
                 Verdict::Begin { form } => {
                     self.part.send_replace(Part::Voter);
                     if form {
@@ -160,6 +171,11 @@ impl Formation {
                         self.tell_wait(&voters, &others, has_begun, &mut told);
                     }
                 }
+            }
+            // Nor one that was named by a member which had not heard of its removal yet.
+            if !memberships.is_empty() {
+                let named = memberships.concat();
+                voters.retain(|id| members.voters.contains(id) || named.contains(id));
             }
             sleep(AGAIN).await;
         }
@@ -238,7 +254,8 @@ impl Formation {
     /// Tells the voters that this broker leads nothing.
     async fn disclaim(&self) {
         let this = self.mesh.this_broker();
-        let voters = self.members.voters.iter().filter(|id| **id != this);
+        let voters = self.members.borrow().voters.clone();
+        let voters = voters.iter().filter(|id| **id != this);
         let telling = voters.map(|voter| {
             let told = network::request(LEADERLESS, self.group).freeze();
             self.mesh.call(*voter, Service::Raft, told)
@@ -248,7 +265,7 @@ impl Formation {
     }
 
     async fn form(&self) {
-        let voters = &self.members.voters;
+        let voters = self.members.borrow().voters.clone();
         let nodes: BTreeMap<_, _> = voters
             .iter()
             .map(|id| (node_id(*id), EmptyNode::new()))

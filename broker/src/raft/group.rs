@@ -9,7 +9,7 @@ use openraft::rt::WatchReceiver;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 use super::applier::Applier;
-use super::{Config, GroupId, Raft, types};
+use super::{Config, GroupId, Members, Raft, types};
 
 /// Unit in which waiting bytes are counted: semaphores count in 32 bits.
 const ROOM_UNIT_BYTES: usize = 1024;
@@ -67,6 +67,7 @@ pub(super) struct Replicated {
     pub(super) leaving: Arc<watch::Sender<u64>>,
     /// Held while the voters are changed.
     pub(super) changing: Arc<tokio::sync::Mutex<()>>,
+    pub(super) members: watch::Sender<Members>,
 }
 
 /// State of one group as this broker sees it.
@@ -171,7 +172,7 @@ impl Group {
         self.voters.clone()
     }
 
-    /// Index of the last entry applied here; for a group in memory always 0.
+    /// Index of the last entry applied here; for a group in memory always 0. Closed when the machine is gone.
     pub fn applied(&self) -> watch::Receiver<u64> {
         match &self.replicated {
             Some(replicated) => replicated.applier.applied(),

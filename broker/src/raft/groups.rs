@@ -1,7 +1,7 @@
 //! Every group of one broker over its one write-ahead log: opens, starts, hands over, closes.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +27,10 @@ use super::{
 };
 use crate::peer::{Mesh, Service};
 
+mod erasure;
+
+pub use erasure::Remains;
+
 /// How long a stopping broker waits for one group to be led by another.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -46,6 +50,7 @@ struct Shared {
 }
 
 struct Durable {
+    dir: PathBuf,
     mesh: Mesh,
     wal: Wal,
     shelf: Arc<Shelf>,
@@ -109,6 +114,7 @@ impl Groups {
             this: mesh.this_broker(),
             config: Arc::new(config),
             durable: Some(Durable {
+                dir: dir.to_owned(),
                 mesh,
                 wal,
                 shelf,
@@ -178,7 +184,7 @@ impl Groups {
             halt: self.0.halt.clone(),
         };
         let goals = durable.goals.clone();
-        let voter = members.voters.contains(&self.0.this);
+        let voter = members.may_count_on(self.0.this);
         let was_empty = store.is_empty();
         // Reads files.
         let (applier, part) = tokio::task::spawn_blocking(move || {
@@ -210,7 +216,7 @@ impl Groups {
             shelf: Arc::clone(&durable.shelf),
             store: store.clone(),
             original: members.original,
-            candidate: members.voters.contains(&self.0.this),
+            candidate: voter,
             mesh: durable.mesh.clone(),
             part: part_seen.clone(),
             receiving: Arc::default(),
@@ -220,6 +226,7 @@ impl Groups {
         let (leading, leader) = watch::channel(None);
         let (leaving, left) = watch::channel(0);
         let (voting, voters) = watch::channel(members.voters.clone());
+        let (configured, members) = watch::channel(members);
         let mesh = &durable.mesh;
         let mut tasks = self.0.tasks.lock();
         let mut run = |task: JoinHandle<()>| tasks.push((id, task));
@@ -278,6 +285,7 @@ impl Groups {
                 applier,
                 leaving: Arc::new(leaving),
                 changing: Arc::default(),
+                members: configured,
             }),
         })
     }
@@ -299,6 +307,7 @@ impl Groups {
         if let Err(error) = served.raft.shutdown().await {
             tracing::warn!(group = id.0, %error, "group did not stop cleanly");
         }
+        served.applier.follow();
     }
 
     /// Gives away the leadership of every group led here that has another voter in reach, and waits

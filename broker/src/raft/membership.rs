@@ -1,7 +1,7 @@
 //! Who may vote in a group, changed while it runs: one voter more or one fewer, by joint consensus.
 //!
 //! A broker is made a voter only when it is a candidate: it names itself among the voters in its
-//! configuration. Only then does it know, should it ever lose its log, that it may have voted, and comes
+//! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it may have voted, and comes
 //! back as [`super::rejoin`] says. It asks the voters that it was configured with, and those whom these
 //! name: the configuration may be older than the membership.
 //!
@@ -23,7 +23,7 @@ use super::codec::Malformed;
 use super::group::Replicated;
 use super::network::{self, MEMBERS};
 use super::types::{broker_id, node_id};
-use super::{Group, GroupId, ProposeError, Raft};
+use super::{Group, GroupId, Members, ProposeError, Raft};
 use crate::peer::{Address, Mesh, Service};
 
 /// How long a leader may take to hear its voters, and how long it waits for them each time.
@@ -100,6 +100,16 @@ pub(super) async fn ask(mesh: &Mesh, group: GroupId, broker: BrokerId) -> Option
 // === impl Group ===
 
 impl Group {
+    /// Takes the place of what the group was started with: who should lead, and whom a broker without a log asks.
+    /// Who votes is not changed by it.
+    pub fn configure(&self, new: Members) {
+        if let Some(Replicated { members, .. }) = &self.replicated
+            && *members.borrow() != new
+        {
+            members.send_replace(new);
+        }
+    }
+
     /// Whether a broker may be made a voter: it is a candidate, and votes as far as it is concerned.
     pub async fn is_candidate(&self, mesh: &Mesh, broker: BrokerId) -> bool {
         let Some(Replicated { id, .. }) = self.replicated else {

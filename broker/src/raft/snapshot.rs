@@ -99,6 +99,14 @@ impl Shelf {
         File::open(&self.dir)?.sync_all()
     }
 
+    /// Removes the group's snapshot, durably.
+    pub(super) fn remove(&self, group: GroupId) -> io::Result<()> {
+        let removed = std::fs::remove_file(self.path(group));
+        // Also where it is gone: who removed it may not have come to this.
+        File::open(&self.dir)?.sync_all()?;
+        removed
+    }
+
     /// The group's current snapshot.
     pub(super) fn get(&self, group: GroupId) -> io::Result<Option<Stored>> {
         let path = self.path(group);

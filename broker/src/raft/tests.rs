@@ -15,8 +15,8 @@ use uuid::Uuid;
 use super::types::Vote;
 use super::wal::room::Room;
 use super::{
-    Config, Entry, Group, GroupId, Groups, Members, ProposeError, Snapshot, StateMachine, Stuck,
-    codec, network,
+    Config, Entry, Group, GroupId, Groups, Members, ProposeError, Remains, Snapshot, StateMachine,
+    Stuck, codec, network,
 };
 use crate::peer::{self, Address, Identity, Mesh, Service};
 
@@ -64,6 +64,7 @@ async fn led(dir: &Path, config: Config) -> (Groups, Group) {
         voters: vec![HERE],
         preferred: HERE,
         original: true,
+        joining: false,
     };
     let started = groups.start_group(GroupId(1), members, Lengths::default());
     let group = started.await.expect("starts");
@@ -186,6 +187,7 @@ async fn proposals_that_wait_are_bounded_in_bytes() {
         voters: vec![HERE],
         preferred: HERE,
         original: true,
+        joining: false,
     };
     let group = groups
         .start_group(GroupId(1), members, Lengths::default())
@@ -227,6 +229,27 @@ async fn the_largest_command_is_taken_and_a_larger_one_stops_nobody() {
     groups.close().await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_erasure_that_was_cut_short_is_known_after_a_restart_and_leaves_nothing_in_the_end() {
+    let dir = tempfile::tempdir().expect("directory");
+    let (id, beside) = (GroupId(1), dir.path().join("bodies"));
+    let (groups, _) = led(dir.path(), Config::default()).await;
+    groups.stop_group(id).await;
+    assert_eq!(groups.remains(id), Remains::Whole);
+    std::fs::write(&beside, "no directory").expect("written");
+    assert!(groups.erase(id, beside.clone()).await.is_err());
+    groups.close().await;
+
+    let groups = Groups::open(dir.path(), Config::default(), Mesh::alone(HERE), ()).expect("opens");
+    assert_eq!(groups.remains(id), Remains::Part);
+    std::fs::remove_file(&beside).expect("removed");
+    std::fs::create_dir(&beside).expect("made");
+    groups.erase(id, beside.clone()).await.expect("erased");
+    assert_eq!(groups.remains(id), Remains::Nothing);
+    assert!(!beside.exists());
+    groups.close().await;
+}
+
 const THREE: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 
 /// A group of three brokers, the first of which is preferred.
@@ -260,6 +283,7 @@ async fn three(dir: &Path) -> [(Mesh, Groups, Group); 3] {
                 voters: THREE.to_vec(),
                 preferred: THREE[0],
                 original: true,
+                joining: false,
             };
             let group = groups.start_group(GroupId(1), members, Lengths::default());
             let group = group.await.expect("starts");

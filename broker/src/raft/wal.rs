@@ -195,6 +195,17 @@ impl Wal {
         outcome.await.unwrap_or_else(|_| Err(stopped()))
     }
 
+    /// Makes it as if nothing was ever written for a group, durably. Nobody else may write for it meanwhile.
+    pub(super) async fn erase(&self, group: GroupId) -> io::Result<()> {
+        let record = Record {
+            group,
+            ..Record::marker(Kind::Erase)
+        };
+        // First, or the writer might carry old entries along to a place behind the record.
+        *self.log(group).lock() = Log::default();
+        self.write_durably(vec![record]).await
+    }
+
     /// Ends the writer once everything queued before is durable.
     pub(super) fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);

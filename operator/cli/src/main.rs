@@ -37,6 +37,8 @@ enum Verb {
     Topic(verb::topic::Args),
     /// List, show, declare and delete queues
     Queue(verb::queue::Args),
+    /// List the shards that carry quorum queues; add and remove their members; compare them
+    Shard(verb::shard::Args),
     /// List, show and delete consumer groups
     Group(verb::group::Args),
     /// Show how far consumer groups are behind, in records and seconds
@@ -58,6 +60,7 @@ fn main() -> ExitCode {
         Verb::Cluster(args) => runtime::one_thread(verb::cluster::run(args)),
         Verb::Topic(args) => runtime::one_thread(verb::topic::run(args)),
         Verb::Queue(args) => runtime::one_thread(verb::queue::run(args)),
+        Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),
         Verb::Group(args) => runtime::one_thread(verb::group::run(args)),
         Verb::Lag(args) => runtime::one_thread(verb::group::lag(args)),
         Verb::AmqpUser(args) => verb::amqp_user::run(&args),

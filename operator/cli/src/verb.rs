@@ -9,6 +9,7 @@ pub(crate) mod group;
 pub(crate) mod local;
 pub(crate) mod operator;
 pub(crate) mod queue;
+pub(crate) mod shard;
 pub(crate) mod topic;
 
 use anyhow::Result;

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use model::{BrokerId, Epoch, TopicId};
+use model::{BrokerId, Epoch, ShardId, TopicId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::feature::Levels;
 use super::image::{ConfigResource, Destination, Endpoint, ExchangeKind, RestartPermit};
 use super::policy::{Author, Policy};
-use super::quota;
 use super::user::{Permission, TopicPermission, User};
+use super::{quota, shard};
 use crate::value::{Table, Value};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -243,6 +243,16 @@ pub enum Command {
         component: String,
         name: String,
         value: Option<Value>,
+    },
+    /// A shard of quorum queues is to have one member more, or one fewer. Of level 5.
+    ChangeShard {
+        shard: ShardId,
+        change: shard::Change,
+    },
+    /// Says the leader of a shard, when its group has committed the change of that epoch. Of level 5.
+    EndShardChange {
+        shard: ShardId,
+        epoch: u32,
     },
 }
 

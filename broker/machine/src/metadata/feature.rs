@@ -11,6 +11,7 @@
 //! the types that begin with `x-`, level 4 policies, users with their permissions, parameters, virtual hosts
 //! that can be deleted, stream queues, queues that are fed from a topic, and exchanges of types
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
+//! Level 5 has shards whose members change, and queues placed by `x-queue-leader-locator`.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -93,6 +94,7 @@ fn level_of(command: &Command) -> i16 {
         | Command::SetParameter { .. }
         | Command::DeclareStream { .. } => 4,
         Command::DeclareQueue { arguments, .. } if arguments.contains_key(SOURCE_TOPIC) => 4,
+        Command::ChangeShard { .. } | Command::EndShardChange { .. } => 5,
         _ => Level::default().0,
     }
 }

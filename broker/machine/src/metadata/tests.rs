@@ -11,6 +11,7 @@ mod feature;
 mod histories;
 mod invariants;
 mod reassignment;
+mod shards;
 mod streams;
 mod submissions;
 mod topics;

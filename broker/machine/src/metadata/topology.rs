@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{Binding, Destination, Exchange, ExchangeKind, Image, Queue, QueueKind, Vhost};
-use crate::placement;
 use crate::value::Table;
 
 pub mod equivalence;
 mod history;
+mod locator;
 pub(super) mod stream;
 mod suitability;
 mod unbinding;
@@ -243,11 +243,7 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
         return Ok(Reply::Declared { created: false });
     }
     has_room(image, &queue)?;
-    if quorum {
-        queue.kind = QueueKind::Quorum {
-            shard: choose_shard(image)?,
-        };
-    }
+    queue.kind = locator::locate(image, &queue, quorum)?;
     image.next_queue_id += 1;
     let queue = Arc::new(queue);
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
@@ -271,7 +267,8 @@ fn has_room(image: &Image, queue: &Queue) -> Result<(), Refusal> {
 }
 
 /// Whether `command` would bring the shards, or the topic of an exchange that remembers, into being before the brokers
-/// are there to carry them. Their members are chosen once and stay: `expected` brokers, as far as they need so many,
+/// are there to carry them. Their members are chosen once, and stay unless somebody moves them:
+/// `expected` brokers, as far as they need so many,
 /// should have registered.
 pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool {
     let chooses = match command {
@@ -288,34 +285,6 @@ pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool
         _ => false,
     };
     chooses && image.brokers.len() < expected.min(SHARD_REPLICAS_MAX)
-}
-
-/// The shard with the fewest queues; the first quorum queue brings the shards into being.
-fn choose_shard(image: &mut Image) -> Result<model::ShardId, Refusal> {
-    if image.shards.is_empty() {
-        image.shards = placement::shards(image, SHARDS, SHARD_REPLICAS_MAX)
-            .into_iter()
-            .map(|shard| (shard.id, Arc::new(shard)))
-            .collect();
-    }
-    let carried = |shard: model::ShardId| {
-        image
-            .vhosts
-            .values()
-            .flat_map(|vhost| vhost.queues.values())
-            .filter(|queue| queue.kind == QueueKind::Quorum { shard })
-            .count()
-    };
-    image
-        .shards
-        .keys()
-        .copied()
-        .min_by_key(|shard| (carried(*shard), *shard))
-        .ok_or_else(|| {
-            Refusal::InvalidReplicationFactor(
-                "no broker is available to carry a quorum queue".to_owned(),
-            )
-        })
 }
 
 fn delete_queue(vhost: &mut Vhost, name: &str) -> Result<Reply, Refusal> {

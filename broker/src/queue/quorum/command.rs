@@ -91,6 +91,8 @@ pub(crate) enum Command {
     },
     /// Somebody has decided about parked keys.
     Resolve(Resolve),
+    /// Every member takes a digest of its state here, to be compared. Of level 5.
+    Digest,
 }
 
 const BATCH: u8 = 1;
@@ -105,6 +107,7 @@ const FEED: u8 = 9;
 const REWIND: u8 = 10;
 const PARKED: u8 = 11;
 const RESOLVE: u8 = 12;
+const DIGEST: u8 = 13;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -127,6 +130,7 @@ impl Command {
                 out.put_u8(REMOVE);
                 codec::put_uint(&mut out, *queue);
             }
+            Self::Digest => out.put_u8(DIGEST),
             Self::Tick => out.put_u8(TICK),
             Self::Gone { broker } => {
                 out.put_u8(GONE);
@@ -190,6 +194,7 @@ impl Command {
             REMOVE => Self::Remove {
                 queue: codec::uint(&mut input)?,
             },
+            DIGEST => Self::Digest,
             TICK => Self::Tick,
             GONE => {
                 let key = input.get(..4).and_then(|four| four.try_into().ok());

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use imbl::OrdMap;
 use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
 use machine::queue::NEVER;
@@ -44,6 +45,8 @@ pub(crate) struct Outlook {
     changed: Notify,
     /// Queues that are fed from a topic.
     pub(super) fed: watch::Sender<Fed>,
+    /// The last digest of the state that was asked for, behind the index at which it was taken.
+    pub(crate) digest: Mutex<Option<(u64, Bytes)>>,
 }
 
 #[derive(Default)]

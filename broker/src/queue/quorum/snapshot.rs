@@ -21,6 +21,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::{Machine, Version as Layout};
 use model::{BrokerId, ShardId};
+use sha2::{Digest as _, Sha256};
 
 use self::input::Input;
 use super::body_log::{BodyLog, Shelving};
@@ -136,6 +137,13 @@ pub(super) fn complete(
     }
     codec::put_uint(&mut out, 0);
     to.write_all(&out)
+}
+
+/// SHA-256 of all that is replicated but the bodies, which have checksums of their own where they lie.
+pub(super) fn digest(state: &State) -> io::Result<Bytes> {
+    let mut digest = Sha256::new();
+    write_state(state, &mut digest)?;
+    Ok(Bytes::copy_from_slice(&digest.finalize()))
 }
 
 /// Whose bodies the shard needs, in no particular order.

@@ -19,6 +19,8 @@ pub(super) enum Frame {
     Resync,
     /// What the sender is short of, from now on.
     Shortage(Option<Shortage>),
+    /// Asks for the digest that the receiver took of a shard at an index; answered with it, or with nothing.
+    Digest(ShardId, u64),
 }
 
 /// What became of a command.
@@ -38,6 +40,7 @@ const CLASSIC: u8 = 2;
 const PUSH: u8 = 3;
 const RESYNC: u8 = 4;
 const SHORTAGE: u8 = 5;
+const DIGEST: u8 = 6;
 
 impl Frame {
     pub(super) fn encode(&self) -> Bytes {
@@ -64,6 +67,11 @@ impl Frame {
                     codec::put_uint(&mut out, push.session);
                     codec::response::put_responses(&mut out, &push.responses);
                 }
+            }
+            Self::Digest(shard, index) => {
+                out.put_u8(DIGEST);
+                out.put_u32(shard.0);
+                codec::put_uint(&mut out, *index);
             }
             Self::Resync => out.put_u8(RESYNC),
             Self::Shortage(shortage) => {
@@ -97,6 +105,10 @@ impl Frame {
                     });
                 }
                 Self::Push(pushes)
+            }
+            DIGEST => {
+                let shard = ShardId(input.try_get_u32().map_err(|_| Malformed)?);
+                Self::Digest(shard, codec::uint(&mut input)?)
             }
             RESYNC => Self::Resync,
             SHORTAGE => Self::Shortage(Shortage::of_bits(codec::byte(&mut input)?)),

@@ -41,7 +41,7 @@ pub(super) async fn run(
     let mut leader = None;
     // The first batch is empty: the shard learns of this life and forgets consumers of the last.
     let mut greeting = true;
-    let mut leaders = remote.0.shards.leader(shard);
+    let mut leaders = remote.0.shards.leaders(shard);
     loop {
         let mut batches: Batches = Vec::new();
         let mut first = None;
@@ -53,18 +53,9 @@ pub(super) async fn run(
                     Some(batch) => first = Some(batch),
                     None => return,
                 },
-                changed = leaders.changed() => {
-                    if changed.is_err() {
-                        leaders = remote.0.shards.leader(shard);
-                        sleep(RETRY).await;
-                    }
-                    // Also if it is the one that is known: another may have led meanwhile, and what that pushed may be
-                    // lost.
-                    if leaders.borrow_and_update().is_none() {
-                        continue;
-                    }
-                    batches = resumes(&links, shard);
-                }
+                // Also if it is the one that is known: another may have led meanwhile, and what that pushed may be
+                // lost.
+                () = leaders.elected() => batches = resumes(&links, shard),
             }
         }
         let gathered = gather(first, &mut waiting);

@@ -5,23 +5,20 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use machine::metadata::image::Image;
 use model::{BrokerId, ShardId};
 use parking_lot::RwLock;
 use tokio::sync::watch;
 
-use super::Remote;
 use super::frame::Proposed;
-use crate::peer::Mesh;
 use crate::queue::links::Links;
 use crate::queue::metrics::Metrics;
 use crate::queue::protocol::QueueId;
 use crate::queue::protocol::codec::Malformed;
-use crate::queue::quorum::Shard;
 use crate::queue::quorum::command::Command;
-use crate::queue::quorum::feeder;
-use crate::queue::quorum::keeper::{self, Keeper, Outlook};
-use crate::raft::{Group, GroupId, Groups, Members, ProposeError};
+use crate::queue::quorum::keeper::{self, Outlook};
+use crate::raft::{Group, Groups, ProposeError};
+
+mod carrying;
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -34,6 +31,8 @@ struct Inner {
     /// Of the bodies of all shards.
     dir: PathBuf,
     here: RwLock<BTreeMap<ShardId, Carried>>,
+    /// Changes when one more is here.
+    started: watch::Sender<()>,
 }
 
 #[derive(Clone)]
@@ -50,70 +49,8 @@ impl Shards {
             metrics,
             dir,
             here: RwLock::default(),
+            started: watch::Sender::default(),
         }))
-    }
-
-    /// Starts the shards that the image gives this broker, now and later.
-    pub(super) async fn follow(
-        self,
-        mut images: watch::Receiver<Arc<Image>>,
-        mesh: Mesh,
-        remote: Remote,
-    ) {
-        loop {
-            let image = images.borrow_and_update().clone();
-            for shard in image.shards.values() {
-                let known = self.0.here.read().contains_key(&shard.id);
-                let this = self.0.links.broker();
-                if !known && shard.members.contains(&this) {
-                    let broker = image.brokers.get(&this);
-                    let directory = broker.map(|broker| broker.incarnation);
-                    let members = Members {
-                        voters: shard.members.clone(),
-                        preferred: shard.preferred,
-                        original: directory.is_some() && shard.directory(this) == directory,
-                    };
-                    self.carry(shard.id, members, &images, &mesh).await;
-                }
-                remote.greet(shard.id);
-            }
-            if images.changed().await.is_err() {
-                return;
-            }
-        }
-    }
-
-    async fn carry(
-        &self,
-        id: ShardId,
-        members: Members,
-        images: &watch::Receiver<Arc<Image>>,
-        mesh: &Mesh,
-    ) {
-        let outlook = Arc::new(Outlook::default());
-        let links = self.0.links.clone();
-        let dir = self.0.dir.join(id.to_string());
-        let machine = Shard::new(id, links, self.0.metrics.clone(), outlook.clone(), dir);
-        let started = self
-            .0
-            .groups
-            .start_group(GroupId::shard(id), members, machine);
-        match started.await {
-            Ok(group) => {
-                let keeper = Keeper {
-                    shard: id,
-                    outlook: outlook.clone(),
-                    group: group.clone(),
-                    links: self.0.links.clone(),
-                };
-                let links = &self.0.links;
-                links.spawn(keeper.run(images.clone(), mesh.alive()));
-                links.spawn(feeder::run(outlook.clone(), group.clone(), links.clone()));
-                let carried = Carried { group, outlook };
-                self.0.here.write().insert(id, carried);
-            }
-            Err(error) => tracing::error!(shard = %id, %error, "shard cannot be carried here"),
-        }
     }
 
     /// Largest command that a shard takes, in bytes.
@@ -128,6 +65,28 @@ impl Shards {
             Some(carried) => carried.group.leader(),
             None => watch::channel(None).1,
         }
+    }
+
+    /// Follows who leads, whenever this broker carries the shard.
+    pub(super) fn leaders(&self, shard: ShardId) -> Leaders {
+        Leaders {
+            started: self.0.started.subscribe(),
+            leader: self.leader(shard),
+            shards: self.clone(),
+            shard,
+        }
+    }
+
+    /// The digest that this member took at that index, once it has come there. `None` when it does not carry the shard,
+    /// had the entry as part of a snapshot, or has taken a later one since.
+    pub(super) async fn digest(&self, shard: ShardId, index: u64) -> Option<Bytes> {
+        let Carried { group, outlook } = self.0.here.read().get(&shard).cloned()?;
+        let mut applied = group.applied();
+        // A shard that stops waits for its last handle.
+        drop(group);
+        applied.wait_for(|applied| *applied >= index).await.ok()?;
+        let (taken_at, digest) = outlook.digest.lock().clone()?;
+        (taken_at == index).then_some(digest)
     }
 
     /// One member after another.
@@ -200,6 +159,30 @@ impl Shards {
             }
         }
         true
+    }
+}
+
+/// The leaders of one shard, one after another.
+pub(super) struct Leaders {
+    shards: Shards,
+    shard: ShardId,
+    started: watch::Receiver<()>,
+    leader: watch::Receiver<Option<BrokerId>>,
+}
+
+impl Leaders {
+    /// Waits until somebody has begun to lead; for as long as the shard is not carried here. Cancel-safe.
+    pub(super) async fn elected(&mut self) {
+        loop {
+            if self.leader.changed().await.is_err() {
+                // The sender lives as long as `shards`.
+                let _started = self.started.changed().await;
+                self.leader = self.shards.leader(self.shard);
+            }
+            if self.leader.borrow_and_update().is_some() {
+                return;
+            }
+        }
     }
 }
 

@@ -8,8 +8,8 @@ use parking_lot::Mutex;
 
 use super::{Mutation, Outcome, run};
 
-/// Run by default: three quarters of a minute of two processors.
-const SEEDS: u64 = 1_000;
+/// Run by default: a minute and a half of two processors.
+const SEEDS: u64 = 2_000;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use machine::metadata::feature::Level;
-use machine::metadata::image::{Image, Queue, Shard, Vhost};
+use machine::metadata::image::{Image, Queue, Vhost};
+use machine::metadata::shard::Shard;
 use machine::value::{Table, Value};
 use model::{BrokerId, ShardId};
 use tempfile::TempDir;
@@ -359,12 +360,7 @@ fn image(brokers: &[BrokerId], queues: &[Arc<Queue>]) -> Image {
     let mut image = Image::genesis();
     image.level = Level(4);
     image.next_queue_id = queues.len() as u64 + 1;
-    let shard = Shard {
-        id: SHARD,
-        members: brokers[..MEMBERS].to_vec(),
-        preferred: brokers[0],
-        directories: Vec::new(),
-    };
+    let shard = Shard::new(SHARD, brokers[..MEMBERS].to_vec(), brokers[0]);
     image.shards.insert(SHARD, Arc::new(shard));
     let mut vhost = Vhost::clone(&image.vhosts["/"]);
     for queue in queues {

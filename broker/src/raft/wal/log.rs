@@ -285,6 +285,7 @@ impl Replay {
                     self.slots = self.slots.split_off(&(record.a + 1));
                 }
             }
+            Kind::Erase => *self = Self::default(),
             Kind::End => {}
         }
     }

@@ -32,6 +32,8 @@ pub(in crate::raft) enum Kind {
     Purge,
     /// The rest of the file is unused; a following file exists or is about to.
     End,
+    /// All earlier records of the group are void, its vote too.
+    Erase,
 }
 
 /// One record as it goes to disk.
@@ -64,6 +66,7 @@ impl Kind {
             Self::Truncate => 5,
             Self::Purge => 6,
             Self::End => 7,
+            Self::Erase => 8,
         }
     }
 
@@ -76,6 +79,7 @@ impl Kind {
             5 => Self::Truncate,
             6 => Self::Purge,
             7 => Self::End,
+            8 => Self::Erase,
             _ => return None,
         })
     }

@@ -446,3 +446,22 @@ async fn a_changed_byte_of_what_was_synced_is_refused_or_changes_nothing() {
         assert_eq!(found, expected, "byte {at}");
     }
 }
+
+#[tokio::test]
+async fn a_group_that_was_erased_begins_anew_below_what_it_had_purged() {
+    let dir = tempfile::tempdir().expect("directory");
+    with_wal(dir.path(), async |wal| {
+        append(wal, 0..8, 3, 100).await;
+        let vote = Record::vote(GROUP, &Vote::new_committed(3, 1));
+        let purge = Record::purge(GROUP, &log_id(3, 5));
+        wal.write_durably(vec![vote, purge]).await.expect("durable");
+        wal.erase(GROUP).await.expect("erased");
+        append(wal, 0..2, 1, 100).await;
+    })
+    .await;
+    with_wal(dir.path(), async |wal| {
+        assert_eq!(terms(wal), BTreeMap::from([(0, 1), (1, 1)]));
+        assert_eq!(wal.log(GROUP).lock().vote(), None);
+    })
+    .await;
+}

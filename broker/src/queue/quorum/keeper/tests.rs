@@ -37,6 +37,7 @@ fn who_does_not_lead_any_more_waits_for_no_silent_broker() {
             voters: vec![THIS],
             preferred: THIS,
             original: true,
+            joining: false,
         };
         let group = groups.start_group(GroupId::shard(shard), members, machine);
         let keeper = Keeper {

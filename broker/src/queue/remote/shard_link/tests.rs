@@ -3,7 +3,8 @@
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use machine::metadata::feature::Level;
-use machine::metadata::image::{Image, Shard};
+use machine::metadata::image::Image;
+use machine::metadata::shard::Shard;
 use machine::value::Table;
 use parking_lot::Mutex;
 use tempfile::TempDir;
@@ -81,12 +82,7 @@ async fn attached() -> Attached {
     let id = ShardId(0);
     let mut image = Image::genesis();
     image.level = Level(4);
-    let shard = Shard {
-        id,
-        members: vec![MEMBER],
-        preferred: MEMBER,
-        directories: Vec::new(),
-    };
+    let shard = Shard::new(id, vec![MEMBER], MEMBER);
     image.shards.insert(id, Arc::new(shard));
     let metadata = Handle::in_memory(THIS, image);
     let links = Arc::new(Links::new(THIS, Config::default(), Some(metadata)));

@@ -1,0 +1,176 @@
+//! Who carries the shards of quorum queues, and how that changes: one member more or one fewer at a time.
+//!
+//! A change is asked for here, carried out by the shard's leader in its own Raft group, and ended here by that
+//! leader. Until then [`Shard::members`] stay as they were, and the broker that comes or goes carries the shard too.
+
+use std::sync::Arc;
+
+use model::{BrokerId, ShardId};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::command::{Refusal, Reply};
+use super::image::Image;
+
+/// A Raft group that carries many quorum queues.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Shard {
+    pub id: ShardId,
+    pub members: Vec<BrokerId>,
+    /// Who should lead when all are up; leaders are spread over members.
+    pub preferred: BrokerId,
+    /// Incarnations of the members when the shard was made, in their order: one that has another by now
+    /// has lost what it had. Empty where nobody wrote them down, and once the members have changed.
+    #[serde(default)]
+    pub directories: Vec<Uuid>,
+    /// What is under way.
+    #[serde(default)]
+    pub change: Option<Change>,
+    /// Counts the changes that were begun.
+    #[serde(default)]
+    pub epoch: u32,
+}
+
+/// A change of a shard's members.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Change {
+    Add(BrokerId),
+    Remove(BrokerId),
+}
+
+impl Change {
+    /// Who comes or goes.
+    pub fn broker(self) -> BrokerId {
+        let (Self::Add(broker) | Self::Remove(broker)) = self;
+        broker
+    }
+
+    /// What becomes of `members` by it.
+    pub fn applied_to(self, members: &[BrokerId]) -> Vec<BrokerId> {
+        let mut members = members.to_vec();
+        match self {
+            Self::Add(broker) if members.contains(&broker) => {}
+            Self::Add(broker) => members.push(broker),
+            Self::Remove(broker) => members.retain(|member| *member != broker),
+        }
+        members
+    }
+}
+
+impl Shard {
+    /// A shard whose members have never changed.
+    pub fn new(id: ShardId, members: Vec<BrokerId>, preferred: BrokerId) -> Self {
+        Self {
+            id,
+            members,
+            preferred,
+            directories: Vec::new(),
+            change: None,
+            epoch: 0,
+        }
+    }
+
+    /// Incarnation that a member had when the shard was made, if it was written down.
+    pub fn directory(&self, member: BrokerId) -> Option<Uuid> {
+        let at = self.members.iter().position(|id| *id == member)?;
+        self.directories.get(at).copied()
+    }
+
+    /// Whether the broker is a member, or may be one in the shard's own group by now.
+    pub fn is_carried_by(&self, broker: BrokerId) -> bool {
+        self.members.contains(&broker) || self.change.map(Change::broker) == Some(broker)
+    }
+
+    /// The members once what is under way has ended.
+    pub fn target(&self) -> Vec<BrokerId> {
+        match self.change {
+            Some(change) => change.applied_to(&self.members),
+            None => self.members.clone(),
+        }
+    }
+}
+
+/// Begins a change, unless it is under way or done. The opposite of one that is under way calls that off.
+pub(super) fn begin(image: &mut Image, id: ShardId, change: Change) -> Result<Reply, Refusal> {
+    let mut shard = find(image, id)?;
+    let target = shard.target();
+    if change.applied_to(&target) == target {
+        return Ok(Reply::Done);
+    }
+    match shard.change.map(Change::broker) {
+        None => check(image, &shard, change)?,
+        Some(broker) if broker == change.broker() => {}
+        Some(broker) => {
+            return Err(Refusal::InUse(format!(
+                "broker {broker} is joining or leaving shard {id}; wait for that, or call it off by asking for the opposite"
+            )));
+        }
+    }
+    shard.change = Some(change);
+    shard.epoch = shard.epoch.wrapping_add(1);
+    if change == Change::Remove(shard.preferred) {
+        // Or it would be handed back the leadership that it has to give up.
+        shard.preferred = least_preferred(image, &shard);
+    }
+    image.shards.insert(id, Arc::new(shard));
+    Ok(Reply::Done)
+}
+
+/// The shard's group has committed the change of that epoch. Without effect when another has taken its place.
+pub(super) fn end(image: &mut Image, id: ShardId, epoch: u32) -> Result<Reply, Refusal> {
+    let mut shard = find(image, id)?;
+    if shard.epoch == epoch && shard.change.is_some() {
+        shard.members = shard.target();
+        shard.change = None;
+        shard.directories.clear();
+        shard.preferred = least_preferred(image, &shard);
+        image.shards.insert(id, Arc::new(shard));
+    }
+    Ok(Reply::Done)
+}
+
+fn find(image: &Image, id: ShardId) -> Result<Shard, Refusal> {
+    let shard = image.shards.get(&id).map(|shard| Shard::clone(shard));
+    shard.ok_or_else(|| Refusal::InvalidReplicaAssignment(format!("there is no shard {id}")))
+}
+
+/// Refuses what could not come to its end, or would stop the shard.
+fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
+    let (id, target) = (shard.id, change.applied_to(&shard.members));
+    let down = target.iter().filter(|member| !image.is_active(**member));
+    let down: Vec<BrokerId> = down.copied().collect();
+    let why = match (change, down.first()) {
+        (Change::Add(broker), _) if !image.brokers.contains_key(&broker) => {
+            return Err(Refusal::BrokerNotRegistered(broker));
+        }
+        (Change::Add(broker), _) if down.contains(&broker) => {
+            format!("broker {broker} is down or draining; add it when it serves")
+        }
+        // A new member hears every other one before it votes.
+        (Change::Add(_), Some(member)) => format!(
+            "member {member} of shard {id} is down or draining; start it or remove it before another is added"
+        ),
+        (Change::Remove(broker), _) if target.is_empty() => {
+            format!("broker {broker} is the last member of shard {id}; add another first")
+        }
+        (Change::Remove(broker), Some(member)) if down.len() * 2 >= target.len() => format!(
+            "shard {id} would have no majority without broker {broker}; start or remove member {member} first"
+        ),
+        _ => return Ok(()),
+    };
+    Err(Refusal::InvalidReplicaAssignment(why))
+}
+
+/// The coming member that the fewest other shards prefer; the present choice where that is as good.
+fn least_preferred(image: &Image, shard: &Shard) -> BrokerId {
+    let load = |member: &BrokerId| {
+        let others = image.shards.values().filter(|other| other.id != shard.id);
+        let preferring = others.filter(|other| other.preferred == *member).count();
+        (preferring, *member != shard.preferred)
+    };
+    shard
+        .target()
+        .into_iter()
+        .min_by_key(load)
+        .unwrap_or(shard.preferred)
+}
