@@ -6,6 +6,7 @@ import statistics
 
 OWN, RATIO = "", "x"
 AT_LEAST, AT_MOST = (">=", operator.ge), ("<=", operator.le)
+ROLES = ("leader", "follower", "controller")
 
 GOALS = {
     ("W1", "MB/s"): (AT_LEAST, 5, RATIO),
@@ -23,17 +24,9 @@ GOALS = {
     ("W7", "s until all are served"): (AT_MOST, 2, OWN),
     ("W10", "p50 ms"): (AT_MOST, 0.125, RATIO),
     ("W10", "p99 ms"): (AT_MOST, 0.125, RATIO),
-    ("X1 leader killed", "s without ack"): (AT_MOST, 0.5, OWN),
-    ("X1 follower killed", "s without ack"): (AT_MOST, 0.5, OWN),
-    ("X1 controller killed", "s without ack"): (AT_MOST, 0.5, OWN),
-    ("X1 leader paused", "s without ack"): (AT_MOST, 1.5, OWN),
-    ("X1 controller paused", "s without ack"): (AT_MOST, 1.5, OWN),
-    ("X1 leader paused", "s until new clients are served"): (AT_MOST, 1.5, OWN),
-    ("X1 controller paused", "s until new clients are served"): (AT_MOST, 1.5, OWN),
-    ("X1 leader cut off", "s without ack"): (AT_MOST, 1.5, OWN),
-    ("X1 controller cut off", "s without ack"): (AT_MOST, 1.5, OWN),
-    ("X1 leader cut off", "s until new clients are served"): (AT_MOST, 1.5, OWN),
-    ("X1 controller cut off", "s until new clients are served"): (AT_MOST, 1.5, OWN),
+    **{(f"X1 {who} killed", "s without ack"): (AT_MOST, 0.5, OWN) for who in ROLES},
+    **{(f"X1 {who} {how}", unit): (AT_MOST, 1.5, OWN) for who in ROLES for how in ("paused", "cut off")
+       for unit in ("s without ack", "s until new clients are served")},
     ("X2 start to first produce, nodes: 1", "s"): (AT_MOST, 0.1, OWN),
     ("X2 idle broker, resident", "MB"): (AT_MOST, 25, OWN),
     ("X2 start over", "s"): (AT_MOST, 5, OWN),

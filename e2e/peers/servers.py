@@ -62,7 +62,8 @@ class Server:
     # Seconds that it may take to do without a broker that hangs.
     patience_s: int
     # What may befall which of its brokers.
-    outages = (("killed", "leader"), ("killed", "follower"), ("killed", "controller"), ("paused", "leader"), ("paused", "controller"))
+    outages = (("killed", "leader"), ("killed", "follower"), ("killed", "controller"),
+               ("paused", "leader"), ("paused", "follower"), ("paused", "controller"))
 
     @property
     def replicas(self) -> int:
@@ -236,7 +237,7 @@ class Apart(Server):
 
     name = "Millrace"
     patience_s = 5
-    outages = (("cut off", "leader"), ("cut off", "controller"))
+    outages = (("cut off", "leader"), ("cut off", "follower"), ("cut off", "controller"))
 
     def __init__(self, work: str, nodes: int):
         self.dir, self.nodes = os.path.join(work, "apart"), nodes

@@ -13,3 +13,5 @@ await() {
   local end=$((SECONDS + $1)); shift
   until "$@"; do [ $SECONDS -lt $end ] || { echo "waited in vain: $*" >&2; return 1; }; done
 }
+# lacks PATTERN COMMAND...: it succeeds and says no such thing. (`! COMMAND` would end no scenario.)
+lacks() { local said; said=$("${@:2}") && ! grep -q -- "$1" <<<"$said"; }

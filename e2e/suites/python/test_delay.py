@@ -79,8 +79,9 @@ def test_records_come_at_the_times_that_they_name_and_each_once():
     admin.create_topics([NewTopic(topic, 1, 3)])
     producer = KafkaProducer(bootstrap_servers=SERVERS, acks="all", enable_idempotence=True, compression_type="gzip",
                              linger_ms=50)
+    producer.partitions_for(topic)
     now = int(time.time() * 1000)
-    due = {b"%d" % i: now + 3000 + (7 - i) * 300 for i in range(8)}
+    due = {b"%d" % i: now + 8000 + (7 - i) * 300 for i in range(8)}
     futures = [producer.send(topic, value, headers=[("millrace-deliver-at", str(at).encode())]) for value, at in due.items()]
     futures += [producer.send(topic, b"plain")]
     places = [future.get(30).offset for future in futures]

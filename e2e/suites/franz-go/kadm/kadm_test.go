@@ -120,6 +120,15 @@ func TestConfigs(t *testing.T) {
 		}
 		return ""
 	}
+	// Any broker may answer, and hears of a change a moment after the one that made it.
+	becomes := func(what, key, wanted string) {
+		a.t.Helper()
+		found := value(key)
+		for end := time.Now().Add(10 * time.Second); found != wanted && time.Now().Before(end); {
+			found = value(key)
+		}
+		a.equal(what, found, wanted)
+	}
 	a.equal("as created", value("retention.ms"), "3600000")
 	altered, err := a.AlterTopicConfigs(a.ctx, []kadm.AlterConfig{
 		{Op: kadm.SetConfig, Name: "retention.ms", Value: kadm.StringPtr("60000")},
@@ -127,15 +136,15 @@ func TestConfigs(t *testing.T) {
 	}, a.topic)
 	a.must(err)
 	a.must(altered[0].Err)
-	a.equal("set", value("retention.ms"), "60000")
-	a.equal("appended", value("cleanup.policy"), "delete,compact")
+	becomes("set", "retention.ms", "60000")
+	becomes("appended", "cleanup.policy", "delete,compact")
 	wrong, err := a.ValidateAlterTopicConfigs(a.ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "retention.ms", Value: kadm.StringPtr("x")}}, a.topic)
 	a.must(err)
 	a.refused(kerr.InvalidConfig, wrong[0].Err)
 	replaced, err := a.AlterTopicConfigsState(a.ctx, []kadm.AlterConfig{{Name: "segment.bytes", Value: kadm.StringPtr("2000000")}}, a.topic)
 	a.must(err)
 	a.must(replaced[0].Err)
-	a.equal("what is not stated is reset", value("retention.ms"), "604800000")
+	becomes("what is not stated is reset", "retention.ms", "604800000")
 	brokers, err := a.DescribeBrokerConfigs(a.ctx)
 	a.must(err)
 	for _, b := range brokers {
