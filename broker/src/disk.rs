@@ -3,11 +3,15 @@
 use std::io;
 use std::path::Path;
 
+/// Files that must be left to be made: a segment takes three, and every small file one more while it is replaced.
+const FREE_INODES_MIN: u64 = 64;
+
 /// Bytes of the file system that holds a directory.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Disk {
     pub(crate) total_bytes: u64,
-    /// What this process may still write: less than what is unused, where some is kept for root.
+    /// What this process may still write: less than what is unused, where some is kept for root;
+    /// nothing when hardly another file can be made.
     pub(crate) free_bytes: u64,
 }
 
@@ -19,9 +23,12 @@ impl Disk {
     /// `statvfs`'s, above all that the directory is gone.
     pub(crate) fn holding(directory: &Path) -> io::Result<Self> {
         let stat = rustix::fs::statvfs(directory)?;
+        // Some file systems have no fixed number of inodes, and say 0.
+        let has_inodes = stat.f_files == 0 || stat.f_favail >= FREE_INODES_MIN;
+        let free_blocks = if has_inodes { stat.f_bavail } else { 0 };
         Ok(Self {
             total_bytes: stat.f_blocks.saturating_mul(stat.f_frsize),
-            free_bytes: stat.f_bavail.saturating_mul(stat.f_frsize),
+            free_bytes: free_blocks.saturating_mul(stat.f_frsize),
         })
     }
 }

@@ -2,7 +2,8 @@
 //!
 //! It refuses, leaves the in-sync set (see [`machine::replica`]) and stops following. When only room
 //! was missing it looks for some by itself, mends its log and goes on; after any other fault it stays
-//! as it is until a start after somebody has looked at the disk.
+//! as it is until a start after somebody has looked at the disk. One whose sync has stalled does as if room were
+//! missing, until that sync has ended well.
 
 #[cfg(test)]
 mod tests;
@@ -83,6 +84,29 @@ impl Local {
         effects
     }
 
+    /// Leaves the in-sync set when a sync is overdue and the others suffice. Where they do not, slow is better than
+    /// nothing.
+    pub(crate) fn give_way_if_stalled(&mut self, now_ms: i64) -> Vec<Effect> {
+        if self.sync.overdue_ms.is_none_or(|at| now_ms < at) {
+            return Vec::new();
+        }
+        let look_at_ms = Some(now_ms + LOOK_AGAIN_MS);
+        self.sync.overdue_ms = look_at_ms;
+        let in_sync = self.machine.membership().in_sync.iter();
+        let others = in_sync.filter(|id| **id != self.this).count();
+        if self.fault.is_some() || others < self.machine.required() {
+            return Vec::new();
+        }
+        let why = "a sync takes longer than millrace.log.sync.timeout.ms";
+        tracing::error!(partition = %self.partition, "replica is offline until its disk answers: {why}");
+        self.fault = Some(Fault { look_at_ms });
+        self.discard_staged();
+        let mut effects = vec![Effect::Failed];
+        extend(&mut effects, self.machine.fail(why, now_ms));
+        effects.push(Effect::Follow);
+        effects
+    }
+
     /// Goes on if the fault is over.
     pub(crate) fn look_for_room(
         &mut self,
@@ -90,10 +114,11 @@ impl Local {
         has_room: impl FnOnce(&Path) -> bool,
     ) -> Vec<Effect> {
         let directory = &self.directory;
+        let is_syncing = self.sync.overdue_ms.is_some();
         let over = self
             .fault
             .as_mut()
-            .is_some_and(|f| f.is_over(now_ms, || has_room(directory)));
+            .is_some_and(|f| f.is_over(now_ms, || !is_syncing && has_room(directory)));
         if !over || !self.machine.may_recover() {
             return Vec::new();
         }

@@ -39,6 +39,8 @@ const LONG_AGO_MS: i64 = i64::MIN / 2;
 pub struct Timing {
     pub sync_ms: i64,
     pub sync_bytes: u64,
+    /// A sync that takes longer has the replica give way to others, until it is over.
+    pub sync_timeout_ms: i64,
 }
 
 impl Timing {
@@ -113,7 +115,8 @@ pub struct Local {
 
 #[derive(Debug, Default)]
 pub(crate) struct SyncState {
-    in_flight: bool,
+    /// While one is in flight: when to look whether it has stalled.
+    pub(crate) overdue_ms: Option<i64>,
     /// When the first byte was written that no sync covers.
     since_ms: Option<i64>,
 }
@@ -123,7 +126,7 @@ impl SyncState {
     /// count on them, and there may be no other write to wait for.
     pub(crate) fn after_opening(ends: Ends) -> Self {
         Self {
-            in_flight: false,
+            overdue_ms: None,
             since_ms: (ends.synced < ends.end).then_some(LONG_AGO_MS),
         }
     }
@@ -329,7 +332,7 @@ impl Local {
 
     /// A sync has ended.
     pub fn synced(&mut self, outcome: Result<Offset, Error>, now_ms: i64) -> Vec<Effect> {
-        self.sync.in_flight = false;
+        self.sync.overdue_ms = None;
         match outcome {
             Ok(_) => {
                 let mut effects = Vec::new();
@@ -350,6 +353,7 @@ impl Local {
     pub fn tick(&mut self, now_ms: i64, has_room: impl FnOnce(&Path) -> bool) -> Vec<Effect> {
         let mut effects = Vec::new();
         extend(&mut effects, self.machine.tick(now_ms));
+        effects.extend(self.give_way_if_stalled(now_ms));
         effects.extend(self.look_for_room(now_ms, has_room));
         if self
             .warm_since_ms
@@ -366,10 +370,10 @@ impl Local {
     pub fn next_deadline(&self) -> Option<i64> {
         let sync = match self.sync {
             SyncState {
-                in_flight: false,
+                overdue_ms: None,
                 since_ms: Some(since),
             } => Some(self.timing.sync_due_ms(since)),
-            _ => None,
+            _ => self.sync.overdue_ms,
         };
         let cool = self.warm_since_ms.map(|at| at + TAIL_IDLE_MS);
         let room = self.fault.as_ref().and_then(Fault::next_look);
@@ -388,7 +392,7 @@ impl Local {
         let due = self.rules.synced_only
             || self.log.unsynced_bytes() >= self.timing.sync_bytes
             || self.timing.sync_due_ms(since) <= now_ms;
-        if self.sync.in_flight || !due {
+        if self.sync.overdue_ms.is_some() || !due {
             return;
         }
         let bytes = self.log.unsynced_bytes();
@@ -403,7 +407,7 @@ impl Local {
                     self.uncounted_bytes = 0;
                 }
                 self.sync = SyncState {
-                    in_flight: true,
+                    overdue_ms: Some(now_ms.saturating_add(self.timing.sync_timeout_ms)),
                     since_ms: None,
                 };
                 effects.push(Effect::Sync(SyncTask {

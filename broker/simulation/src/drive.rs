@@ -340,6 +340,7 @@ impl World {
             timing: Timing {
                 sync_ms: self.plan.sync_ms,
                 sync_bytes: 256 << 10,
+                sync_timeout_ms: 10_000,
             },
             watermarks: node.watermarks.clone(),
             damaged: false,

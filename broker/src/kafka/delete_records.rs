@@ -63,13 +63,14 @@ async fn delete(
         offset if offset < 0 => return Err(ErrorCode::OffsetOutOfRange),
         offset => Offset(offset),
     };
-    if before <= status.log_start {
-        return Ok(status.log_start);
-    }
-    replica
-        .delete_records(before)
-        .await
-        .map_err(|error| error_code::delete(&error))
+    let code = |error| error_code::delete(&error);
+    let start = if before <= status.log_start {
+        status.log_start
+    } else {
+        replica.delete_records(before).await.map_err(code)?
+    };
+    replica.deleted_in_sync(start).await.map_err(code)?;
+    Ok(start)
 }
 
 fn line(

@@ -79,6 +79,7 @@ pub(crate) fn refusal(refusal: &Refusal) -> ErrorCode {
         Refusal::LevelTooLow { .. } | Refusal::LevelNotSupported { .. } => {
             ErrorCode::UnsupportedVersion
         }
+        Refusal::InvalidArgument(_) => ErrorCode::InvalidRequest,
         // AMQP's own: no command of this front meets them.
         _ => ErrorCode::UnknownServerError,
     }

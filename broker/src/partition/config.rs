@@ -25,6 +25,8 @@ pub struct Config {
     pub sync_bytes: u64,
     /// `millrace.log.sync.ms`: at the latest so long after a write its log is synced.
     pub sync_ms: i64,
+    /// `millrace.log.sync.timeout.ms`: a replica whose sync takes longer gives way to others until it is over.
+    pub sync_timeout_ms: i64,
     /// `replica.lag.time.max.ms`.
     pub lag_max_ms: i64,
     /// `replica.fetch.max.bytes`: of one partition in one answer to a follower.
@@ -76,6 +78,7 @@ impl Default for Config {
             open_files_max: 8192,
             sync_bytes: 8 << 20,
             sync_ms: 100,
+            sync_timeout_ms: 10_000,
             lag_max_ms: 30_000,
             fetch_bytes_max: 1 << 20,
             response_bytes_max: 10 << 20,
@@ -114,6 +117,7 @@ impl Config {
             open_files_max: config.setting_or("millrace.log.open.files", open_files_default()),
             sync_bytes: config.setting_or("millrace.log.sync.bytes", d.sync_bytes),
             sync_ms: config.setting_or("millrace.log.sync.ms", d.sync_ms),
+            sync_timeout_ms: config.setting_or("millrace.log.sync.timeout.ms", d.sync_timeout_ms),
             lag_max_ms: config.setting_or("replica.lag.time.max.ms", d.lag_max_ms),
             fetch_bytes_max: config.setting_or("replica.fetch.max.bytes", d.fetch_bytes_max),
             response_bytes_max: config

@@ -255,7 +255,8 @@ impl Handle {
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 
-    /// What a leader's log has not may be in that of a successor that it has not heard of.
+    /// What a leader's log has not may be in that of a successor that it has not heard of; what a follower's
+    /// has not, in its leader's.
     fn unless_succeeded(&self, now: &Snapshot, read: &Read, error: ReadError) -> ReadError {
         let epoch = now.leader_epoch;
         match error {
@@ -267,6 +268,10 @@ impl Handle {
                     return ReadError::NotLeader { leader, epoch };
                 }
                 ReadError::Beyond { epoch, start, end }
+            }
+            ReadError::OffsetOutOfRange { start, .. } if read.offset >= start => {
+                let leader = now.leader;
+                ReadError::NotLeader { leader, epoch }
             }
             error => error,
         }
@@ -328,7 +333,7 @@ impl Handle {
     }
 
     /// Deletes records below `before`, at most those that consumers can read. Answers the new start.
-    /// Followers delete when they fetch next.
+    /// Followers are told at once: see [`Self::deleted_in_sync`].
     ///
     /// # Errors
     /// See [`DeleteError`].
@@ -340,6 +345,29 @@ impl Handle {
             answer,
         });
         answered.await.unwrap_or(Err(DeleteError::Stopping))
+    }
+
+    /// Waits until no in-sync follower has a record below `start`: none of them could bring it back as the next
+    /// leader (KIP-107). Who asks bounds the wait.
+    ///
+    /// # Errors
+    /// [`DeleteError::NotLeader`] when this replica ceases to lead before.
+    pub async fn deleted_in_sync(&self, start: Offset) -> Result<(), DeleteError> {
+        loop {
+            let changed = self.0.nearby.starts_changed.notified();
+            let now = self.0.snapshot.read().clone();
+            let (leader, epoch) = (now.leader, now.leader_epoch);
+            if now.role != Role::Leader {
+                return Err(DeleteError::NotLeader { leader, epoch });
+            }
+            let has_deleted = |id: &BrokerId| {
+                Some(*id) == leader || self.0.nearby.start_of(*id, epoch) >= Some(start)
+            };
+            if now.isr.iter().all(has_deleted) {
+                return Ok(());
+            }
+            changed.await;
+        }
     }
 
     /// Has the driver look where a reader found the log damaged: another replica may have it whole.

@@ -9,11 +9,12 @@ use std::time::{Duration, Instant};
 use machine::replica::nearby::{self, Follower};
 use model::{BrokerId, Epoch, Offset};
 use parking_lot::{Mutex, RwLock};
+use tokio::sync::Notify;
 
 use super::{
     driver::Job,
     handle::{Handle, Role},
-    read::ReadError,
+    read::{ReadError, check_epoch},
 };
 
 /// So long after its last reader a follower still asks to be told of every watermark.
@@ -24,6 +25,8 @@ const READ_FOR: Duration = Duration::from_secs(30);
 pub(super) struct Nearby {
     /// On a leader: followers' logs. No more than replicas.
     followers: RwLock<Vec<Reported>>,
+    /// On a leader: some follower's log begins elsewhere, or others are in sync.
+    pub(super) starts_changed: Notify,
     /// On a follower: when somebody read from it last.
     read_at: Mutex<Option<Instant>>,
 }
@@ -41,6 +44,7 @@ struct Reported {
 impl Nearby {
     /// A follower says where its log begins and ends.
     pub(super) fn report(&self, epoch: Epoch, life: Option<i64>, follower: Follower) {
+        let moved = self.start_of(follower.id, epoch) != Some(follower.start);
         let mut followers = self.followers.write();
         // Of an earlier epoch nothing is known any more.
         followers.retain(|known| known.epoch == epoch && known.follower.id != follower.id);
@@ -49,6 +53,17 @@ impl Nearby {
             life,
             follower,
         });
+        drop(followers);
+        if moved {
+            self.starts_changed.notify_waiters();
+        }
+    }
+
+    /// Where a follower's log begins, if it has said so to the leader of that epoch.
+    pub(super) fn start_of(&self, id: BrokerId, epoch: Epoch) -> Option<Offset> {
+        let followers = self.followers.read();
+        let known = followers.iter().find(|known| known.follower.id == id)?;
+        (known.epoch == epoch).then_some(known.follower.start)
     }
 
     /// Whether what a follower said last was said in another life than this, or that it has less than is
@@ -77,15 +92,7 @@ impl Handle {
     /// [`ReadError::NotLeader`], or what is wrong with the leader epoch that the consumer believes in.
     pub fn check_serves(&self, nearby: bool, believed: Option<Epoch>) -> Result<(), ReadError> {
         let now = self.0.snapshot.read();
-        match believed {
-            Some(epoch) if epoch < now.leader_epoch => {
-                return Err(ReadError::FencedEpoch(now.leader_epoch));
-            }
-            Some(epoch) if epoch > now.leader_epoch => {
-                return Err(ReadError::UnknownEpoch(now.leader_epoch));
-            }
-            _ => {}
-        }
+        check_epoch(&now, believed)?;
         if now.role == Role::Leader {
             return Ok(());
         }

@@ -145,20 +145,22 @@ fn shown(batches: Vec<Bytes>, now: &Snapshot, read: &Read) -> Result<Vec<Bytes>,
     Ok(shown)
 }
 
+/// Refuses a reader that believes in another leader epoch (KIP-320).
+pub(super) fn check_epoch(now: &Snapshot, believed: Option<Epoch>) -> Result<(), ReadError> {
+    match believed {
+        Some(epoch) if epoch < now.leader_epoch => Err(ReadError::FencedEpoch(now.leader_epoch)),
+        Some(epoch) if epoch > now.leader_epoch => Err(ReadError::UnknownEpoch(now.leader_epoch)),
+        _ => Ok(()),
+    }
+}
+
 /// Everything but the batches, and how far they may go; no limit when there are to be none.
 fn begin(
     reader: &Reader,
     now: &Snapshot,
     read: &Read,
 ) -> Result<(ReadData, Option<Offset>), ReadError> {
-    if let Some(epoch) = read.leader_epoch {
-        if epoch < now.leader_epoch {
-            return Err(ReadError::FencedEpoch(now.leader_epoch));
-        }
-        if epoch > now.leader_epoch {
-            return Err(ReadError::UnknownEpoch(now.leader_epoch));
-        }
-    }
+    check_epoch(now, read.leader_epoch)?;
     let mut data = ReadData {
         batches: Vec::new(),
         // As far as a reader of this kind can come.

@@ -176,3 +176,20 @@ async fn voters_come_and_go_live_and_a_leader_that_goes_hands_over() {
     cluster.stop_broker(0).await;
     create(&cluster, 2, "after", &[2]).await;
 }
+
+#[tokio::test]
+async fn a_broker_that_is_back_leads_its_partitions_again_without_being_asked() {
+    let often = ["leader.imbalance.check.interval.seconds=1"];
+    let mut cluster = Cluster::start_with(3, &[], &often).await;
+    create(&cluster, 0, "t", &[2, 1]).await;
+    let led_by = |id| {
+        move |image: &Image| {
+            let mut topics = image.topics.values();
+            topics.any(|t| &*t.name == "t" && t.partitions[0].leader == Some(BrokerId(id)))
+        }
+    };
+    cluster.stop_broker(2).await;
+    cluster.sees(0, led_by(1)).await;
+    cluster.start_broker(2).await;
+    cluster.sees(0, led_by(2)).await;
+}

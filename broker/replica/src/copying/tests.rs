@@ -35,6 +35,7 @@ fn follower(directory: &std::path::Path) -> Local {
         timing: Timing {
             sync_ms: 100,
             sync_bytes: 1 << 20,
+            sync_timeout_ms: 10_000,
         },
         watermarks: std::sync::Arc::new(crate::Watermarks::load(directory)),
         damaged: false,

@@ -16,7 +16,7 @@ use model::{
 };
 
 use super::*;
-use crate::{Answer, Opening, Timing, Watermarks};
+use crate::{Answer, Opening, SyncTask, Timing, Watermarks};
 
 const RULES: Rules = Rules {
     in_sync_min: 1,
@@ -67,22 +67,20 @@ fn batch(sequence: i32) -> Batch {
     Batch::parse(&builder.build().unwrap()).unwrap()
 }
 
-#[test]
-fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again() {
-    let directory = tempfile::tempdir().unwrap();
-    let disk = Arc::new(Full::default());
-    let mut local = Opening {
+/// The replica of broker 2.
+fn open(directory: &Path, disk: Arc<Full>) -> Local {
+    Opening {
         this: BrokerId(2),
         partition: TopicPartition {
             topic: TopicId::default(),
             partition: 0,
         },
-        directory: directory.path().join("log"),
+        directory: directory.join("log"),
         membership: &agreed(1, 0, &[1]),
         rules: RULES,
         log: commitlog::Config {
             resources: commitlog::Resources {
-                disk: disk.clone(),
+                disk,
                 ..commitlog::Resources::default()
             },
             ..commitlog::Config::default()
@@ -90,13 +88,21 @@ fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again()
         timing: Timing {
             sync_ms: 100,
             sync_bytes: 1 << 20,
+            sync_timeout_ms: 10_000,
         },
-        watermarks: Arc::new(Watermarks::load(directory.path())),
+        watermarks: Arc::new(Watermarks::load(directory)),
         damaged: false,
         wall_ms: 0,
     }
     .open()
-    .unwrap();
+    .unwrap()
+}
+
+#[test]
+fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again() {
+    let directory = tempfile::tempdir().unwrap();
+    let disk = Arc::new(Full::default());
+    let mut local = open(directory.path(), disk.clone());
     local.assign(agreed(1, 0, &[1]), RULES, None, 0);
     let records = Answer::Records {
         from: Offset(0),
@@ -119,4 +125,55 @@ fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again()
     local.assign(agreed(2, 1, &[2]), RULES, None, LOOK_AGAIN_MS);
     let again = local.admit(batch(1), Ack::InSync, LOOK_AGAIN_MS, 9999, 1);
     assert!(matches!(again, Admission::Write { .. }), "{again:?}");
+}
+
+/// A leader whose sync began at 100 ms and has not ended.
+fn syncing(directory: &Path, in_sync: &[i32]) -> (Local, SyncTask) {
+    let mut local = open(directory, Arc::default());
+    let rules = Rules {
+        lag_max_ms: 60_000,
+        ..RULES
+    };
+    local.assign(agreed(2, 0, in_sync), rules, None, 0);
+    local.admit(batch(0), Ack::InSync, 0, 60_000, 1);
+    local.write(0);
+    let Some(Effect::Sync(task)) = local.write(100).pop() else {
+        panic!("no sync has begun");
+    };
+    (local, task)
+}
+
+fn resigns(local: &mut Local, now_ms: i64) -> bool {
+    let effects = local.tick(now_ms, |_| true);
+    effects.iter().any(|e| matches!(e, Effect::Resign { .. }))
+}
+
+#[test]
+fn replica_whose_sync_stalls_gives_way_and_is_back_only_if_that_ends_well() {
+    for ends_well in [true, false] {
+        let directory = tempfile::tempdir().unwrap();
+        let (mut local, task) = syncing(directory.path(), &[1, 2]);
+        assert!(!resigns(&mut local, 10_099));
+        assert_eq!(local.next_deadline(), Some(10_100));
+        assert!(resigns(&mut local, 10_100));
+        local.assign(agreed(1, 1, &[1]), RULES, None, 10_200);
+        local.tick(20_000, |_| true);
+        assert_eq!(local.followed(), None);
+        let failure = Error::Io {
+            doing: "sync",
+            path: directory.path().into(),
+            source: io::Error::other("a bad sector"),
+        };
+        local.synced(if ends_well { task.run() } else { Err(failure) }, 20_000);
+        local.tick(20_000 + LOOK_AGAIN_MS, |_| true);
+        assert_eq!(local.followed().is_some(), ends_well);
+    }
+}
+
+#[test]
+fn replica_that_is_needed_goes_on_though_its_sync_stalls() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut local, _task) = syncing(directory.path(), &[2]);
+    assert!(!resigns(&mut local, 20_000));
+    assert!(local.fault().is_none());
 }

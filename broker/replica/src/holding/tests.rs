@@ -101,6 +101,7 @@ impl Pair {
             timing: Timing {
                 sync_ms: i64::MAX / 4,
                 sync_bytes: 1,
+                sync_timeout_ms: 10_000,
             },
             watermarks: Arc::new(Watermarks::load(self.directories[replica].path())),
             damaged: false,

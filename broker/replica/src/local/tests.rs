@@ -43,6 +43,7 @@ fn opened(directory: &Path) -> Local {
         timing: Timing {
             sync_ms: 100,
             sync_bytes: 1 << 20,
+            sync_timeout_ms: 10_000,
         },
         watermarks: Arc::new(Watermarks::load(directory)),
         damaged: false,
@@ -59,6 +60,7 @@ fn logs_written_at_different_times_are_due_at_once() {
     let timing = Timing {
         sync_ms: 100,
         sync_bytes: 1 << 20,
+        sync_timeout_ms: 10_000,
     };
     for (written_ms, due_ms) in [(0, 100), (1, 100), (99, 100), (100, 200)] {
         assert_eq!(timing.sync_due_ms(written_ms), due_ms);

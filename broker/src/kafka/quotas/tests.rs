@@ -234,6 +234,24 @@ async fn a_client_over_its_quota_is_answered_at_once_and_not_read_for_as_long_as
 }
 
 #[tokio::test]
+async fn a_client_is_throttled_for_the_time_that_its_requests_take() {
+    let (_server, mut client) = connect().await;
+    // A nanosecond in ten seconds.
+    assert_eq!(
+        alter(
+            &mut client,
+            &[("client-id", "*")],
+            "request_percentage",
+            1e-8
+        )
+        .await,
+        ""
+    );
+    let answer = client.call(9, &metadata::Request::default()).await;
+    assert!(answer.throttle_time_ms > 0);
+}
+
+#[tokio::test]
 async fn topics_beyond_the_quota_of_mutations_are_refused_by_name() {
     let (_server, mut client) = connect().await;
     let key = "controller_mutation_rate";

@@ -56,7 +56,7 @@ impl<'a> Lookup<'a> {
     }
 
     async fn catch_up(&self) -> Result<(), Failure> {
-        let caught_up = || self.front.metadata.catch_up();
+        let caught_up = || self.front.metadata.catch_up_together();
         self.caught_up.get_or_try_init(caught_up).await?;
         Ok(())
     }

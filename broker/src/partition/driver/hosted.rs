@@ -264,7 +264,7 @@ impl Hosted {
                 ),
                 Effect::Grown { records } => {
                     self.records.inc_by(records);
-                    self.news.grown = true;
+                    self.news.records_changed = true;
                 }
                 Effect::Sync(task) => {
                     let replica = self.handle();
@@ -332,15 +332,20 @@ impl Hosted {
             leader_epoch: snapshot.leader_epoch,
             leading,
         };
-        *self.shared.snapshot.write() = snapshot;
-        let mut watermark_moved = false;
+        let before = std::mem::replace(&mut *self.shared.snapshot.write(), snapshot);
+        if before.partition_epoch != m.partition_epoch {
+            self.shared.nearby.starts_changed.notify_waiters();
+        }
+        let (mut watermark_moved, mut start_moved) = (false, false);
         self.shared.progress.send_if_modified(|p| {
             let changed = *p != progress;
             watermark_moved = p.high_watermark != progress.high_watermark;
+            start_moved = p.log_start != progress.log_start;
             *p = progress;
             changed
         });
         self.news.watermark_moved |= leading && watermark_moved;
+        self.news.records_changed |= leading && start_moved;
     }
 
     /// Closes the log and leaves the files of a clean shutdown; false when it could not.

@@ -16,9 +16,9 @@ const PARTITIONS_MAX: usize = 64;
 /// Of one partition, since it was gathered last.
 #[derive(Default)]
 pub(super) struct News {
-    /// This leader has more records.
-    pub(super) grown: bool,
-    /// So has its high watermark moved.
+    /// This leader has more records, or has deleted some.
+    pub(super) records_changed: bool,
+    /// Its high watermark has moved.
     pub(super) watermark_moved: bool,
     /// Appends that are settled.
     pub(super) answers: Vec<(Waiter, Result<(), AppendError>)>,
@@ -42,7 +42,7 @@ impl Round {
     /// Takes over what there is to tell of `hosted`, which has been published.
     pub(super) fn gather(&mut self, hosted: &mut Hosted) {
         let News {
-            grown,
+            records_changed,
             watermark_moved,
             answers,
             applied,
@@ -51,7 +51,10 @@ impl Round {
         self.answers.append(answers);
         self.applied.append(applied);
         self.due.append(due);
-        let (records, watermark) = (std::mem::take(grown), std::mem::take(watermark_moved));
+        let (records, watermark) = (
+            std::mem::take(records_changed),
+            std::mem::take(watermark_moved),
+        );
         if records || watermark {
             self.moved.push(Moved {
                 partition: hosted.partition,

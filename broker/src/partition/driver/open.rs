@@ -50,6 +50,7 @@ impl Hosted {
             timing: Timing {
                 sync_ms: context.config.sync_ms,
                 sync_bytes: context.config.sync_bytes,
+                sync_timeout_ms: context.config.sync_timeout_ms,
             },
             watermarks: context.watermarks.clone(),
             damaged,

@@ -52,7 +52,7 @@ struct Inner {
 pub(in crate::partition) struct Moved {
     pub partition: TopicPartition,
     pub replicas: Vec<BrokerId>,
-    /// It has more of them.
+    /// It has more of them, or begins later.
     pub records: bool,
     /// The high watermark is another.
     pub watermark: bool,

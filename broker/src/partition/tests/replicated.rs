@@ -183,15 +183,23 @@ async fn deleted_records_go_on_followers_too() {
     for _ in 0..4 {
         put(&leader, "v").await;
     }
+    // Nothing else is left to be told.
+    let follower = cluster
+        .until(2, partition, |s| s.high_watermark == Offset(4))
+        .await;
     assert_eq!(leader.delete_records(Offset(3)).await, Ok(Offset(3)));
     assert!(matches!(
         leader.delete_records(Offset(5)).await,
         Err(DeleteError::OffsetOutOfRange { .. })
     ));
-    put(&leader, "v").await;
-    cluster
-        .until(2, partition, |s| s.log_start == Offset(3))
-        .await;
+    leader.deleted_in_sync(Offset(3)).await.unwrap();
+    assert_eq!(follower.status().log_start, Offset(3));
+
+    // One that is gone is waited for as long as it counts as in sync.
+    cluster.disconnect(2);
+    leader.delete_records(Offset(4)).await.unwrap();
+    let (deleted, _) = tokio::join!(leader.deleted_in_sync(Offset(4)), cluster.fence(2));
+    assert_eq!(deleted, Ok(()));
 }
 
 #[tokio::test(flavor = "multi_thread")]

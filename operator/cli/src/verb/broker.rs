@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use rustix::process::{Signal, getppid, set_parent_process_death_signal};
+use rustix::process::{
+    Resource, Signal, getppid, getrlimit, set_parent_process_death_signal, setrlimit,
+};
 
 use crate::runtime;
 
@@ -25,8 +27,17 @@ pub(crate) fn run(args: Args) -> Result<()> {
         follow_parent()?;
     }
     runtime::log("info,openraft=error");
+    raise_descriptor_limit();
     let config = broker::Config::load(&args.config, &args.overrides)?;
     runtime::all_cores(broker::run(config))
+}
+
+/// To the hard limit, as a JVM does: the soft one is often 1,024, for the sake of `select`.
+fn raise_descriptor_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    // Logs keep within the limit that there is.
+    let _refused = setrlimit(Resource::Nofile, limit);
 }
 
 /// SIGKILL: a parent that was killed is often started again at once, and needs the ports.

@@ -73,7 +73,7 @@ impl Draft {
             shared.snapshot.read().high_watermark
         });
         match looked {
-            Looked::Nothing => self.tell_watermark(look),
+            Looked::Nothing => self.tell_ends(look),
             Looked::Answer(answer) => {
                 self.bytes_left = self.bytes_left.saturating_sub(answer.size_bytes());
                 if look.throttled {
@@ -100,10 +100,14 @@ impl Draft {
         }
     }
 
-    /// A follower that has everything and that consumers read from is told of the watermark at once.
-    fn tell_watermark(&mut self, look: Look) {
+    /// A follower that has everything is told at once what was deleted, and of the watermark if consumers read from it.
+    fn tell_ends(&mut self, look: Look) {
         let high_watermark = look.handle.0.snapshot.read().high_watermark;
-        if !look.standing.is_read || high_watermark <= look.told {
+        let log_start = look.handle.0.reader.start_offset();
+        let deleted = log_start.min(high_watermark);
+        let keeps_deleted = look.standing.start.is_some_and(|start| start < deleted);
+        let awaits_watermark = look.standing.is_read && high_watermark > look.told;
+        if !keeps_deleted && !awaits_watermark {
             return;
         }
         self.found.push(Found {
@@ -112,7 +116,7 @@ impl Draft {
             answer: Answer::Records {
                 from: look.standing.position.next,
                 high_watermark,
-                log_start: look.handle.0.reader.start_offset(),
+                log_start,
                 batches: Vec::new(),
             },
         });
