@@ -2,6 +2,7 @@
 off from any other, in one direction or in both."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -11,6 +12,8 @@ import threading
 import time
 import urllib.request
 import uuid
+
+from disk import Disk
 
 KAFKA, AMQP, ADMIN, PEER = 9092, 5672, 9644, 7644
 USER, PASSWORD = "campaign", "campaign"
@@ -94,13 +97,14 @@ class Brokers:
         self.binary, self.directory, self.count = binary, directory, count
         self.network = Network(count)
         self.processes: dict[int, subprocess.Popen] = {}
+        self.disks: dict[int, Disk] = {}
         self.deaths = 0
         self.downtime_s = lambda: 0.0
         self.guarding = threading.Event()
         # Who starts a broker must outlive it, and children are told of the end of a thread, too.
         self.guard = threading.Thread(target=self.keep_alive, daemon=True)
 
-    def configure(self) -> None:
+    def configure(self, own_disks: bool = False) -> None:
         users = self.directory / "users"
         line = run(self.binary, "amqp-user", USER, input=PASSWORD + "\n").stdout
         users.write_text(line)
@@ -108,6 +112,8 @@ class Brokers:
         cluster_id = uuid.uuid4().hex
         for broker, address in enumerate(self.network.addresses):
             self.data(broker).mkdir(parents=True)
+            if own_disks:
+                self.disks[broker] = Disk(self.directory / f"broker-{broker}.ext4", self.data(broker))
             ports = (("KAFKA", KAFKA), ("AMQP", AMQP), ("ADMIN", ADMIN), ("PEER", PEER))
             self.config(broker).write_text("\n".join([
                 f"node.id={broker}", f"cluster.id={cluster_id}", f"broker.rack=zone-{broker}",
@@ -116,6 +122,8 @@ class Brokers:
                 f"default.replication.factor={self.count}", f"offsets.topic.replication.factor={self.count}",
                 "min.insync.replicas=2", f"millrace.amqp.users.file={users}",
                 f"millrace.queue.memory.bytes={256 << 20}", f"millrace.log.scrub.interval.ms={SCRUB_S * 1000}",
+                # So that members of a shard come back by snapshots too.
+                f"millrace.raft.snapshot.log.bytes={256 << 10}",
                 # Whatever an hour of records takes is read again in that time.
                 f"millrace.log.scrub.bytes.per.second={1 << 30}", f"log.retention.check.interval.ms={SCRUB_S * 1000}", ""]))
 
@@ -131,6 +139,8 @@ class Brokers:
         wait_for("a controller and all brokers are up", START_S, self.whole)
 
     def launch(self, broker: int) -> None:
+        if broker in self.disks:
+            self.disks[broker].power_on()
         with open(self.directory / f"broker-{broker}.log", "ab") as log:
             self.processes[broker] = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/{self.network.namespace(broker)}", self.binary, "broker",
@@ -194,13 +204,14 @@ class Brokers:
                  lambda: found.append(self.asked(f"topics/{topic}")) or found[-1])
         return found[-1]["id"]
 
-    def asked(self, path: str) -> dict | None:
+    def asked(self, path: str, method: str = "GET") -> dict | None:
         """What the first broker that answers says there."""
         for address in self.network.addresses:
             try:
-                with urllib.request.urlopen(f"http://{address}:{ADMIN}/v1/{path}", timeout=2) as answer:
-                    return json.load(answer)
-            except (OSError, ValueError):
+                request = urllib.request.Request(f"http://{address}:{ADMIN}/v1/{path}", method=method)
+                with urllib.request.urlopen(request, timeout=2) as answer:
+                    return json.loads(answer.read() or "{}")
+            except (OSError, ValueError, http.client.HTTPException):
                 continue
         return None
 

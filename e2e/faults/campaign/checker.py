@@ -66,6 +66,8 @@ class Checker:
         self.finished, self.settled = collections.defaultdict(set), collections.defaultdict(set)
         # What each worker got for the first time, in order.
         self.taken = collections.defaultdict(list)
+        # By queue and message: the counts that its deliveries had, its nacks, and the faults that were over before it.
+        self.counts, self.returns, self.healed_before = collections.defaultdict(list), collections.Counter(), {}
         self.events = collections.Counter()
 
     def take(self, line: str) -> None:
@@ -78,6 +80,9 @@ class Checker:
 
     def on_refuse(self, *_):
         pass
+
+    # Only counted.
+    on_fault = on_heal = on_refuse
 
     def on_ack(self, producer, partition, n, offset):
         value = record(producer, n)
@@ -116,6 +121,7 @@ class Checker:
 
     def on_publish(self, queue, n):
         self.published[queue] = int(n)
+        self.healed_before[queue, n] = self.events["heal"]
 
     def on_confirm(self, queue, n):
         self.confirmed[queue].add(int(n))
@@ -128,6 +134,22 @@ class Checker:
         self.may_come(queue, int(n))
         if again == "0":
             self.taken[worker, queue].append(int(n))
+
+    def on_count(self, queue, n, acquired, failed):
+        if acquired in self.counts[queue, n]:
+            self.found.add("a delivery was not counted", f"{queue}: {n} came twice with the count {acquired}")
+        self.counts[queue, n].append(acquired)
+        # Without failing it comes back by a nack, or from a broker that is taken for gone: once a fault at most.
+        faults = self.events["fault"] - self.healed_before.get((queue, n), 0)
+        if not 0 <= int(acquired) - int(failed) <= self.returns[queue, n] + faults:
+            self.found.add("a return was counted that never was",
+                           f"{queue}: {n}, {acquired} and {failed} after {self.returns[queue, n]} nacks and {faults} faults")
+
+    def on_return(self, queue, n):
+        self.returns[queue, n] += 1
+
+    def on_unsettle(self, queue):
+        self.settled[queue].clear()
 
     def on_finish(self, queue, n):
         self.finished[queue].add(int(n))

@@ -1,5 +1,6 @@
 """What is done to the brokers, one thing after another. Each fault ends with everything serving again."""
 
+import contextlib
 import random
 import signal
 import time
@@ -9,7 +10,9 @@ from confluent_kafka.admin import AdminClient
 
 import replicas
 from brokers import SCRUB_S, Brokers, Failure, wait_for
-from load import SEGMENT_S, TOPIC, Client, Producing, Publishing
+from history import History
+from load import SEGMENT_S, TOPIC, WORKED, Client, Producing, Publishing
+from shards import JOIN, LEAVE, Shards
 
 
 class Faults:
@@ -17,8 +20,9 @@ class Faults:
 
     LASTS_S = 10
 
-    def __init__(self, brokers: Brokers, clients: list[Client], heal_s: float, dice: random.Random):
+    def __init__(self, brokers: Brokers, history: History, clients: list[Client], heal_s: float, dice: random.Random):
         self.brokers, self.clients, self.heal_s, self.dice = brokers, clients, heal_s, dice
+        self.history, self.shards = history, Shards(brokers, heal_s)
         self.producing = [c for c in clients if isinstance(c, Producing)]
         self.publishing = [c for c in clients if isinstance(c, Publishing)]
         # Longest time without an acknowledgement of any partition, by fault.
@@ -98,7 +102,59 @@ class Faults:
     def flip_follower(self):
         self.flip(self.other(self.leader()))
 
+    def disk_full(self):
+        self.fill([self.anybody()])
+
+    def disk_full_everywhere(self):
+        self.fill(range(self.brokers.count))
+
+    def disk_loses_power(self):
+        """The broker dies, and with it what it had not synced."""
+        broker, deaths = self.anybody(), self.brokers.deaths
+        self.brokers.signal(broker, signal.SIGSTOP)
+        self.brokers.disks[broker].cut_power()
+        # Time for what it has answered to be written down.
+        time.sleep(1)
+        for queue in (queue for queue, kind in WORKED.items() if kind == "classic"):
+            self.history.add("unsettle", queue)
+        self.brokers.signal(broker, signal.SIGKILL)
+        wait_for(f"broker {broker} is dead", self.heal_s, lambda: self.brokers.deaths > deaths)
+
+    def member_leaves(self):
+        """The shards of the quorum queues lose a member, which then joins them anew."""
+        self.leave_and_join(lambda: None)
+
+    def member_leaves_killed(self):
+        """And some broker is killed in the middle of either change."""
+        def kill() -> None:
+            time.sleep(self.dice.uniform(0, 0.5))
+            self.brokers.signal(self.anybody(), signal.SIGKILL)
+
+        self.leave_and_join(kill)
+
+    def member_wavers(self):
+        """Each change is called off somewhere on its way."""
+        broker = self.anybody()
+        for change in (LEAVE, JOIN) * 3:
+            self.shards.begin(change, broker)
+            time.sleep(self.dice.uniform(0, 0.8))
+        self.shards.await_members(list(range(self.brokers.count)))
+
     # How it is done.
+
+    def leave_and_join(self, meanwhile) -> None:
+        broker = self.anybody()
+        for change, members in ((LEAVE, self.others(broker)), (JOIN, list(range(self.brokers.count)))):
+            self.shards.begin(change, broker)
+            meanwhile()
+            self.shards.await_members(members)
+
+    def fill(self, brokers) -> None:
+        """Producers may be refused meanwhile, and publishers blocked."""
+        with contextlib.ExitStack() as filled:
+            for broker in brokers:
+                filled.enter_context(self.brokers.disks[broker].full())
+            time.sleep(self.LASTS_S)
 
     def flip(self, broker: int) -> None:
         """The disk changes a byte of a closed segment. The broker finds it by itself, and has it from another again."""
@@ -153,6 +209,9 @@ class Faults:
                  lambda: described.append(self.brokers.described()) or (described[-1] and described[-1]["controller"] is not None))
         return described[-1]["controller"]
 
+    def anybody(self) -> int:
+        return self.dice.randrange(self.brokers.count)
+
     def others(self, broker: int) -> list[int]:
         return [b for b in range(self.brokers.count) if b != broker]
 
@@ -163,6 +222,7 @@ class Faults:
         for p in self.producing:
             p.measure()
         began, self.name = time.monotonic(), name
+        self.history.add("fault", name)
         getattr(self, name)()
         ended = time.monotonic()
         # Served again: an acknowledgement of every partition and of every queue that is newer than the fault.
@@ -173,9 +233,11 @@ class Faults:
             wait_for(f"{p.queue} confirms again after {name}", self.heal_s, lambda p=p: p.last_ack > ended)
         amqp = time.monotonic()
         wait_for(f"all replicas are in sync after {name}", self.heal_s, self.brokers.whole)
+        self.shards.compare()
+        self.history.add("heal")
         gap = max(max(p.gap) for p in self.producing)
         self.gaps.setdefault(name, []).append(gap)
-        print(f"{name:<18} {ended - began:5.1f} s; longest without an acknowledgement {gap:5.2f} s; all partitions "
+        print(f"{name:<20} {ended - began:5.1f} s; longest without an acknowledgement {gap:5.2f} s; all partitions "
               f"{kafka - ended:+5.1f} s, all queues {amqp - ended:+5.1f} s, in sync {time.monotonic() - ended:+5.1f} s; "
               f"{sum(p.acknowledged for p in self.producing)} records, "
               f"{', '.join(f'{p.confirmed} {p.queue}' for p in self.publishing)}", flush=True)
@@ -188,4 +250,6 @@ class Faults:
 
 
 EVERY = [name for name in vars(Faults) if name.startswith(("kill_", "pause_", "isolate_", "deaf_", "mute_", "cut_", "flip_"))]
-EVERY += ["bridge", "lossy"]
+# They need a file system for each broker.
+OF_DISKS = [name for name in vars(Faults) if name.startswith("disk_")]
+EVERY += ["bridge", "lossy", *OF_DISKS, *(name for name in vars(Faults) if name.startswith("member_"))]

@@ -226,19 +226,24 @@ class Working(Client):
         try:
             channel = connection.channel()
             channel.basic_qos(prefetch_count=SURE_AFTER)
-            for method, _, body in channel.consume(self.queue, inactivity_timeout=0.2):
+            for method, properties, body in channel.consume(self.queue, inactivity_timeout=0.2):
                 if method is not None:
                     n = int(body)
                     self.history.add("take", worker, self.queue, n, int(method.redelivered))
+                    if WORKED[self.queue] == "quorum":
+                        counts = ((properties.headers or {}).get(f"x-{of}-count", 0) for of in ("acquired", "delivery"))
+                        self.history.add("count", self.queue, n, *map(int, counts))
                     if self.dice.random() < 0.05:
+                        self.history.add("return", self.queue, n)
                         channel.basic_nack(method.delivery_tag)
                         continue
                     self.history.add("finish", self.queue, n)
                     channel.basic_ack(method.delivery_tag)
                     finished.append(n)
                 if len(finished) >= SURE_AFTER or (method is None and finished) or self.ended.is_set():
-                    # Answered behind them.
-                    channel.queue_declare(self.queue, passive=True)
+                    # Answered behind them; without consumers by a broker that has given up waiting for the queue.
+                    if not channel.queue_declare(self.queue, passive=True).method.consumer_count:
+                        finished = []
                     for n in finished:
                         self.history.add("settle", self.queue, n)
                     self.settled += len(finished)

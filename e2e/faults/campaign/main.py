@@ -2,13 +2,14 @@
 
 Runs three brokers, each in a network of its own; idempotent producers, readers, publishers with confirms on quorum and
 classic queues, and workers on half of those, which write down what they do and see. Meanwhile brokers are killed (SIGKILL), stopped (SIGSTOP) and cut off
-from each other in one direction or both, and their disks change bits. In the end everything is killed once more, started,
+from each other in one direction or both, their disks change bits, fill up and lose power, and they leave and join the shards
+of the quorum queues. In the end everything is killed once more, started,
 and read back. Fails when
 
 - the history breaks one of the checker's rules: an acknowledged record is lost, moved, twice or out of order, two clients
   saw different records at one offset, a reader skipped or went back, a confirmed message does not come out of its queue, or
-  comes again after its acknowledgement, or out of order,
-- replicas differ in a byte,
+  comes again after its acknowledgement, or out of order, or with a wrong count of its deliveries,
+- replicas differ in a byte, or the members of a shard in their state at one index,
 - the cluster does not serve while a minority is faulty, or again within --heal seconds of a fault,
 - a broker does not start by itself from what its death left, or does not find and mend what its disk changed."""
 
@@ -55,7 +56,7 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     clients = [*producing, *publishing, *working, *reading, Observing(brokers, history)]
     for client in clients:
         client.start()
-    inflicted = faults.Faults(brokers, clients, a.heal, dice)
+    inflicted = faults.Faults(brokers, history, clients, a.heal, dice)
     until = time.monotonic() + a.seconds
     try:
         wait_for("every partition acknowledges", a.heal, lambda: all(p.acknowledged > PARTITIONS for p in producing))
@@ -84,7 +85,8 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     wrong, events = checker.check(history.path)
     print(f"judged {sum(events.values())} events: {dict(sorted(events.items()))}")
     differing, compared = replicas.differences(brokers.directory / "data")
-    print(f"{compared} partitions compared byte by byte over {brokers.count} brokers")
+    print(f"{compared} partitions compared byte by byte over {brokers.count} brokers, "
+          f"members of shards found equal {inflicted.shards.compared} times")
     return wrong + differing + ([] if compared else ["no partition was compared"])
 
 
@@ -99,7 +101,7 @@ def tell(producing, publishing, working, found, delivered, inflicted, brokers) -
     print(f"{sum(map(len, inflicted.gaps.values()))} faults, {brokers.deaths} deaths; "
           "longest time in which some partition acknowledged nothing, in seconds:")
     for name, gaps in sorted(inflicted.gaps.items()):
-        print(f"  {name:<18} {len(gaps):3} times, median {statistics.median(gaps):5.2f}, worst {max(gaps):5.2f}")
+        print(f"  {name:<20} {len(gaps):3} times, median {statistics.median(gaps):5.2f}, worst {max(gaps):5.2f}")
 
 
 def arguments() -> argparse.Namespace:
@@ -124,7 +126,7 @@ def main() -> int:
     history = History(directory / "history")
     try:
         brokers.network.up()
-        brokers.configure()
+        brokers.configure(own_disks=any(name in faults.OF_DISKS for name in a.faults))
         wrong = campaign(brokers, history, a, random.Random(a.seed))
     except Failure as e:
         wrong = [str(e)]
@@ -134,6 +136,8 @@ def main() -> int:
         except Failure as e:
             wrong.append(str(e))
         brokers.network.down()
+        for disk in brokers.disks.values():
+            disk.unmount()
     if wrong:
         print("\n".join(f"FAILED: {w}" for w in wrong) + f"\n(seed {a.seed}; history, logs and data are in {directory})")
         return 1

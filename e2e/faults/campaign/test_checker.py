@@ -39,8 +39,8 @@ def history(dice: random.Random) -> list[str]:
     events += [f"deliver q {n}" for n in dice.sample(range(1, 20), 19)]
     events += [f"{event} w {n}" for n in range(1, 30) for event in ("publish", "confirm")]
     for n in range(1, 30):
-        events += [f"take one w {n} 0"]
-        events += [f"take two w {n} 1"] if dice.random() < 0.2 else []
+        events += [f"take one w {n} 0", f"count w {n} 0 0"]
+        events += [f"return w {n}", f"take two w {n} 1", f"count w {n} 1 0"] if dice.random() < 0.2 else []
         events += [f"finish w {n}", f"settle w {n}"]
     for partition, log in logs.items():
         events += [f"final {partition} {o} {producer} {n}" for o, (producer, n) in enumerate(log)]
@@ -195,6 +195,17 @@ class Planted(unittest.TestCase):
             i = pick(events, dice, "settle")
             return events + [f"take two w {events[i].split()[2]} 1"]
         self.each(spoil, "a message came again after its acknowledgement")
+
+    def test_a_delivery_is_not_counted(self):
+        self.each(lambda events, dice: events + [events[pick(events, dice, "count")]], "a delivery was not counted")
+
+    def test_a_return_is_counted_twice(self):
+        def spoil(events, dice):
+            i = pick(events, dice, "count")
+            _, queue, n, acquired, failed = events[i].split()
+            events[i] = f"count {queue} {n} {int(acquired) + 1} {failed}"
+            return events
+        self.each(spoil, "a return was counted that never was")
 
     def test_two_messages_change_places(self):
         def spoil(events, dice):

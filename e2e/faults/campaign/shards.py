@@ -1,0 +1,39 @@
+"""The shards of quorum queues, by the admin API: their members are changed, and compared."""
+
+from brokers import Brokers, Failure, wait_for
+
+JOIN, LEAVE = "PUT", "DELETE"
+
+
+class Shards:
+    """Those that carry a queue."""
+
+    def __init__(self, brokers: Brokers, heal_s: float):
+        self.brokers, self.heal_s = brokers, heal_s
+        self.ids = [shard["id"] for shard in brokers.asked("shards") if shard["queues"]]
+        self.compared = 0
+
+    def begin(self, change: str, broker: int) -> None:
+        for shard in self.ids:
+            wait_for(f"shard {shard} takes {change} of member {broker}", self.heal_s,
+                     lambda: self.brokers.asked(f"shards/{shard}/members/{broker}", change) is not None)
+
+    def await_members(self, members: list[int]) -> None:
+        def settled() -> list[int]:
+            return [s["id"] for s in self.brokers.asked("shards") or []
+                    if sorted(s["members"]) == members and s["joining"] is None and s["leaving"] is None]
+
+        wait_for(f"the members of the shards are {members}", self.heal_s, lambda: set(self.ids) <= set(settled()))
+
+    def compare(self) -> None:
+        for shard in self.ids:
+            wait_for(f"every member of shard {shard} tells its digest", self.heal_s, lambda: self.are_equal(shard))
+            self.compared += 1
+
+    def are_equal(self, shard: int) -> bool:
+        """False as long as some member does not say."""
+        told = self.brokers.asked(f"shards/{shard}/digests", "POST") or {"members": []}
+        digests = [member["digest"] for member in told["members"] if member["digest"]]
+        if len(set(digests)) > 1:
+            raise Failure(f"members of a shard differ at one index: {told}")
+        return len(digests) == self.brokers.count
