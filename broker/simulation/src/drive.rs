@@ -340,7 +340,8 @@ impl World {
             timing: Timing {
                 sync_ms: self.plan.sync_ms,
                 sync_bytes: 256 << 10,
-                sync_timeout_ms: 10_000,
+                // The very slowest syncs count as stalled.
+                sync_timeout_ms: 58,
             },
             watermarks: node.watermarks.clone(),
             damaged: false,

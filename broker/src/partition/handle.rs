@@ -255,8 +255,7 @@ impl Handle {
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 
-    /// What a leader's log has not may be in that of a successor that it has not heard of; what a follower's
-    /// has not, in its leader's.
+    /// What a leader's log has not may be in that of a successor that it has not heard of.
     fn unless_succeeded(&self, now: &Snapshot, read: &Read, error: ReadError) -> ReadError {
         let epoch = now.leader_epoch;
         match error {
@@ -268,10 +267,6 @@ impl Handle {
                     return ReadError::NotLeader { leader, epoch };
                 }
                 ReadError::Beyond { epoch, start, end }
-            }
-            ReadError::OffsetOutOfRange { start, .. } if read.offset >= start => {
-                let leader = now.leader;
-                ReadError::NotLeader { leader, epoch }
             }
             error => error,
         }

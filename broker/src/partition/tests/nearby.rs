@@ -20,11 +20,6 @@ async fn consumer_is_sent_to_a_follower_in_sync_and_back_when_that_has_left() {
     assert_eq!(follower.check_serves(true, None), Ok(()));
     let not_leader = |served| matches!(served, Err(ReadError::NotLeader { leader, .. }) if leader == Some(BrokerId(1)));
     assert!(not_leader(follower.check_serves(false, None)));
-    let beyond = follower.read(from(9, Limit::HighWatermark));
-    assert!(
-        not_leader(beyond.map(drop)),
-        "only the leader knows the end"
-    );
 
     cluster.fence(2).await;
     cluster.until(1, partition, |s| s.isr.len() == 1).await;
