@@ -465,3 +465,12 @@ async fn a_group_that_was_erased_begins_anew_below_what_it_had_purged() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn entries_that_are_carried_along_leave_room_for_the_one_that_waits() {
+    let dir = tempfile::tempdir().expect("directory");
+    // Two fill a file, and none is ever purged.
+    let len = FILE_BYTES * 2 / 5;
+    with_wal(dir.path(), async |wal| append(wal, 0..12, 1, len).await).await;
+    with_wal(dir.path(), async |wal| assert_eq!(terms(wal).len(), 12)).await;
+}

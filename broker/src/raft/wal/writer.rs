@@ -135,8 +135,8 @@ impl Writer {
             let (now, later) = rest.split_at(fitting);
             self.write(now)?;
             rest = later;
-            if !rest.is_empty() {
-                self.roll()?;
+            if let Some(next) = rest.first() {
+                self.roll(next.len())?;
                 if self.fitting(rest) == 0 {
                     return Err(io::Error::other(format!(
                         "a record is larger than a log file of {} bytes; raise millrace.wal.file.bytes",
@@ -148,19 +148,19 @@ impl Writer {
         Ok(())
     }
 
-    /// How many of the records fit into the active file beside its end mark.
+    /// Whether so many bytes fit into the active file beside its end mark.
+    fn has_room(&self, bytes: usize) -> bool {
+        self.active.at + (bytes + HEADER_BYTES) as u64 <= self.config.file_bytes as u64
+    }
+
+    /// How many of the records do.
     fn fitting(&self, records: &[Record]) -> usize {
-        let mut room = (self.config.file_bytes as u64)
-            .saturating_sub(self.active.at)
-            .saturating_sub(HEADER_BYTES as u64);
-        records
-            .iter()
-            .take_while(|record| {
-                let fits = record.len() as u64 <= room;
-                room = room.saturating_sub(record.len() as u64);
-                fits
-            })
-            .count()
+        let mut bytes = 0;
+        let fits = |record: &&Record| {
+            bytes += record.len();
+            self.has_room(bytes)
+        };
+        records.iter().take_while(fits).count()
     }
 
     /// One vectored write, one sync; then the indexes learn where their entries are.
@@ -205,8 +205,9 @@ impl Writer {
         Ok(())
     }
 
-    /// Ends the active file, begins the next, and frees what is no longer needed.
-    fn roll(&mut self) -> io::Result<()> {
+    /// Ends the active file, begins the next, and frees what is no longer needed. `wanted_bytes` of the next
+    /// are left for the record that waits.
+    fn roll(&mut self, wanted_bytes: usize) -> io::Result<()> {
         let sequence = self.active.sequence + 1;
         // Found room for first: a full disk must not leave an ended file without a next one.
         let spare = match self.spares.pop() {
@@ -226,7 +227,7 @@ impl Writer {
             file,
             at: 0,
         };
-        self.reclaim()?;
+        self.reclaim(wanted_bytes)?;
         self.provide()
     }
 
@@ -297,7 +298,7 @@ impl Writer {
     ///
     /// The indexes are ahead of the disk: the purge or truncation that frees a file may still wait to
     /// be written. So what they say when they are asked is made durable before a file goes.
-    fn reclaim(&mut self) -> io::Result<()> {
+    fn reclaim(&mut self, wanted_bytes: usize) -> io::Result<()> {
         loop {
             let Some(oldest) = self.files.read().keys().next().copied() else {
                 return Ok(());
@@ -324,13 +325,13 @@ impl Writer {
                         live.push(found.record(*group)?);
                     }
                 }
-                if self.fitting(&live) < live.len() {
+                if !self.has_room(bytes_of(&live) + wanted_bytes) {
                     // Nearly all of it is live: snapshots are late, let the log grow meanwhile.
                     return Ok(());
                 }
                 self.write(&live)?;
             } else {
-                if self.fitting(&state) < state.len() {
+                if !self.has_room(bytes_of(&state) + wanted_bytes) {
                     // Tried again in the next file.
                     return Ok(());
                 }
