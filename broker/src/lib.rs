@@ -8,6 +8,8 @@ pub mod amqp;
 mod clock;
 pub mod config;
 pub mod coordinator;
+#[cfg(test)]
+mod dice;
 mod disk;
 pub mod kafka;
 pub mod leaders;

@@ -20,6 +20,10 @@ use super::{
 };
 use crate::peer::{self, Address, Identity, Mesh, Service};
 
+mod invariants;
+mod ledger;
+mod lossy;
+
 /// Answers each command with its length. After one that begins with `bad` no snapshot can be taken.
 #[derive(Default)]
 struct Lengths {

@@ -7,6 +7,7 @@ use machine::queue::{Resolution, Version};
 use machine::value::Value;
 
 use super::*;
+use crate::dice::Dice;
 use crate::queue::Message;
 use crate::queue::quorum::parking::Resolve;
 
@@ -15,21 +16,6 @@ const SEEDS: u64 = 60;
 const ENTRIES: u64 = 60;
 const QUEUES: u64 = 3;
 const SESSIONS: u64 = 3;
-
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 ^= self.0 >> 12;
-        self.0 ^= self.0 << 25;
-        self.0 ^= self.0 >> 27;
-        (self.0.wrapping_mul(0x2545_f491_4f6c_dd1d) >> 33) % bound
-    }
-
-    fn some(&mut self, chance: u64) -> bool {
-        self.below(chance) == 0
-    }
-}
 
 struct Member {
     shard: Shard,
