@@ -203,7 +203,7 @@ impl Queues {
             parts.metrics.clone(),
             parts.dir.join("shards"),
         ));
-        let syncer = sync::Syncer::start(links.clone())?;
+        let syncer = sync::Syncer::start(links.clone(), &dir)?;
         let (mut inboxes, mut threads) = (Vec::new(), Vec::new());
         for index in 0..links.config().drivers.max(1) {
             let context = classic::Context {

@@ -6,6 +6,7 @@
 mod attached;
 mod calls;
 mod events;
+mod gathered;
 mod publishes;
 mod reading;
 #[cfg(test)]
@@ -32,6 +33,7 @@ use crate::clock::now;
 use attached::Attached;
 pub use calls::{Attaching, Caller};
 pub use events::Events;
+use gathered::Gathered;
 use publishes::{Open, Publishes};
 
 /// Bytes that may come in one buffer with a message: one read of a front and one frame. A message that a
@@ -149,12 +151,6 @@ pub(super) struct Shared {
     consumers: Mutex<BTreeMap<u32, Attached>>,
     publishes: Mutex<Publishes>,
     inflight: Arc<Inflight>,
-}
-
-struct Gathered {
-    host: Host,
-    requests: Vec<Request>,
-    bytes: usize,
 }
 
 /// What `Events` has to know of a consumer for one batch.
@@ -392,10 +388,7 @@ impl Session {
             op,
         };
         match self.gathered.iter_mut().find(|g| g.host == host) {
-            Some(gathered) => {
-                gathered.requests.push(request);
-                gathered.bytes += bytes;
-            }
+            Some(gathered) => gathered.push(request, bytes),
             None => self.gathered.push(Gathered {
                 host,
                 requests: vec![request],

@@ -2,16 +2,20 @@
 //! round, then says so to the publishers. No timer: a round begins when the one before is over.
 
 use std::collections::HashMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, SendError, Sender};
 use std::thread;
 
-use commitlog::SyncTask;
+use commitlog::{FileSystem, SyncTask};
 
 use super::classic::Input;
 use super::links::Links;
 use super::outbox::Outbox;
 use super::protocol::{QueueId, SessionKey};
+
+/// So many logs of one round are synced with one call, as those of a fan-out are.
+const TOGETHER_MIN: usize = 6;
 
 /// One log to sync, and the publishes that wait for it.
 pub(crate) struct Job {
@@ -32,11 +36,13 @@ pub(crate) struct Unsynced {
 pub(crate) struct Syncer(Sender<Job>);
 
 impl Syncer {
-    pub(crate) fn start(links: Arc<Links>) -> std::io::Result<Self> {
+    /// For the logs below `dir`, which must be there.
+    pub(crate) fn start(links: Arc<Links>, dir: &Path) -> std::io::Result<Self> {
+        let file_system = FileSystem::holding(dir)?;
         let (sender, jobs) = mpsc::channel();
         thread::Builder::new()
             .name("queue-sync".to_owned())
-            .spawn(move || run(&jobs, &links))?;
+            .spawn(move || run(&jobs, &links, &file_system))?;
         Ok(Self(sender))
     }
 
@@ -46,18 +52,27 @@ impl Syncer {
     }
 }
 
-fn run(jobs: &Receiver<Job>, links: &Links) {
+fn run(jobs: &Receiver<Job>, links: &Links, file_system: &FileSystem) {
     while let Ok(first) = jobs.recv() {
         let mut outbox = Outbox::default();
         let round = std::iter::once(first).chain(jobs.try_iter());
-        for job in gather(round) {
-            match job.task.run() {
+        let round = gather(round).into_iter();
+        let (tasks, owners): (Vec<_>, Vec<_>) = round
+            .map(|job| (job.task, (job.queue, job.waiting)))
+            .unzip();
+        let outcomes = if tasks.len() >= TOGETHER_MIN && file_system.is_synced_whole() {
+            commitlog::run_all(tasks, file_system)
+        } else {
+            tasks.into_iter().map(SyncTask::run).collect()
+        };
+        for ((queue, waiting), outcome) in owners.into_iter().zip(outcomes) {
+            match outcome {
                 Ok(_) => {
-                    for unsynced in job.waiting {
+                    for unsynced in waiting {
                         outbox.confirm(unsynced.session, unsynced.publish);
                     }
                 }
-                Err(error) => not_synced(links, job.queue, job.waiting, error, &mut outbox),
+                Err(error) => not_synced(links, queue, waiting, error, &mut outbox),
             }
         }
         links.answer(&mut outbox);

@@ -5,7 +5,8 @@
 //!
 //! In a sorted map all patterns that begin with the same words are neighbours, so it is a tree of words too:
 //! the node of `a.*` are the patterns from `a.*.` on. A search goes only into nodes whose words the
-//! key can begin with, and into each once, whatever `#` there are on the way.
+//! key can begin with, and into each once, whatever `#` there are on the way. A node with few patterns is not
+//! searched: each is tried.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -15,6 +16,8 @@ use imbl::OrdMap;
 
 const ONE: &str = "*";
 const MANY: &str = "#";
+/// To try so many patterns costs less than to look for the three words that can follow.
+const FEW: usize = 2;
 
 /// What is kept under the patterns that match `key`.
 pub(super) fn matching<'a, P, T>(patterns: &'a OrdMap<P, T>, key: &str) -> Vec<&'a T>
@@ -36,8 +39,14 @@ where
                 found.extend(patterns.get(pattern.as_str()));
             }
             pattern.push('.');
-            if has_node(patterns, &pattern) {
+            let below: Vec<_> = below(patterns, &pattern).take(FEW + 1).collect();
+            if below.len() > FEW {
                 nodes.push((pattern, taken));
+            } else {
+                let matching = below
+                    .into_iter()
+                    .filter(|(rest, _)| takes_all(rest, &words, &taken));
+                found.extend(matching.map(|(_, kept)| kept));
             }
         }
     }
@@ -63,10 +72,30 @@ fn steps<'a>(words: &[&'a str], taken: &[usize]) -> BTreeMap<&'a str, Vec<usize>
     steps
 }
 
-fn has_node<P: Ord + Borrow<str>, T>(patterns: &OrdMap<P, T>, beginning: &str) -> bool {
-    let from = (Bound::Included(beginning), Bound::Unbounded);
-    let first = patterns.range::<_, str>(from).next();
-    first.is_some_and(|(pattern, _)| pattern.borrow().starts_with(beginning))
+/// The patterns of a node, each without what they begin with.
+fn below<'a, P: Ord + Borrow<str>, T>(
+    patterns: &'a OrdMap<P, T>,
+    node: &str,
+) -> impl Iterator<Item = (&'a str, &'a T)> {
+    let from = patterns.range::<_, str>((Bound::Included(node), Bound::Unbounded));
+    from.map_while(move |(pattern, kept)| Some((pattern.borrow().strip_prefix(node)?, kept)))
+}
+
+/// Whether the `rest` of a pattern can take all words of the key that its beginning has not `taken`.
+fn takes_all(rest: &str, words: &[&str], taken: &[usize]) -> bool {
+    let mut taken = taken.to_vec();
+    for wanted in rest.split('.') {
+        match taken.first() {
+            None => return false,
+            Some(least) if wanted == MANY => taken = (*least..=words.len()).collect(),
+            Some(_) => taken.retain_mut(|from| {
+                let word = words.get(*from);
+                *from += 1;
+                word.is_some_and(|word| wanted == ONE || wanted == *word)
+            }),
+        }
+    }
+    taken.last() == Some(&words.len())
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

@@ -26,7 +26,7 @@ const SESSION: SessionKey = SessionKey {
 fn context(dir: &Path) -> Context {
     let links = Arc::new(Links::new(HERE, Config::default(), None));
     Context {
-        syncer: Syncer::start(links.clone()).unwrap(),
+        syncer: Syncer::start(links.clone(), dir).unwrap(),
         links,
         metrics: Metrics::default(),
         dir: dir.to_owned(),
