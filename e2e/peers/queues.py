@@ -25,6 +25,7 @@ def through(server, kind: str, size: int, records: int, *more: object) -> dict:
 
 def classic(server, scale: float) -> dict:
     found = {f"A1 classic durable {size} B": through(server, "classic", size, int(200_000 * scale)) for size in (100, 1000)}
+    found["A1 through amqp091-go, 100 B"] = through(server, "classic", 100, int(100_000 * scale), "-library")
     paced = abench(server, "latency", "-type", "classic", "-queue", "paced", "-size", 100, "-rate", 5000, "-duration", "10s")
     found["A1 classic durable at 5000/s"] = {"confirm p99 ms": paced["confirm"]["p99_ms"], "end to end p99 ms": paced["e2e"]["p99_ms"]}
     return found

@@ -14,6 +14,10 @@ import (
 // publish sends n messages to queue i. Confirms arrive in order (the library re-sequences them), so a
 // counter and a ring of send times are enough.
 func publish(ctx context.Context, i int, n int64) (lat []int64, nacks int64) {
+	if name := qn(i); !*library {
+		dialWire(i).publishAll("", n, func(int64) string { return name })
+		return
+	}
 	c, ch := chanOn(i)
 	defer c.Close()
 	die(ch.Confirm(false))
@@ -80,6 +84,11 @@ func doPublish(ctx context.Context) {
 }
 
 func consume(ctx context.Context, i int, want int64, got *atomic.Int64) {
+	if !*library {
+		dialWire(i).subscribe(qn(i)).settleAll(want, basicAck)
+		got.Add(want)
+		return
+	}
 	c, ch := chanOn(i)
 	defer c.Close()
 	die(ch.Qos(*prefetch, 0, false))

@@ -2,11 +2,9 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -19,79 +17,28 @@ func declareExchange(ch *amqp.Channel, kind string) {
 	die(ch.ExchangeDeclare(exchange, kind, true, false, false, false, nil))
 }
 
-// onKey publishes n messages with confirms, each with the key that it is given.
-func onKey(ctx context.Context, n int64, key func(k int64) string) {
-	c, ch := chanOn(0)
-	defer c.Close()
-	die(ch.Confirm(false))
-	confirms := ch.NotifyPublish(make(chan amqp.Confirmation, *window+16))
-	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
-	open := make(chan struct{}, *window)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for k := int64(0); k < n; k++ {
-			if confirm, ok := <-confirms; !ok || !confirm.Ack {
-				die(fmt.Errorf("not confirmed: %v", <-closed))
-			}
-			<-open
-		}
-	}()
-	bodies := payloads(*size)
-	for k := int64(0); k < n; k++ {
-		open <- struct{}{}
-		die(ch.PublishWithContext(ctx, exchange, key(k), false, false, msg(bodies[int(k)&1023])))
-	}
-	<-done
-}
-
 // doFanout: every message goes to all queues, whose consumers share eight connections.
 func doFanout(ctx context.Context) {
 	setup(true)
 	c, ch := chanOn(0)
 	defer c.Close()
 	declareExchange(ch, "fanout")
-	ctx, cancel := context.WithTimeout(ctx, *timeout)
-	defer cancel()
 	var wg sync.WaitGroup
-	var got atomic.Int64
-	want := *records * int64(*queues)
-	all := make(chan struct{})
 	for part := 0; part < 8; part++ {
-		c, ch := chanOn(part)
-		defer c.Close()
-		die(ch.Qos(*prefetch, 0, false))
+		var names []string
 		for i := part; i < *queues; i += 8 {
 			die(ch.QueueBind(qn(i), "", exchange, false, nil))
-			deliveries, err := ch.Consume(qn(i), "", false, false, false, false, nil)
-			die(err)
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
-				for {
-					select {
-					case d, ok := <-deliveries:
-						if !ok {
-							return
-						}
-						die(d.Ack(false))
-						if got.Add(1) == want {
-							close(all)
-						}
-					case <-all:
-						return
-					case <-ctx.Done():
-						return
-					}
-				}
-			}()
+			names = append(names, qn(i))
 		}
+		consumer := dialWire(part).subscribe(names...)
+		wg.Add(1)
+		go func() { defer wg.Done(); consumer.settleAll(*records*int64(len(names)), basicAck) }()
 	}
 	start := now()
-	onKey(ctx, *records, func(int64) string { return "" })
+	dialWire(0).publishAll(exchange, *records, func(int64) string { return "" })
 	wg.Wait()
 	seconds := float64(now()-start) / 1e9
-	emit(map[string]any{"queues": *queues, "records": *records, "missing": want - got.Load(), "seconds": r3(seconds), "deliveries_s": int64(float64(got.Load()) / seconds)})
+	emit(map[string]any{"queues": *queues, "records": *records, "seconds": r3(seconds), "deliveries_s": int64(float64(*records*int64(*queues)) / seconds)})
 	teardown()
 }
 
@@ -108,7 +55,7 @@ func doRoutes(ctx context.Context) {
 	_, err := ch.QueueDeclarePassive(qn(0), true, false, false, false, nil)
 	die(err)
 	start := now()
-	onKey(ctx, *records, func(k int64) string {
+	dialWire(0).publishAll(exchange, *records, func(k int64) string {
 		return fmt.Sprintf("region-%d.shop-%d.orders.new", k*7919%int64(*bindings), k)
 	})
 	seconds := float64(now()-start) / 1e9
@@ -137,29 +84,10 @@ func doReject(ctx context.Context) {
 	die(err)
 	_, _ = publish(ctx, 0, *records)
 	start := now()
-	consumeAll := func(name string, settle func(amqp.Delivery) error) error {
-		c, ch := chanOn(0)
-		defer c.Close()
-		die(ch.Qos(*prefetch, 0, false))
-		deliveries, err := ch.Consume(name, "", false, false, false, false, nil)
-		die(err)
-		for k := int64(0); k < *records; k++ {
-			select {
-			case d, ok := <-deliveries:
-				if !ok {
-					return errors.New("consumer closed")
-				}
-				die(settle(d))
-			case <-ctx.Done():
-				return fmt.Errorf("%s: %d of %d came", name, k, *records)
-			}
-		}
-		return ch.Close()
-	}
-	rejected := make(chan error, 1)
-	go func() { rejected <- consumeAll(*queue, func(d amqp.Delivery) error { return d.Reject(false) }) }()
-	die(consumeAll(dead, func(d amqp.Delivery) error { return d.Ack(false) }))
-	die(<-rejected)
+	rejected := make(chan struct{})
+	go func() { defer close(rejected); dialWire(0).subscribe(*queue).settleAll(*records, basicReject) }()
+	dialWire(0).subscribe(dead).settleAll(*records, basicAck)
+	<-rejected
 	seconds := float64(now()-start) / 1e9
 	emit(map[string]any{"type": *qtype, "records": *records, "seconds": r3(seconds), "msgs_s": int64(float64(*records) / seconds)})
 }

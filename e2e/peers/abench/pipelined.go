@@ -1,0 +1,70 @@
+package main
+
+import "fmt"
+
+// publishAll sends n messages, -window of them ahead of their confirms, and closes. A nack ends the program.
+func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) {
+	w.ask(1, confirmSelect, []byte{0})
+	bodies := payloads(*size)
+	// Of all properties only the delivery mode.
+	header := append(be.AppendUint64([]byte{0, 60, 0, 0}, uint64(*size)), 0x10, 0, msg(nil).DeliveryMode)
+	var arguments []byte
+	// Confirms may overtake each other.
+	confirmed := make([]bool, n+1)
+	for sent, done := int64(0), int64(0); done < n; {
+		for ; sent < min(n, done+int64(*window)); sent++ {
+			arguments = append(shortString(shortString(append(arguments[:0], 0, 0), exchange), key(sent)), 0)
+			w.say(1, basicPublish, arguments)
+			w.put(headerFrame, 1, header, nil)
+			for body := bodies[int(sent)%len(bodies)]; len(body) > 0; {
+				part := min(len(body), frameMax-frameHead-1)
+				w.put(bodyFrame, 1, body[:part], nil)
+				body = body[part:]
+			}
+		}
+		ack := w.await(basicAck)
+		tag := int64(be.Uint64(ack))
+		confirmed[tag-1] = true
+		if multiple := ack[8]&1 == 1; multiple {
+			done = max(done, tag)
+		}
+		for confirmed[done] {
+			done++
+		}
+	}
+	w.close()
+}
+
+// subscribe begins to consume from the queues, with -prefetch for each.
+func (w *wire) subscribe(queues ...string) *wire {
+	const noWait = 1 << 3
+	w.ask(1, basicQos, append(be.AppendUint16(make([]byte, 4), uint16(*prefetch)), 0))
+	for _, queue := range queues {
+		w.say(1, basicConsume, append(shortString(shortString([]byte{0, 0}, queue), queue), noWait, 0, 0, 0, 0))
+	}
+	return w
+}
+
+// settleAll takes n deliveries, answers each by basicAck or basicReject (or with -multiple some for all), and closes.
+func (w *wire) settleAll(n int64, answer uint32) {
+	var arguments [9]byte
+	every := int64(1)
+	if answer == basicAck && *multiple > 1 {
+		every, arguments[8] = int64(*multiple), 1
+	}
+	for k := int64(1); k <= n; k++ {
+		deliver := w.await(basicDeliver)
+		copy(arguments[:8], deliver[1+int(deliver[0]):])
+		left := int(be.Uint64(w.frame(headerFrame)[4:]))
+		if left != *size {
+			die(fmt.Errorf("a body of %d bytes came, not of %d", left, *size))
+		}
+		for left > 0 {
+			left -= len(w.frame(bodyFrame))
+		}
+		if k%every == 0 || k == n {
+			w.say(1, answer, arguments[:])
+		}
+	}
+	w.close()
+}
