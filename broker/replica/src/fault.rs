@@ -22,12 +22,15 @@ const LOOK_AGAIN_MS: i64 = 1000;
 pub struct Fault {
     /// When to look for room; `None` when that is not what is missing.
     look_at_ms: Option<i64>,
+    /// Nothing is known to be wrong with the log: a sync takes long.
+    is_stall: bool,
 }
 
 impl Fault {
     pub fn of(error: &Error, now_ms: i64) -> Self {
         Self {
             look_at_ms: error.is_out_of_space().then_some(now_ms + LOOK_AGAIN_MS),
+            is_stall: false,
         }
     }
 
@@ -92,19 +95,36 @@ impl Local {
         }
         let look_at_ms = Some(now_ms + LOOK_AGAIN_MS);
         self.sync.overdue_ms = look_at_ms;
-        let in_sync = self.machine.membership().in_sync.iter();
-        let others = in_sync.filter(|id| **id != self.this).count();
-        if self.fault.is_some() || others < self.machine.required() {
+        if self.fault.is_some() || !self.others_suffice() {
             return Vec::new();
         }
         let why = "a sync takes longer than millrace.log.sync.timeout.ms";
         tracing::error!(partition = %self.partition, "replica is offline until its disk answers: {why}");
-        self.fault = Some(Fault { look_at_ms });
+        self.fault = Some(Fault {
+            look_at_ms,
+            is_stall: true,
+        });
         self.discard_staged();
         let mut effects = vec![Effect::Failed];
         extend(&mut effects, self.machine.fail(why, now_ms));
         effects.push(Effect::Follow);
         effects
+    }
+
+    /// Stays after all when others have left first, as they do where all share the storage that stalls. The
+    /// resignation among `effects` is taken back; earlier ones are of a partition epoch that is over.
+    pub(crate) fn stay_if_needed(&mut self, effects: &mut Vec<Effect>, now_ms: i64) {
+        let is_stalled = self.fault.as_ref().is_some_and(|fault| fault.is_stall);
+        let is_in_sync = self.machine.membership().in_sync.contains(&self.this);
+        if is_stalled && is_in_sync && !self.others_suffice() && !self.log.is_poisoned() {
+            effects.retain(|effect| !matches!(effect, Effect::Resign { .. }));
+            effects.extend(self.go_on(now_ms));
+        }
+    }
+
+    fn others_suffice(&self) -> bool {
+        let in_sync = self.machine.membership().in_sync.iter();
+        in_sync.filter(|id| **id != self.this).count() >= self.machine.required()
     }
 
     /// Goes on if the fault is over.
@@ -131,6 +151,10 @@ impl Local {
             self.fault = Some(Fault::of(&error, now_ms));
             return Vec::new();
         }
+        self.go_on(now_ms)
+    }
+
+    fn go_on(&mut self, now_ms: i64) -> Vec<Effect> {
         self.fault = None;
         tracing::info!(partition = %self.partition, "replica is back");
         let ends = self.ends();

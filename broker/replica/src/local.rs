@@ -188,6 +188,7 @@ impl Local {
         let mut effects = self.write(now_ms);
         self.rules = rules;
         extend(&mut effects, self.machine.agree(rules, membership, now_ms));
+        self.stay_if_needed(&mut effects, now_ms);
         effects.push(Effect::Follow);
         effects
     }

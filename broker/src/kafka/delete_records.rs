@@ -24,11 +24,12 @@ impl Serve for Request {
     async fn serve(self, call: Call) -> Answer<Response> {
         let image = call.front.metadata.image();
         let patience = Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default());
+        let deadline = tokio::time::Instant::now() + patience;
         let mut topics = Vec::with_capacity(self.topics.len());
         for topic in self.topics {
             let partitions = topic.partitions.iter().map(|asked| async {
                 let deleted = delete(&call.front, &image, &topic.name, asked);
-                let deleted = tokio::time::timeout(patience, deleted).await;
+                let deleted = tokio::time::timeout_at(deadline, deleted).await;
                 line(asked, deleted.unwrap_or(Err(ErrorCode::RequestTimedOut)))
             });
             let partitions = join_all(partitions).await;

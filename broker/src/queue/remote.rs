@@ -19,6 +19,7 @@ mod tests;
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
@@ -47,6 +48,9 @@ pub(crate) use self::shards::Shards;
 const FRAME_BATCHES_MAX: usize = 1_024;
 /// Bytes of publishes that a link puts into one frame; a larger batch goes alone.
 const FRAME_BYTES_MAX: usize = 1 << 20;
+
+/// How long a member may take to come to the entry of a digest.
+const DIGEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Answer to a frame that could not be read, and had no effect. Others are answered with nothing.
 const MALFORMED: &[u8] = b"malformed";
@@ -243,7 +247,9 @@ impl Remote {
         broker_link::lost(&self.0.links, broker);
         for (host, link) in self.0.to_hosts.lock().iter() {
             if let Host::Shard(shard) = host
-                && self.shard_leader(*shard).is_none()
+                && self
+                    .shard_leader(*shard)
+                    .is_none_or(|leader| leader == broker)
             {
                 // It may have led. Who does not carry the shard hears by nobody else of who does next, and what
                 // was on its way to consumers here would be theirs for ever.
@@ -320,9 +326,8 @@ impl Handler for Remote {
             }
             Ok(Frame::Digest(shard, index)) => {
                 let shards = self.0.shards.clone();
-                let bound = self.0.mesh.call_timeout();
                 async move {
-                    let digest = timeout(bound, shards.digest(shard, index)).await;
+                    let digest = timeout(DIGEST_TIMEOUT, shards.digest(shard, index)).await;
                     digest.ok().flatten().unwrap_or_default()
                 }
                 .boxed()

@@ -172,7 +172,7 @@ impl Formation {
                     }
                 }
             }
-            // Nor one that was named by a member which had not heard of its removal yet.
+            // A member that lags may have named a voter that is removed, and dead.
             if !memberships.is_empty() {
                 let named = memberships.concat();
                 voters.retain(|id| members.voters.contains(id) || named.contains(id));

@@ -1,9 +1,9 @@
 //! Who may vote in a group, changed while it runs: one voter more or one fewer, by joint consensus.
 //!
 //! A broker is made a voter only when it is a candidate: it names itself among the voters in its
-//! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it may have voted, and comes
-//! back as [`super::rejoin`] says. It asks the voters that it was configured with, and those whom these
-//! name: the configuration may be older than the membership.
+//! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it
+//! may have voted, and comes back as [`super::rejoin`] says. It asks the voters that it was
+//! configured with, and those whom these name: the configuration may be older than the membership.
 //!
 //! ```text
 //! answer: candidate u8, count u32, (id u64, host len u32 bytes, port u16)*

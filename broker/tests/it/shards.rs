@@ -1,6 +1,8 @@
 //! Members of a shard come and go while its queues are used.
 
 use std::ops::Range;
+use std::path::Path;
+use std::time::Duration;
 
 use amqp_wire::method::{Method, basic, confirm, queue};
 use amqp_wire::{Properties, Table};
@@ -73,7 +75,7 @@ fn admin(cluster: &Cluster) -> Admin {
 
 async fn grow(admin: &Admin, broker: i32) {
     admin.add_member(SHARD, broker).await.unwrap();
-    timeout(LONG, admin.await_members(SHARD))
+    timeout(LONG, admin.await_member(SHARD, broker, true))
         .await
         .unwrap()
         .unwrap();
@@ -81,10 +83,20 @@ async fn grow(admin: &Admin, broker: i32) {
 
 async fn shrink(admin: &Admin, broker: i32) {
     admin.remove_member(SHARD, broker).await.unwrap();
-    timeout(LONG, admin.await_members(SHARD))
+    timeout(LONG, admin.await_member(SHARD, broker, false))
         .await
         .unwrap()
         .unwrap();
+}
+
+/// Nobody is told of it.
+async fn await_file(path: &Path, exists: bool) {
+    let looking = async {
+        while path.exists() != exists {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(LONG, looking).await.unwrap();
 }
 
 /// The digest that all members have, who are those.
@@ -104,6 +116,8 @@ async fn a_queue_moves_to_a_new_broker_and_back_while_it_is_published_to() {
     let mut client = connect(&cluster, 0).await;
     publish(&mut client, 0..500).await;
     let before = digest_of(&admin, &[0, 1, 2]).await;
+    let bodies = cluster.data_dir(0).join(format!("shards/{SHARD}"));
+    await_file(&bodies, true).await;
     let added = cluster.enlarge();
     cluster.start_broker(added).await;
     cluster.all_in().await;
@@ -115,6 +129,7 @@ async fn a_queue_moves_to_a_new_broker_and_back_while_it_is_published_to() {
     };
     tokio::join!(moving, publish(&mut client, 500..1_000));
     assert_ne!(digest_of(&admin, &[3]).await, before);
+    await_file(&bodies, false).await;
 
     grow(&admin, 0).await;
     cluster.stop_broker(1).await;

@@ -10,7 +10,9 @@ class Shards:
 
     def __init__(self, brokers: Brokers, heal_s: float):
         self.brokers, self.heal_s = brokers, heal_s
-        self.ids = [shard["id"] for shard in brokers.asked("shards") if shard["queues"]]
+        self.ids: list[int] = []
+        wait_for("some shard carries a queue", heal_s,
+                 lambda: self.ids.extend(s["id"] for s in brokers.asked("shards") or [] if s["queues"]) or self.ids)
         self.compared = 0
 
     def begin(self, change: str, broker: int) -> None:

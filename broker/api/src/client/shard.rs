@@ -21,15 +21,18 @@ impl Admin {
         self.member(Method::DELETE, shard, broker).await
     }
 
-    /// Waits until nobody joins or leaves the shard, for as long as that takes.
-    pub async fn await_members(&self, shard: u32) -> Result<(), Error> {
+    /// Waits until a broker has joined the shard, or left it, for as long as that takes.
+    pub async fn await_member(
+        &self,
+        shard: u32,
+        broker: i32,
+        is_member: bool,
+    ) -> Result<(), Error> {
+        let is_done = |s: &Shard| {
+            s.id == shard && !s.is_changing() && s.members.contains(&broker) == is_member
+        };
         let mut index = 0;
-        while self
-            .shards()
-            .await?
-            .iter()
-            .any(|s| s.id == shard && s.is_changing())
-        {
+        while !self.shards().await?.iter().any(is_done) {
             index = self.changes(index, REQUEST_TIMEOUT).await?.index;
         }
         Ok(())

@@ -139,6 +139,11 @@ fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
     let (id, target) = (shard.id, change.applied_to(&shard.members));
     let down = target.iter().filter(|member| !image.is_active(**member));
     let down: Vec<BrokerId> = down.copied().collect();
+    let up = shard
+        .members
+        .iter()
+        .filter(|member| image.is_active(**member))
+        .count();
     let why = match (change, down.first()) {
         (Change::Add(broker), _) if !image.brokers.contains_key(&broker) => {
             return Err(Refusal::BrokerNotRegistered(broker));
@@ -156,6 +161,18 @@ fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
         (Change::Remove(broker), Some(member)) if down.len() * 2 >= target.len() => format!(
             "shard {id} would have no majority without broker {broker}; start or remove member {member} first"
         ),
+        // One that drains still votes.
+        (Change::Remove(broker), _)
+            if up * 2 <= shard.members.len()
+                && image
+                    .brokers
+                    .get(&broker)
+                    .is_none_or(|broker| broker.fenced) =>
+        {
+            format!(
+                "shard {id} has no majority that could agree to it; start broker {broker} first"
+            )
+        }
         _ => return Ok(()),
     };
     Err(Refusal::InvalidReplicaAssignment(why))

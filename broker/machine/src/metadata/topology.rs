@@ -268,8 +268,7 @@ fn has_room(image: &Image, queue: &Queue) -> Result<(), Refusal> {
 
 /// Whether `command` would bring the shards, or the topic of an exchange that remembers, into being before the brokers
 /// are there to carry them. Their members are chosen once, and stay unless somebody moves them:
-/// `expected` brokers, as far as they need so many,
-/// should have registered.
+/// `expected` brokers, as far as they need so many, should have registered.
 pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool {
     let chooses = match command {
         Command::DeclareQueue { quorum: true, .. } => image.shards.is_empty(),

@@ -52,7 +52,7 @@ fn agreed(leader: i32, epoch: i32, in_sync: &[i32]) -> Membership {
         leader: Some(BrokerId(leader)),
         leader_epoch: Epoch(epoch),
         partition_epoch: epoch,
-        replicas: ids(&[1, 2]),
+        replicas: ids(&[1, 2, 3]),
         in_sync: ids(in_sync),
         ..Membership::default()
     }
@@ -176,4 +176,19 @@ fn replica_that_is_needed_goes_on_though_its_sync_stalls() {
     let (mut local, _task) = syncing(directory.path(), &[2]);
     assert!(!resigns(&mut local, 20_000));
     assert!(local.fault().is_none());
+}
+
+#[test]
+fn replica_that_was_giving_way_stays_when_another_has_left_first() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut local, _task) = syncing(directory.path(), &[1, 2, 3]);
+    assert!(resigns(&mut local, 10_100));
+    let rules = Rules {
+        in_sync_min: 2,
+        ..RULES
+    };
+    let effects = local.assign(agreed(1, 1, &[1, 2]), rules, None, 10_200);
+    assert!(!effects.iter().any(|e| matches!(e, Effect::Resign { .. })));
+    assert!(!resigns(&mut local, 20_000));
+    assert_eq!(local.followed(), Some(BrokerId(1)));
 }

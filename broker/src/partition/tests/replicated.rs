@@ -187,6 +187,8 @@ async fn deleted_records_go_on_followers_too() {
     let follower = cluster
         .until(2, partition, |s| s.high_watermark == Offset(4))
         .await;
+    let early = futures::FutureExt::now_or_never(leader.deleted_in_sync(Offset(3)));
+    assert_eq!(early, None);
     assert_eq!(leader.delete_records(Offset(3)).await, Ok(Offset(3)));
     assert!(matches!(
         leader.delete_records(Offset(5)).await,
@@ -195,7 +197,7 @@ async fn deleted_records_go_on_followers_too() {
     leader.deleted_in_sync(Offset(3)).await.unwrap();
     assert_eq!(follower.status().log_start, Offset(3));
 
-    // One that is gone is waited for as long as it counts as in sync.
+    // One that is gone is not waited for once it is out of sync.
     cluster.disconnect(2);
     leader.delete_records(Offset(4)).await.unwrap();
     let (deleted, _) = tokio::join!(leader.deleted_in_sync(Offset(4)), cluster.fence(2));

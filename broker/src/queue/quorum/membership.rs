@@ -20,15 +20,18 @@ use tokio::sync::watch;
 
 use super::command::Command;
 use crate::clock::sleep;
+use crate::metadata::Unavailable;
 use crate::peer::Mesh;
 use crate::queue::links::Links;
-use crate::raft::{Group, Status};
+use crate::raft::{Group, ProposeError, Status};
 
 #[cfg(test)]
 mod tests;
 
 /// Between two steps; also how far behind a member may be that counts as caught up.
 const PAUSE: Duration = Duration::from_millis(100);
+/// After a step that has not come about, at most: each try writes to two logs, perhaps of a disk that is full.
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
@@ -42,6 +45,15 @@ enum Step {
     RemoveVoter,
     RemoveLearner,
     End,
+}
+
+/// Why a step has not come about.
+#[derive(Debug, thiserror::Error)]
+enum NotTaken {
+    #[error(transparent)]
+    Metadata(#[from] Unavailable),
+    #[error(transparent)]
+    Shard(#[from] ProposeError),
 }
 
 /// What the leader does next. `current` are the members that are there and have caught up, itself among them.
@@ -80,6 +92,7 @@ impl Membership {
     pub(crate) async fn run(self, mut images: watch::Receiver<Arc<Image>>) {
         let this = Some(self.links.broker());
         let mut leader = self.group.leader();
+        let mut backoff = PAUSE;
         while images
             .wait_for(|image| self.asked(image).is_some())
             .await
@@ -90,7 +103,7 @@ impl Membership {
                 biased;
                 // What it has made sure of holds for one leadership.
                 _ = leader.changed() => {}
-                _ = self.step() => {}
+                () = self.step(&mut backoff) => {}
             }
         }
     }
@@ -101,44 +114,62 @@ impl Membership {
         Some((shard.change?, shard.epoch))
     }
 
-    /// `None` when it was not taken; the next one begins with what has come of it.
-    async fn step(&self) -> Option<()> {
+    /// One step, if there is one to take; the next begins with what has come of it.
+    async fn step(&self, backoff: &mut Duration) {
         let (shard, group) = (self.shard, &self.group);
         let before = group.status();
         sleep(PAUSE).await;
         let current = self.current(before.last_index);
-        let (change, epoch) = self.asked(&self.links.image())?;
+        let Some((change, epoch)) = self.asked(&self.links.image()) else {
+            return;
+        };
         let broker = change.broker();
         let step = decide(change, &before, &current);
         if step == Step::Wait
             || (step == Step::AddVoter && !group.is_candidate(&self.mesh, broker).await)
         {
-            return None;
+            return;
         }
-        let image = self.links.current_image().await?;
-        group.propose(Command::Tick.encode()).await.ok()?;
-        let now = group.status();
-        if self.asked(&image) != Some((change, epoch))
-            || now.term != before.term
-            || decide(change, &now, &current) != step
-        {
-            return None;
+        let taken = async {
+            let image = self.links.current_image().await.ok_or(Unavailable)?;
+            group.propose(Command::Tick.encode()).await?;
+            let now = group.status();
+            let is_asked = self.asked(&image) == Some((change, epoch));
+            if is_asked && now.term == before.term && decide(change, &now, &current) == step {
+                tracing::info!(%shard, ?change, ?step, "members of a shard change");
+                self.take(step, broker, epoch).await?;
+            }
+            Ok::<_, NotTaken>(())
+        };
+        if let Err(error) = taken.await {
+            tracing::warn!(%shard, ?change, ?step, %error, "members of a shard do not change; it is tried again");
+            sleep(*backoff).await;
+            *backoff = BACKOFF_MAX.min(*backoff * 2);
+        } else {
+            *backoff = PAUSE;
         }
-        tracing::info!(%shard, ?change, ?step, "members of a shard change");
+    }
+
+    async fn take(&self, step: Step, broker: BrokerId, epoch: u32) -> Result<(), NotTaken> {
+        let (shard, group) = (self.shard, &self.group);
         match step {
             Step::Wait => {}
-            Step::LeaveJoint => group.end_change().await.ok()?,
-            Step::AddLearner => group.add_learner(broker).await.ok()?,
-            Step::AddVoter => group.add_voter(broker).await.map(drop).ok()?,
-            Step::HandOver => group.hand_over(),
-            Step::RemoveVoter => group.remove_voter(broker).await.ok()?,
-            Step::RemoveLearner => group.remove_learner(broker).await.ok()?,
+            Step::LeaveJoint => group.end_change().await?,
+            Step::AddLearner => group.add_learner(broker).await?,
+            Step::AddVoter => group.add_voter(broker).await.map(drop)?,
+            Step::HandOver => {
+                group.hand_over();
+                // Ends early, with the leadership.
+                sleep(BACKOFF_MAX).await;
+            }
+            Step::RemoveVoter => group.remove_voter(broker).await?,
+            Step::RemoveLearner => group.remove_learner(broker).await?,
             Step::End => {
                 let end = Metadata::EndShardChange { shard, epoch };
-                self.links.submit(end).await.ok()?;
+                self.links.submit(end).await?;
             }
         }
-        Some(())
+        Ok(())
     }
 
     /// Who is there and has the log up to `index`.

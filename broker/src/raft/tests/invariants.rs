@@ -115,8 +115,9 @@ impl Run {
                     group.remove_voter(victim).await?;
                     group.add_voter(victim).await
                 };
-                // It may be left anywhere on its way.
-                let _cut_short = timeout(PATIENCE, change).await;
+                // Every other one is left somewhere on its way.
+                let is_hasty = (fault / FAULTS).is_multiple_of(2);
+                let _cut_short = timeout(if is_hasty { PATIENCE } else { LONG / 10 }, change).await;
             }
         }
     }

@@ -42,13 +42,13 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Grow { broker } => {
             for id in &ids {
                 admin.add_member(*id, broker).await?;
-                admin.await_members(*id).await?;
+                admin.await_member(*id, broker, true).await?;
             }
         }
         Verb::Shrink { broker } => {
             for id in &ids {
                 admin.remove_member(*id, broker).await?;
-                admin.await_members(*id).await?;
+                admin.await_member(*id, broker, false).await?;
             }
         }
         Verb::Verify => return verify(&admin, &ids, format).await,

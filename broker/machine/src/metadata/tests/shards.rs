@@ -110,6 +110,9 @@ fn what_would_stop_a_shard_or_never_end_is_refused() {
     check(cluster, Add(NEW), "broker 2 is joining or leaving");
     carry_out(cluster, FIRST, Remove(BrokerId(2)));
     check(cluster, Add(BrokerId(2)), "broker 2 is down");
+    cluster.fence(1);
+    check(cluster, Remove(BrokerId(1)), "no majority that could agree");
+    cluster.unfence(1);
     carry_out(cluster, FIRST, Remove(BrokerId(1)));
     check(cluster, Remove(BrokerId(0)), "the last member");
 }

@@ -15,10 +15,11 @@ use tokio_util::sync::CancellationToken;
 use super::{Carried, Shards};
 use crate::clock::sleep;
 use crate::peer::Mesh;
+use crate::queue::links::Links;
 use crate::queue::quorum::keeper::{Keeper, Outlook};
 use crate::queue::quorum::membership::Membership;
 use crate::queue::quorum::{Shard, feeder};
-use crate::queue::remote::Remote;
+use crate::queue::remote::{Remote, pusher};
 use crate::raft::{Group, GroupId, Members, Remains};
 
 /// Between two tries to erase a shard.
@@ -128,6 +129,7 @@ impl Carrier {
             keeper.run(self.images.clone(), self.mesh.alive()).boxed(),
             feeder::run(outlook.clone(), group.clone(), links.clone()).boxed(),
             membership.run(self.images.clone()).boxed(),
+            announce(shard, group.leader(), links.clone(), self.mesh.clone()).boxed(),
         ] {
             links.spawn(left.clone().run_until_cancelled_owned(task).map(drop));
         }
@@ -175,6 +177,28 @@ impl Carrier {
             }
         }
         erased.is_ok()
+    }
+}
+
+/// Has brokers that may not follow the shard resume their consumers whenever this one begins to lead: they would not
+/// know, and what was committed between two leaders is pushed by neither.
+async fn announce(
+    shard: ShardId,
+    mut leader: watch::Receiver<Option<BrokerId>>,
+    links: Arc<Links>,
+    mesh: Mesh,
+) {
+    while leader.changed().await.is_ok() {
+        let leads = *leader.borrow_and_update() == Some(links.broker());
+        let image = links.image();
+        let Some(shard) = image.shards.get(&shard).filter(|_| leads) else {
+            continue;
+        };
+        for (broker, answers) in mesh.alive().borrow().peers.clone() {
+            if answers && !(shard.members.contains(&broker) && shard.target().contains(&broker)) {
+                links.spawn(pusher::resync(broker, mesh.clone()));
+            }
+        }
     }
 }
 
