@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
+use machine::metadata::topology::deletion;
 use machine::value::Value;
 use serde::Deserialize;
 
@@ -145,7 +146,7 @@ pub(super) async fn delete(
             return Err(Failure::new(ErrorCode::InUse, message));
         }
     }
-    api.submit(Command::DeleteQueue { vhost, name }).await?;
+    api.submit(deletion::command(&api.image(), &queue)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

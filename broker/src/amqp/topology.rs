@@ -6,6 +6,7 @@
 mod arguments;
 pub(super) mod exchange;
 pub(super) mod queue;
+mod stranded;
 mod stream;
 
 use std::sync::Arc;

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use machine::metadata::command::Command;
 use machine::metadata::image::{Image, Queue};
+use machine::metadata::topology::deletion;
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -45,10 +45,7 @@ pub(super) async fn delete(metadata: &metadata::Handle, queue: &Queue) -> bool {
     if is_gone(queue, &metadata.image()) {
         return true;
     }
-    let command = Command::DeleteQueue {
-        vhost: queue.vhost.to_string(),
-        name: queue.name.to_string(),
-    };
+    let command = deletion::command(&metadata.image(), queue);
     match metadata.submit(command).await {
         Ok(_) => true,
         Err(error) => {

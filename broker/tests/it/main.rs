@@ -11,4 +11,5 @@ mod kafka;
 mod management;
 mod metadata;
 mod parked;
+mod stranded;
 mod streams;

@@ -141,6 +141,19 @@ pub enum Command {
         vhost: String,
         name: String,
     },
+    /// As [`Command::DeleteQueue`], but a later queue of the same name is not found. Of level 5.
+    DeleteQueueById {
+        vhost: String,
+        name: String,
+        id: u64,
+    },
+    /// Makes way for a new queue of the same name. Refused unless the queue is stranded when this is applied, see
+    /// [`super::topology::deletion::is_stranded`]. Of level 5.
+    DeleteStrandedQueue {
+        vhost: String,
+        name: String,
+        id: u64,
+    },
     Bind {
         vhost: String,
         source: String,

@@ -11,6 +11,7 @@
 //! the types that begin with `x-`, level 4 policies, users with their permissions, parameters, virtual hosts
 //! that can be deleted, stream queues, queues that are fed from a topic, and exchanges of types
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
+//! Level 5 has queues that are deleted by their id.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -69,6 +70,7 @@ impl Default for Level {
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
+        Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::ReviseConfigs { .. } => 2,
         Command::DeclareExchange {
             kind:

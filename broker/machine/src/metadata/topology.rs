@@ -8,6 +8,7 @@ use super::image::{Binding, Destination, Exchange, ExchangeKind, Image, Queue, Q
 use crate::placement;
 use crate::value::Table;
 
+pub mod deletion;
 pub mod equivalence;
 mod history;
 pub(super) mod stream;
@@ -108,13 +109,10 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             arguments,
             topic,
         } => stream::declare(image, &vhost, &name, arguments, topic),
-        Command::DeleteQueue { vhost, name } => {
-            let topic = stream::owned_topic(image, &vhost, &name);
-            let deleted = in_vhost(image, &vhost, |v| delete_queue(v, &name))?;
-            match topic {
-                Some(topic) => super::topic::delete(image, topic),
-                None => Ok(deleted),
-            }
+        Command::DeleteQueue { vhost, name } => deletion::by_name(image, &vhost, &name),
+        Command::DeleteQueueById { vhost, name, id } => deletion::by_id(image, &vhost, &name, id),
+        Command::DeleteStrandedQueue { vhost, name, id } => {
+            deletion::stranded(image, &vhost, &name, id)
         }
         Command::Bind {
             vhost,
@@ -316,14 +314,6 @@ fn choose_shard(image: &mut Image) -> Result<model::ShardId, Refusal> {
                 "no broker is available to carry a quorum queue".to_owned(),
             )
         })
-}
-
-fn delete_queue(vhost: &mut Vhost, name: &str) -> Result<Reply, Refusal> {
-    if vhost.queues.remove(name).is_none() {
-        return Err(Refusal::NotFound(name.into()));
-    }
-    unbinding::to(vhost, Destination::Queue(name.into()));
-    Ok(Reply::Done)
 }
 
 fn bind(vhost: &mut Vhost, binding: Binding) -> Result<Reply, Refusal> {

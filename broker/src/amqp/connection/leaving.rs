@@ -136,7 +136,7 @@ async fn give_up(
 async fn give_up_queues(client: &Client, auto_delete: Vec<Arc<Queue>>) {
     client.owner.leave();
     for queue in topology::queue::exclusive_queues(client) {
-        if let Err(error) = topology::queue::delete_now(client, &queue.name).await {
+        if let Err(error) = topology::queue::delete_now(client, &queue).await {
             tracing::warn!(queue = %queue.name, %error, "exclusive queue is not deleted; it is tried again");
             client.front.queues.delete_abandoned(&queue);
         }

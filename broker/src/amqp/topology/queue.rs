@@ -7,13 +7,13 @@ use amqp_wire::method::queue as method;
 use machine::access::Action;
 use machine::metadata::command::{Command, Refusal};
 use machine::metadata::image::{Queue, QueueKind};
-use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, equivalence};
+use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, deletion, equivalence};
 use machine::value::{Table, Value};
 use model::ShardId;
 use tokio::time::timeout;
 use uuid::Uuid;
 
-use super::{Client, Error, arguments, name, stream};
+use super::{Client, Error, arguments, name, stranded, stream};
 use crate::amqp::access::Resource;
 use crate::amqp::direct_reply::{self, Token};
 use crate::amqp::outage::Outage;
@@ -131,7 +131,11 @@ async fn declare_active(
             name,
         });
     }
-    if let Some(existing) = client.vhost().queues.get(name.as_str()) {
+    let existing = client.vhost().queues.get(name.as_str()).cloned();
+    // A stream's arguments are checked only as it is declared, too late to spare what is there.
+    if let Some(existing) = &existing
+        && (stream || !stranded::gives_way(client, existing))
+    {
         return same(client, &asked, quorum, existing);
     }
     check_topics(client, &asked.arguments)?;
@@ -168,6 +172,9 @@ async fn declare_active(
         exclusive: asked.exclusive,
         arguments: asked.arguments.clone(),
     };
+    if let Some(existing) = &existing {
+        stranded::delete(client, existing).await?;
+    }
     // Compared again where it is applied: someone else may be first, with other properties.
     client.submit(command).await?;
     client.queue(&name)
@@ -263,16 +270,13 @@ pub(in crate::amqp) async fn delete(
             vhost: client.vhost.clone(),
         });
     }
-    delete_now(client, name).await?;
+    delete_now(client, &queue).await?;
     Ok(stats.ready)
 }
 
 /// Deletes without a look at what is in it.
-pub(in crate::amqp) async fn delete_now(client: &Client, name: &str) -> Result<(), Error> {
-    let command = Command::DeleteQueue {
-        vhost: client.vhost.to_string(),
-        name: name.to_owned(),
-    };
+pub(in crate::amqp) async fn delete_now(client: &Client, queue: &Queue) -> Result<(), Error> {
+    let command = deletion::command(&client.front.metadata.image(), queue);
     match client.submit(command).await {
         Ok(_) | Err(Error::Refused(Refusal::NotFound(_))) => Ok(()),
         Err(error) => Err(error),

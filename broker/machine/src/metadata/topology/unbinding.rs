@@ -56,6 +56,20 @@ pub(super) fn to(vhost: &mut Vhost, destination: Destination) {
     }
 }
 
+/// Removes the bindings to `destination`, and no exchange.
+pub(super) fn keeping_exchanges(vhost: &mut Vhost, destination: &Destination) {
+    let sources = sources_of(vhost, |bound| bound == destination);
+    let sources: BTreeSet<_> = sources.into_values().flatten().collect();
+    for source in sources {
+        if let Some(bindings) = vhost.bindings.get_mut(&source) {
+            bindings.remove(|binding| binding.destination == *destination);
+            if bindings.all().is_empty() {
+                vhost.bindings.remove(&source);
+            }
+        }
+    }
+}
+
 /// Sources of the bindings to each destination asked for, once for each binding.
 fn sources_of(
     vhost: &Vhost,

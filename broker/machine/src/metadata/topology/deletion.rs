@@ -1,0 +1,76 @@
+//! How a queue is deleted: by its name, by its id, or because its home is away and somebody wants its name.
+
+use super::super::command::{Command, Refusal, Reply};
+use super::super::image::{Destination, Image, Queue, QueueKind};
+use super::super::topic;
+use super::{in_vhost, stream, unbinding};
+
+/// The command that deletes `queue` and no successor of the same name. Below level 5 it can only go by the name.
+pub fn command(image: &Image, queue: &Queue) -> Command {
+    let (vhost, name) = (queue.vhost.to_string(), queue.name.to_string());
+    let by_id = Command::DeleteQueueById {
+        vhost: vhost.clone(),
+        name: name.clone(),
+        id: queue.id,
+    };
+    match image.admits(&by_id) {
+        Ok(()) => by_id,
+        Err(_) => Command::DeleteQueue { vhost, name },
+    }
+}
+
+/// Whether the queue would not survive a restart of its home, and that broker is fenced or unregistered. Exclusive
+/// queues are never durable.
+pub fn is_stranded(image: &Image, queue: &Queue) -> bool {
+    let QueueKind::Classic { home } = queue.kind else {
+        return false;
+    };
+    !queue.durable && image.brokers.get(&home).is_none_or(|home| home.fenced)
+}
+
+pub(super) fn by_name(image: &mut Image, vhost: &str, name: &str) -> Result<Reply, Refusal> {
+    let topic = stream::owned_topic(image, vhost, name);
+    let deleted = in_vhost(image, vhost, |vhost| {
+        if vhost.queues.remove(name).is_none() {
+            return Err(Refusal::NotFound(name.into()));
+        }
+        unbinding::to(vhost, Destination::Queue(name.into()));
+        Ok(Reply::Done)
+    })?;
+    match topic {
+        Some(topic) => topic::delete(image, topic),
+        None => Ok(deleted),
+    }
+}
+
+pub(super) fn by_id(image: &mut Image, vhost: &str, name: &str, id: u64) -> Result<Reply, Refusal> {
+    find(image, vhost, name, id)?;
+    by_name(image, vhost, name)
+}
+
+/// Auto-delete exchanges stay: a client that recovers has declared them just before, and binds to them next.
+pub(super) fn stranded(
+    image: &mut Image,
+    vhost: &str,
+    name: &str,
+    id: u64,
+) -> Result<Reply, Refusal> {
+    if !is_stranded(image, find(image, vhost, name, id)?) {
+        return Err(Refusal::InUse(format!(
+            "queue '{name}' in vhost '{vhost}' in use"
+        )));
+    }
+    in_vhost(image, vhost, |vhost| {
+        vhost.queues.remove(name);
+        unbinding::keeping_exchanges(vhost, &Destination::Queue(name.into()));
+        Ok(Reply::Done)
+    })
+}
+
+fn find<'a>(image: &'a Image, vhost: &str, name: &str, id: u64) -> Result<&'a Queue, Refusal> {
+    let vhost = image.vhosts.get(vhost);
+    match vhost.and_then(|vhost| vhost.queues.get(name)) {
+        Some(queue) if queue.id == id => Ok(queue),
+        _ => Err(Refusal::NotFound(name.into())),
+    }
+}

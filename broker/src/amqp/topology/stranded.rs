@@ -1,0 +1,52 @@
+//! Exclusive and transient queues whose home is away give way to a client that declares them anew.
+//!
+//! RabbitMQ deletes them all when their node is down. Here a broker is fenced after less than a second of silence,
+//! so a queue goes only when somebody asks for its name.
+
+use std::time::Duration;
+
+use machine::metadata::command::Command;
+use machine::metadata::image::{Queue, QueueKind};
+use machine::metadata::topology::deletion::is_stranded;
+use tokio::time::timeout;
+
+use super::{Client, Error};
+
+/// How long a declare waits for the home of a queue that is not exclusive. Clients declare those all the time, so
+/// a declare does not show that anybody has lost its connection.
+const SHARED_GRACE: Duration = Duration::from_secs(5);
+
+/// Whether a declare on this broker may replace `queue`. Its own queues it still serves, fenced or not.
+pub(super) fn gives_way(client: &Client, queue: &Queue) -> bool {
+    let metadata = &client.front.metadata;
+    let (image, home) = (metadata.image(), metadata.this_broker());
+    queue.kind != QueueKind::Classic { home }
+        && is_stranded(&image, queue)
+        && image.admits(&command(queue)).is_ok()
+}
+
+/// Deletes `queue`, unless its home comes back or somebody else has replaced it first.
+///
+/// # Errors
+/// [`Error::Metadata`] when the metadata group does not answer.
+pub(super) async fn delete(client: &Client, queue: &Queue) -> Result<(), Error> {
+    let metadata = &client.front.metadata;
+    if queue.exclusive.is_none() {
+        let mut images = metadata.watch();
+        let back = images.wait_for(|image| !is_stranded(image, queue));
+        if timeout(SHARED_GRACE, back).await.is_ok() {
+            return Ok(());
+        }
+    }
+    // After a refusal the declare that follows is compared with whichever queue is there.
+    metadata.submit(command(queue)).await?;
+    Ok(())
+}
+
+fn command(queue: &Queue) -> Command {
+    Command::DeleteStrandedQueue {
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+        id: queue.id,
+    }
+}
