@@ -10,6 +10,7 @@
 )]
 
 pub(crate) mod arguments;
+mod browse;
 mod cluster;
 mod error;
 mod exchange;
@@ -136,6 +137,10 @@ fn routes() -> Router<Api> {
         .route(
             "/v1/vhosts/{vhost}/queues/{name}/parked",
             get(parked::show).post(parked::resolve),
+        )
+        .route(
+            "/v1/vhosts/{vhost}/queues/{name}/browse",
+            post(browse::browse),
         )
         .route("/v1/vhosts/{vhost}/exchanges", get(exchange::list))
         .route(

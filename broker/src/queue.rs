@@ -11,6 +11,7 @@
 //!
 //! Nothing here reads a client's socket, and nothing here knows AMQP frames.
 
+pub mod browse;
 pub mod message;
 pub mod parked;
 pub mod protocol;

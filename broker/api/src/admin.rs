@@ -16,6 +16,8 @@
 //! | `GET /v1/vhosts/{vhost}/queues/{name}` | | [`Queue`] |
 //! | `PUT /v1/vhosts/{vhost}/queues/{name}` | [`QueueSpec`] | [`Put`]`<`[`Queue`]`>` |
 //! | `DELETE /v1/vhosts/{vhost}/queues/{name}?if_unused&if_empty` | | 204 |
+//! | `POST /v1/vhosts/{vhost}/queues/{name}/browse` | [`Browse`] | `[`[`Browsed`]`]`; changes nothing |
+//! | `POST /v1/vhosts/{vhost}/queues/{name}/rewind` | [`Rewind`] | 204 |
 //! | `GET /v1/vhosts/{vhost}/queues/{name}/parked?key` | | [`Parked`] |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/parked` | [`Resolve`] | [`Resolved`] |
 //! | `GET /v1/vhosts/{vhost}/exchanges` | | `[`[`Exchange`]`]` |
@@ -35,6 +37,7 @@
 //!
 //! Every path answers from any broker. A failure is [`ErrorBody`] with a 4xx or 5xx status.
 
+mod browse;
 mod changes;
 mod cluster;
 mod error;
@@ -43,6 +46,7 @@ mod restart;
 mod topic;
 mod vhost;
 
+pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
 pub use error::{ErrorBody, ErrorCode};

@@ -13,10 +13,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::admin::{
-    Binding, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs, Drain, ErrorBody,
-    ErrorCode, Exchange, ExchangeSpec, Group, GroupSummary, Parked, Permit, PermitRelease,
-    PermitRequest, Put, Queue, QueueSpec, Replay, Replayed, Resolve, Resolved, Rewind, Topic,
-    TopicSpec, Verdict,
+    Binding, Browse, Browsed, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs,
+    Drain, ErrorBody, ErrorCode, Exchange, ExchangeSpec, Group, GroupSummary, Parked, Permit,
+    PermitRelease, PermitRequest, Put, Queue, QueueSpec, Replay, Replayed, Resolve, Resolved,
+    Rewind, Topic, TopicSpec, Verdict,
 };
 
 #[cfg(test)]
@@ -207,7 +207,7 @@ impl Admin {
         self.json(Method::PUT, &path, &[], spec).await
     }
 
-    /// Drops what waits in the queue, and feeds it from another place of its topic on.
+    /// Feeds the queue from another place of its topic on, or of what it retains; see [`Rewind`].
     pub async fn rewind_queue(
         &self,
         vhost: &str,
@@ -216,6 +216,17 @@ impl Admin {
     ) -> Result<(), Error> {
         let path = ["v1", "vhosts", vhost, "queues", name, "rewind"];
         self.empty(Method::POST, &path, &[], rewind).await
+    }
+
+    /// Shows messages of a queue without delivering them.
+    pub async fn browse_queue(
+        &self,
+        vhost: &str,
+        name: &str,
+        browse: &Browse,
+    ) -> Result<Vec<Browsed>, Error> {
+        let path = ["v1", "vhosts", vhost, "queues", name, "browse"];
+        self.json(Method::POST, &path, &[], browse).await
     }
 
     pub async fn delete_queue(

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 pub mod access;
+pub mod age;
 pub mod delivery;
 pub mod group;
 pub mod metadata;

@@ -91,12 +91,18 @@ impl Image {
                 assignment,
                 configs,
             } => topic::create(self, &name, id, assignment, configs),
-            Command::DeleteTopic { id } => topic::delete(self, id),
+            Command::DeleteTopic { id } => {
+                topology::retention::protect(self, id)?;
+                topic::delete(self, id)
+            }
             Command::CreatePartitions {
                 topic,
                 count,
                 assignments,
-            } => topic::create_partitions(self, topic, count, assignments),
+            } => {
+                topology::retention::protect(self, topic)?;
+                topic::create_partitions(self, topic, count, assignments)
+            }
             Command::AlterConfigs { resource, changes } => config::alter(self, resource, changes),
             Command::ReviseConfigs {
                 resource,

@@ -295,6 +295,13 @@ impl Machine {
         self.waiting().chain(self.consumers.positions())
     }
 
+    /// The ready messages in the order of delivery; last those that were passed over because their key is busy.
+    pub fn browse(&self) -> impl Iterator<Item = Message> + '_ {
+        let ready = self.ready.messages().map(|(_, message)| message);
+        let behind = self.groups.iter().flat_map(|(_, group)| &group.behind);
+        ready.chain(behind.copied())
+    }
+
     fn waiting(&self) -> impl Iterator<Item = u64> + '_ {
         let ready = self.ready.positions().chain(self.groups.positions());
         let ready = ready.chain(self.delayed.positions());

@@ -96,13 +96,7 @@ pub(super) async fn rewind(
     Body(rewind): Body<Rewind>,
 ) -> Result<StatusCode, Failure> {
     let (_, queue) = find(&api, &vhost, &name)?;
-    let start = match rewind.from {
-        RewindFrom::First => Start::First,
-        RewindFrom::Next => Start::Next,
-        RewindFrom::Offset(offset) => Start::Offset(offset),
-        RewindFrom::TimeMs(at) => Start::Time(at),
-    };
-    let rewound = api.parts.queues.rewind(&queue, start);
+    let rewound = api.parts.queues.rewind(&queue, start(rewind.from));
     match tokio::time::timeout(REWIND_TIMEOUT, rewound).await {
         Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
         Ok(Err(error @ RewindError::NotFed)) => Err(Failure::invalid("name", error.to_string())),
@@ -111,6 +105,15 @@ pub(super) async fn rewind(
             let message = "the queue or its topic has no leader now; it may still be rewound";
             Err(Failure::new(ErrorCode::Unavailable, message))
         }
+    }
+}
+
+pub(super) fn start(from: RewindFrom) -> Start {
+    match from {
+        RewindFrom::First => Start::First,
+        RewindFrom::Next => Start::Next,
+        RewindFrom::Offset(offset) => Start::Offset(offset),
+        RewindFrom::TimeMs(at) => Start::Time(at),
     }
 }
 

@@ -31,7 +31,7 @@ pub(crate) enum Answer {
     Got(u64, Option<Got>),
 }
 
-/// Everything but a publish: told to the machine.
+/// Everything but a publish or a browse: told to the machine.
 pub(crate) fn apply(
     machine: &mut Machine,
     session: SessionKey,
@@ -42,7 +42,7 @@ pub(crate) fn apply(
 ) -> Answer {
     let key = |number: u32| key_of(session, number);
     match op {
-        Op::Publish { .. } => Answer::Nothing,
+        Op::Publish { .. } | Op::Browse { .. } => Answer::Nothing,
         Op::Consume(resume, call) => {
             let attach = attach(session, resume, window);
             let reply = match machine.attach(now_ms, attach, effects) {
@@ -127,6 +127,7 @@ pub(crate) fn missing(session: SessionKey, op: &Op, deleted: bool, outbox: &mut 
         Op::Consume(_, call)
         | Op::Get { call, .. }
         | Op::Purge { call }
+        | Op::Browse { call, .. }
         | Op::Stats { call }
         | Op::Declared { call } => outbox.call(session, *call, Reply::NotFound),
         Op::Cancel { consumer } => outbox.push(

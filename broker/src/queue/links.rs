@@ -13,7 +13,7 @@ use machine::metadata::image::{Image, Queue, QueueKind};
 use model::{BrokerId, ShardId, TopicId};
 use parking_lot::RwLock;
 use tokio::runtime;
-use tokio::sync::watch;
+use tokio::sync::{SetOnce, watch};
 use uuid::Uuid;
 
 use super::Config;
@@ -65,7 +65,7 @@ pub(crate) struct Links {
     runtime: Option<runtime::Handle>,
     drivers: OnceLock<Vec<Sender<Input>>>,
     remote: OnceLock<Remote>,
-    streams: OnceLock<Streams>,
+    streams: SetOnce<Streams>,
     sessions: RwLock<HashMap<u64, Weak<Shared>>>,
     /// Number of the session that is opened next.
     next_session: AtomicU64,
@@ -89,7 +89,7 @@ impl Links {
             runtime: runtime::Handle::try_current().ok(),
             drivers: OnceLock::new(),
             remote: OnceLock::new(),
-            streams: OnceLock::new(),
+            streams: SetOnce::new(),
             sessions: RwLock::default(),
             next_session: AtomicU64::new(Uuid::new_v4().as_u64_pair().0),
         }
@@ -117,6 +117,11 @@ impl Links {
     /// `None` where there are no topics.
     pub(crate) fn streams(&self) -> Option<&Streams> {
         self.streams.get()
+    }
+
+    /// Waits until streams are served.
+    pub(super) async fn streams_started(&self) {
+        self.streams.wait().await;
     }
 
     pub(crate) fn drivers(&self) -> &[Sender<Input>] {
@@ -335,6 +340,7 @@ pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
         Op::Consume(_, call)
         | Op::Get { call, .. }
         | Op::Purge { call }
+        | Op::Browse { call, .. }
         | Op::Stats { call }
         | Op::Declared { call } => Some(Response::Called {
             call,

@@ -108,6 +108,13 @@ pub enum Op {
     Stats {
         call: u64,
     },
+    /// Shows up to `count` ready messages behind the first `skip`, and changes nothing. Hosts know it from level 5 of
+    /// the metadata on.
+    Browse {
+        call: u64,
+        skip: u32,
+        count: u32,
+    },
     /// The queue was declared again; answered as [`Op::Stats`]. Hosts know it from level 4 of the metadata on.
     Declared {
         call: u64,
@@ -169,6 +176,7 @@ pub enum Reply {
     /// `None`: empty.
     Got(Option<(Delivered, u64)>),
     Purged(u64),
+    Browsed(Vec<Delivered>),
     Stats(Stats),
     NotFound,
     Unavailable,

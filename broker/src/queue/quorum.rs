@@ -22,6 +22,8 @@ mod leaving;
 mod letters;
 pub(crate) mod parking;
 mod queues;
+mod retainer;
+pub(crate) mod retention;
 mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]
@@ -42,6 +44,8 @@ use self::body_log::{Ahead, BodyLog, Shelving};
 use self::command::Command;
 use self::keeper::Outlook;
 use self::letters::Letters;
+use self::retainer::Retainer;
+use self::retention::Retention;
 use self::source::Source;
 use super::budget::Share;
 use super::dead_letter::Publisher;
@@ -70,6 +74,8 @@ pub(crate) struct Shard {
     links: Arc<Links>,
     metrics: Metrics,
     letters: Publisher,
+    /// On the leader, from the first message on that is to be retained.
+    retainer: Option<Retainer>,
     outlook: Arc<Outlook>,
     outbox: Outbox,
     touched: BTreeSet<QueueId>,
@@ -96,6 +102,7 @@ struct State {
     /// What its members do alike, see `machine::metadata::feature`; 0 before the shard is told.
     level: i16,
     letters: Letters,
+    retention: Retention,
 }
 
 /// The newest batch of one broker.
@@ -136,12 +143,15 @@ impl Shard {
             log: Arc::new(BodyLog::new(dir)),
             ahead: Ahead::default(),
             lost: None,
+            retainer: None,
             state: State::default(),
             leading: false,
             memory: Share::of(links.budget()),
             letters: {
                 let outlook = outlook.clone();
-                let settled = Box::new(move |letters| outlook.settled(letters));
+                let settled = Box::new(move |letters: Vec<(QueueId, u64)>| {
+                    outlook.settled(letters.into_iter().map(|(_, position)| position));
+                });
                 Publisher::start(&links, metrics.clone(), settled)
             },
             links,
@@ -167,6 +177,7 @@ impl Shard {
             Command::Remove { queue } => self.remove(queue),
             Command::Feed(feed) => return Ok(self.feed(feed, now_ms)),
             Command::Rewind(sources) => return Ok(self.rewind(sources, now_ms)),
+            Command::Recall(recall) => return Ok(self.recall(recall)),
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
             Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
             Command::Tick => self.tick(now_ms),
@@ -236,6 +247,7 @@ impl StateMachine for Shard {
         let replies = commands
             .map(|command| self.carry_out(command, entry.now_ms))
             .collect::<Result<_, _>>()?;
+        self.send_acknowledged();
         if let Some(error) = self.lost.take() {
             return Err(Stuck::Disk(error.to_string()));
         }
@@ -260,6 +272,8 @@ impl StateMachine for Shard {
             }
         }
         self.outlook.set_leading(leading);
+        self.retainer = None;
+        self.send_acknowledged();
     }
 
     fn snapshot(&self) -> Snapshot {
@@ -278,6 +292,7 @@ impl StateMachine for Shard {
         let (state, bodies) = snapshot::read(self.id, from)?;
         self.state = state;
         self.ahead.clear();
+        self.retainer = None;
         match bodies {
             snapshot::Bodies::Beside { reach } => {
                 self.log.open(reach)?;

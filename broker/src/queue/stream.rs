@@ -110,7 +110,11 @@ impl Streams {
                     self.stats(session, call, request.queue, topic)
                 }
                 // The front refuses these.
-                Op::Consume(..) | Op::Resume(..) | Op::Get { .. } | Op::Purge { .. } => {
+                Op::Consume(..)
+                | Op::Resume(..)
+                | Op::Get { .. }
+                | Op::Purge { .. }
+                | Op::Browse { .. } => {
                     others.push(request);
                 }
             }

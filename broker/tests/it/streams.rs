@@ -2,6 +2,7 @@
 
 mod elsewhere;
 mod remembered;
+mod retained;
 mod worked;
 
 use std::net::SocketAddr;

@@ -151,7 +151,8 @@ pub struct Resolved {
     pub messages: u64,
 }
 
-/// Has a queue that is fed from a topic (`x-source-topic`) go on elsewhere in it.
+/// Has a queue that is fed from a topic (`x-source-topic`) go on elsewhere in it, or one that retains (`x-retain`)
+/// deliver again what was acknowledged from there on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rewind {

@@ -11,7 +11,7 @@
 //! the types that begin with `x-`, level 4 policies, users with their permissions, parameters, virtual hosts
 //! that can be deleted, stream queues, queues that are fed from a topic, and exchanges of types
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
-//! Level 5 has queues that are deleted by their id.
+//! Level 5 has queues that are deleted by their id, and queues that retain what was acknowledged.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
-use super::topology::SOURCE_TOPIC;
+use super::topology::{SOURCE_TOPIC, retention};
 
 /// What clients call the level (KIP-584).
 pub const NAME: &str = "millrace.version";
@@ -71,6 +71,9 @@ impl Default for Level {
 fn level_of(command: &Command) -> i16 {
     match command {
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
+        Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {
+            retention::LEVEL.0
+        }
         Command::ReviseConfigs { .. } => 2,
         Command::DeclareExchange {
             kind:

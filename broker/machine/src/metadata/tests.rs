@@ -12,6 +12,7 @@ mod feature;
 mod histories;
 mod invariants;
 mod reassignment;
+mod retention;
 mod streams;
 mod submissions;
 mod topics;

@@ -11,6 +11,7 @@ use crate::value::Table;
 pub mod deletion;
 pub mod equivalence;
 mod history;
+pub mod retention;
 pub(super) mod stream;
 mod suitability;
 mod unbinding;
@@ -242,6 +243,7 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
     }
     has_room(image, &queue)?;
     if quorum {
+        retention::begin(image, &queue)?;
         queue.kind = QueueKind::Quorum {
             shard: choose_shard(image)?,
         };

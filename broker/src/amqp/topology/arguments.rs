@@ -2,8 +2,8 @@
 //! `rabbit_amqqueue:check_arguments_type_and_value`, whose words these are)
 
 use machine::metadata::image::{Exchange, ExchangeKind};
-use machine::metadata::topology::SOURCE_TOPIC;
 use machine::metadata::topology::equivalence::{text_of, type_name};
+use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::queue::{Config, Kind, MAX_PARKED};
 use machine::value::{Table, Value};
 
@@ -94,6 +94,8 @@ const QUORUM_ONLY: &[&str] = &[
     MAX_PARKED,
     SOURCE_TOPIC,
     SOURCE_OFFSET,
+    retention::AGE,
+    retention::BYTES,
 ];
 
 /// Those of streams are checked where they become a topic's (`queue::stream`).
@@ -142,6 +144,9 @@ pub(super) fn check_queue(
     }
     if let Err(invalid) = Start::of(arguments, SOURCE_OFFSET, 0) {
         return Err(Error::InvalidArgument(format!("{invalid} ({subject})")));
+    }
+    if let Err(invalid) = retention::Bounds::of(arguments) {
+        return refuse(invalid.name, invalid.reason);
     }
     match Config::from_arguments(kind, arguments) {
         Ok(_) => Ok(()),

@@ -21,6 +21,7 @@ use model::BrokerId;
 use self::letters::Letters;
 use super::Context;
 use super::outage::Outage;
+use crate::queue::browse::page;
 use crate::queue::budget::Share;
 use crate::queue::host::{self, Answer, Window};
 use crate::queue::message::Message;
@@ -124,6 +125,7 @@ impl Hosted {
             Op::Consume(_, call)
             | Op::Get { call, .. }
             | Op::Purge { call }
+            | Op::Browse { call, .. }
             | Op::Stats { call }
             | Op::Declared { call }
                 if !self.restored =>
@@ -137,6 +139,11 @@ impl Hosted {
             } => {
                 let reply = self.get(session, consumer, no_ack, now_ms);
                 outbox.call(session, call, reply);
+            }
+            Op::Browse { call, skip, count } => {
+                let chosen = page::choose(&self.machine, skip, count);
+                let page = page::fill(chosen, |position| self.store.get(position));
+                outbox.call(session, call, page.map_or(Reply::Crashed, Reply::Browsed));
             }
             op => {
                 self.counts.settled(&op);

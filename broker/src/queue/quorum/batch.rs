@@ -1,6 +1,7 @@
 //! What the sessions of one broker ask of the queues of a shard.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -8,6 +9,7 @@ use machine::queue::{Effect, Enqueued, Got};
 
 use super::command::{self, Batches, Origin};
 use super::{LEVEL_4, Last, Shard};
+use crate::queue::browse::page;
 use crate::queue::host::{self, Answer, UNLIMITED_PREFETCH, Window};
 use crate::queue::message::Message;
 use crate::queue::outbox::Outbox;
@@ -88,6 +90,11 @@ impl Shard {
             }
             Op::Get { call, .. } if hosted.machine.config().single_active_consumer => {
                 answers.call(session, call, Reply::SingleActiveConsumer);
+            }
+            Op::Browse { call, skip, count } => {
+                let chosen = page::choose(&hosted.machine, skip, count);
+                let Ok(page) = page::fill::<Infallible>(chosen, |position| Ok(self.body(position)));
+                answers.call(session, call, Reply::Browsed(page));
             }
             op => match self.tell(session, id, &self.known(op), now_ms, &mut effects) {
                 Answer::Nothing => {}

@@ -7,6 +7,7 @@ use machine::value::Table;
 use model::BrokerId;
 
 use super::parking::{self, Resolve};
+use super::retention::Recall;
 use super::source::{self, Feed, Source};
 use crate::queue::protocol::codec::{self, Malformed};
 use crate::queue::protocol::{QueueId, Request};
@@ -76,7 +77,7 @@ pub(crate) enum Command {
         queue: QueueId,
         arguments: Table,
     },
-    /// Dead letters that need not be kept any more.
+    /// Dead letters, and from level 5 on acknowledged messages, that need not be kept any more.
     Buried {
         positions: Vec<u64>,
     },
@@ -84,6 +85,8 @@ pub(crate) enum Command {
     Feed(Feed),
     /// Queues go on elsewhere in their topics.
     Rewind(BTreeMap<QueueId, Source>),
+    /// What a queue retains is delivered again. Of level 5.
+    Recall(Recall),
     /// Asks what is parked in a queue, of one key or at all.
     Parked {
         queue: QueueId,
@@ -105,6 +108,7 @@ const FEED: u8 = 9;
 const REWIND: u8 = 10;
 const PARKED: u8 = 11;
 const RESOLVE: u8 = 12;
+const RECALL: u8 = 14;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -152,6 +156,10 @@ impl Command {
             Self::Rewind(sources) => {
                 out.put_u8(REWIND);
                 source::put_sources(&mut out, sources);
+            }
+            Self::Recall(recall) => {
+                out.put_u8(RECALL);
+                recall.put(&mut out);
             }
             Self::Parked { queue, group } => {
                 out.put_u8(PARKED);
@@ -210,6 +218,7 @@ impl Command {
             },
             FEED => Self::Feed(source::feed(&mut input)?),
             REWIND => Self::Rewind(source::sources(&mut input)?),
+            RECALL => Self::Recall(Recall::parse(&mut input)?),
             PARKED => Self::Parked {
                 queue: codec::uint(&mut input)?,
                 group: parking::group(&mut input)?,

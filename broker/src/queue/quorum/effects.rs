@@ -14,6 +14,8 @@ impl Shard {
     /// What the machine of a queue has decided.
     pub(super) fn carry_effects(&mut self, id: QueueId, effects: Vec<Effect>, now_ms: i64) {
         self.touched.insert(id);
+        // Looked up once, and only where something is acknowledged.
+        let mut retains = None;
         for effect in effects {
             match effect {
                 Effect::Deliver {
@@ -46,11 +48,15 @@ impl Shard {
                     if self.leading {
                         self.spent.count(enqueued_ms, now_ms);
                     }
-                    self.state.bodies.remove(position);
+                    if *retains.get_or_insert_with(|| self.retains(id)) {
+                        self.retain(id, position);
+                    } else {
+                        self.release(position);
+                    }
                 }
                 Effect::Purged { positions } => {
                     for position in positions {
-                        self.state.bodies.remove(position);
+                        self.release(position);
                     }
                 }
                 Effect::Died { position, reason } => self.die(id, position, reason, now_ms),
@@ -70,6 +76,12 @@ impl Shard {
                 }
             }
         }
+    }
+
+    /// The shard has no more use for a message.
+    pub(super) fn release(&mut self, position: u64) {
+        self.state.bodies.remove(position);
+        self.state.retention.recalled.remove(&position);
     }
 
     /// The body of a message that the shard has. Reads files when it has left memory.

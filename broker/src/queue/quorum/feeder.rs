@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use machine::metadata::image::{Image, Queue};
+use machine::metadata::topology::retention;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -217,6 +218,9 @@ pub(crate) fn is_fed(queue: &Queue) -> bool {
 
 /// What a queue is fed from: the topic and how many partitions it has.
 pub(crate) fn source(image: &Image, queue: &Queue) -> Option<(TopicId, i32)> {
+    if let Some(retained) = retention::topic_of(image, queue) {
+        return Some((retained, 1));
+    }
     let topic = image.topic_names.get(topic_of(queue)?)?;
     let topic = image.topics.get(topic).filter(|topic| !topic.internal)?;
     let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);

@@ -55,7 +55,7 @@ struct Known {
     declared: BTreeMap<QueueId, Arc<Queue>>,
     /// Whether those have changed since the keeper compared them with the metadata.
     unseen: bool,
-    /// Dead letters that are safe elsewhere.
+    /// Dead letters and acknowledged messages that are safe elsewhere.
     settled: Vec<u64>,
 }
 
@@ -98,15 +98,15 @@ impl Outlook {
 
     /// The shard has its state from elsewhere.
     pub(super) fn restored<'a>(&self, level: i16, queues: impl Iterator<Item = &'a Arc<Queue>>) {
+        self.fed.send_modify(|fed| fed.queues.clear());
         let mut known = self.known.lock();
         known.level = level;
         known.declared = queues.map(|queue| (queue.id, queue.clone())).collect();
         known.unseen = true;
     }
 
-    /// Those letters need not be kept any more.
-    pub(super) fn settled(&self, letters: Vec<(QueueId, u64)>) {
-        let positions = letters.into_iter().map(|(_, position)| position);
+    /// Those dead letters or acknowledged messages need not be kept any more.
+    pub(super) fn settled(&self, positions: impl IntoIterator<Item = u64>) {
         self.known.lock().settled.extend(positions);
         self.changed.notify_one();
     }

@@ -40,7 +40,7 @@ impl Shard {
             self.state.letters.insert(position, letter);
             return;
         }
-        self.state.bodies.remove(position);
+        self.release(position);
     }
 
     /// The leader does, and again whoever leads next: that one may not have come to it.
@@ -69,7 +69,9 @@ impl Shard {
     pub(super) fn bury(&mut self, positions: Vec<u64>) {
         for position in positions {
             if self.state.letters.remove(&position).is_some() {
-                self.state.bodies.remove(position);
+                self.release(position);
+            } else {
+                self.retained(position);
             }
         }
     }

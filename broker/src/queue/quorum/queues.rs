@@ -94,9 +94,10 @@ impl Shard {
         }
         self.outlook.removed(id);
         for position in hosted.machine.positions() {
-            self.state.bodies.remove(position);
+            self.release(position);
         }
         self.forget_letters(id);
+        self.forget_acknowledged(id);
         for consumer in hosted.machine.consumers() {
             self.push_cancelled(consumer, false);
         }

@@ -5,7 +5,8 @@
 //! that all members know it:
 //!
 //! ```text
-//! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have),
+//! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have,
+//!             from level 5 on: always that, and what queues retain),
 //! n, n x (bytes(id, virtual host, name, arguments), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
@@ -19,12 +20,14 @@ use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::{Queue, QueueKind};
+use machine::metadata::topology::retention;
 use machine::queue::{Machine, Version as Layout};
 use model::{BrokerId, ShardId};
 
 use self::input::Input;
 use super::body_log::{BodyLog, Shelving};
 use super::letters::Letter;
+use super::retention::Retention;
 use super::{Hosted, LEVEL_4, Last, State, queues, source};
 use crate::queue::message::Message;
 use crate::queue::metrics::Labels;
@@ -64,6 +67,7 @@ impl Captured {
                 removed: state.removed.clone(),
                 letters: state.letters.clone(),
                 sources: state.sources.clone(),
+                retention: state.retention.clone(),
                 bodies: super::Bodies::default(),
                 ..*state
             },
@@ -142,7 +146,8 @@ pub(super) fn complete(
 fn positions(state: &State) -> impl Iterator<Item = u64> + '_ {
     let queues = state.queues.values();
     let queued = queues.flat_map(|hosted| hosted.machine.positions());
-    queued.chain(state.letters.keys().copied())
+    let acknowledged = state.retention.acknowledged.keys();
+    queued.chain(state.letters.keys().chain(acknowledged).copied())
 }
 
 // === writing ===
@@ -158,8 +163,12 @@ fn write_state(state: &State, to: &mut dyn Write) -> io::Result<()> {
         out.put_u8(codec::message::reason_code(letter.reason));
         out.put_i64(letter.died_ms);
     }
-    if !state.sources.is_empty() {
+    let may_retain = state.level >= retention::LEVEL.0;
+    if may_retain || !state.sources.is_empty() {
         source::put_sources(&mut out, &state.sources);
+    }
+    if may_retain {
+        state.retention.put(&mut out);
     }
     let head = out.split();
     out.put_u8(3);
@@ -250,6 +259,9 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
     parse_letters(&mut head, &mut state).map_err(malformed)?;
     if !head.is_empty() {
         state.sources = source::sources(&mut head).map_err(malformed)?;
+    }
+    if !head.is_empty() {
+        state.retention = Retention::parse(&mut head).map_err(malformed)?;
     }
     for _ in 0..input.uint()? {
         let mut description = input.bytes()?;

@@ -88,6 +88,9 @@ impl Shard {
         if !self.state.queues.contains_key(&feed.queue) {
             return false;
         }
+        if self.retains(feed.queue) {
+            return self.state.retention.ends.contains_key(&feed.queue);
+        }
         let source = self.state.sources.entry(feed.queue).or_default();
         let begins = feed.parts.iter().all(|part| part.from.is_none());
         if source.topic != feed.topic && begins {
@@ -105,6 +108,7 @@ impl Shard {
             sources,
             bodies,
             next,
+            retention,
             ..
         } = &mut self.state;
         let (Some(hosted), Some(source)) = (queues.get_mut(&id), sources.get_mut(&id)) else {
@@ -115,7 +119,12 @@ impl Shard {
         }
         let mut effects = Vec::new();
         let mut to = part.to;
+        let recall_end = retention.ends.get(&id).copied();
+        let is_beyond = |offset| recall_end.is_some_and(|end| offset >= end);
         for (offset, mut message) in part.messages {
+            if is_beyond(offset) {
+                break;
+            }
             // A command carries many.
             message.detach(usize::MAX);
             let message = Arc::new(message);
@@ -127,9 +136,15 @@ impl Shard {
                 break;
             }
             bodies.insert(*next, message);
+            if recall_end.is_some() {
+                retention.recalled.insert(*next);
+            }
             *next += 1;
         }
         source.cursors.insert(part.partition, to);
+        if is_beyond(to) {
+            self.forget_source(id);
+        }
         self.carry_effects(id, effects, now_ms);
         to == part.to
     }
@@ -153,6 +168,7 @@ impl Shard {
 
     pub(super) fn forget_source(&mut self, id: QueueId) {
         self.state.sources.remove(&id);
+        self.state.retention.ends.remove(&id);
         let told = &self.outlook.fed;
         told.send_if_modified(|fed| fed.queues.remove(&id).is_some());
     }
@@ -176,7 +192,9 @@ impl Shard {
             return None;
         }
         let hosted = self.state.queues.get(&id)?;
-        topic_of(&hosted.queue)?;
+        if !self.state.retention.ends.contains_key(&id) {
+            topic_of(&hosted.queue)?;
+        }
         let (machine, config) = (&hosted.machine, hosted.machine.config());
         let most = config.length_max.unwrap_or(u64::MAX).min(WAITING_MAX);
         let most_bytes = config.length_bytes_max.unwrap_or(u64::MAX);

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 mod members;
+mod retained;
 
 use std::io::Cursor;
 use std::time::Duration;

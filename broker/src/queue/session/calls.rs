@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::{ChannelId, Consumer, Delivery, GETTER, Session, Shared, delivery};
 use crate::clock::timeout;
 use crate::queue::links::{Batch, Links};
-use crate::queue::protocol::{Op, Reply, Request, Resume, Stats};
+use crate::queue::protocol::{Delivered, Op, Reply, Request, Resume, Stats};
 use crate::queue::{ConsumeError, ConsumeRequest, Error};
 
 /// How long any call waits for a host: a shard without leader answers nothing. Callers that wait less
@@ -196,6 +196,21 @@ impl Caller {
         let call = self.call(queue, |call| Op::Purge { call });
         match call.answer().await {
             Ok(Reply::Purged(count)) => Ok(count),
+            Ok(other) => Err(failure(queue, &other)),
+            Err(TimedOut) => Err(Error::TimedOut(queue.name.clone())),
+        }
+    }
+
+    /// See [`Op::Browse`].
+    pub(in crate::queue) async fn browse(
+        &self,
+        queue: &Arc<Queue>,
+        skip: u32,
+        count: u32,
+    ) -> Result<Vec<Delivered>, Error> {
+        let call = self.call(queue, |call| Op::Browse { call, skip, count });
+        match call.answer().await {
+            Ok(Reply::Browsed(page)) => Ok(page),
             Ok(other) => Err(failure(queue, &other)),
             Err(TimedOut) => Err(Error::TimedOut(queue.name.clone())),
         }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use machine::metadata::image::Image;
+use machine::metadata::topology::retention;
 use model::batch::Builder;
 use model::{Offset, TopicId, TopicPartition};
 use parking_lot::Mutex;
@@ -159,7 +160,11 @@ impl Appends {
                     next: 0,
                 }),
             };
-            match self.leaders.append(place, batch(parcels, with)).await {
+            match self
+                .leaders
+                .append(place, batch(place.topic, parcels, with))
+                .await
+            {
                 Ok(()) => {
                     let count = i32::try_from(parcels.len()).unwrap_or(i32::MAX);
                     // Sequences go from 0 to 2147483647 and around.
@@ -183,11 +188,16 @@ impl Appends {
     }
 }
 
-fn batch(parcels: &[Parcel], producer: Producer) -> Bytes {
+fn batch(topic: TopicId, parcels: &[Parcel], producer: Producer) -> Bytes {
     let now_ms = host::now_ms();
     let mut builder = Builder::new(Offset(0)).producer(producer.id, 0, producer.next);
+    let push = if retention::is_topic(topic) {
+        record::push_retained
+    } else {
+        record::push
+    };
     for parcel in parcels {
-        record::push(&mut builder, now_ms, &parcel.message);
+        push(&mut builder, now_ms, &parcel.message);
     }
     // There is one parcel at least.
     builder.build().unwrap_or_default()

@@ -1,15 +1,14 @@
 //! What the arguments of a stream queue make of its topic (RabbitMQ: `rabbit_stream_queue`, `declare`).
 
+use machine::age::age_ms;
 use machine::metadata::check_topic_name;
 use machine::metadata::command::{Command, StreamTopic};
 use machine::metadata::image::Image;
-use machine::metadata::topology::SHOWN_TOPIC;
+use machine::metadata::topology::{SHOWN_TOPIC, retention};
 use machine::value::{Table, Value};
 use model::TopicId;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
-
-use super::start::age_ms;
 
 /// What the cluster gives a stream that does not say otherwise.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +41,8 @@ const FOREIGN: &[&str] = &[
     "x-quorum-initial-group-size",
     "x-quorum-target-group-size",
     "x-consumer-timeout",
+    retention::AGE,
+    retention::BYTES,
 ];
 
 /// Segments that Kafka allows. RabbitMQ's may be larger, and as small as they like.

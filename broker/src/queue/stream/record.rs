@@ -54,9 +54,7 @@ pub(super) fn push(builder: &mut Builder, timestamp: i64, message: &Message) {
         let due = timestamp.saturating_add_unsigned(delay_ms);
         headers.insert(DELIVER_AT.to_owned(), value::Value::Int(due));
     }
-    let mut envelope = BytesMut::new();
-    envelope.put_u8(VERSION);
-    codec::message::put_envelope(&mut envelope, message);
+    let envelope = envelope_of(message);
     let texts: Vec<(&str, Option<Bytes>)> = headers
         .iter()
         .map(|(name, value)| (name.as_str(), text(value)))
@@ -70,6 +68,21 @@ pub(super) fn push(builder: &mut Builder, timestamp: i64, message: &Message) {
     let key = message.routing_key.as_bytes();
     let key = (!key.is_empty()).then_some(key);
     builder.push_with_headers(timestamp, key, Some(&message.body), &headers);
+}
+
+/// As [`push`], for a message that a queue retains. Its headers are in the envelope only, where none of them makes
+/// the record wait.
+pub(super) fn push_retained(builder: &mut Builder, timestamp: i64, message: &Message) {
+    let envelope = envelope_of(message);
+    let headers = [(ENVELOPE.as_bytes(), Some(&envelope[..]))];
+    builder.push_with_headers(timestamp, None, Some(&message.body), &headers);
+}
+
+fn envelope_of(message: &Message) -> BytesMut {
+    let mut envelope = BytesMut::new();
+    envelope.put_u8(VERSION);
+    codec::message::put_envelope(&mut envelope, message);
+    envelope
 }
 
 /// What a Kafka consumer reads of a header: text, numbers in decimals, JSON of what has parts.

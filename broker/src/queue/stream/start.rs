@@ -1,5 +1,6 @@
 //! Where in the log a consumer begins (its argument `x-stream-offset`), or a queue that is fed from it.
 
+use machine::age::age_ms;
 use machine::value::{Table, Value};
 
 /// The name of the argument, and of the header that tells where a message lies.
@@ -54,23 +55,6 @@ impl Start {
             value: arguments.get(name).cloned().unwrap_or(Value::Void),
         })
     }
-}
-
-/// Milliseconds of an age as RabbitMQ writes it: a number above 0 and one of `Y M D h m s`.
-pub(super) fn age_ms(text: &str) -> Option<i64> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at_checked(digits)?;
-    let number: i64 = number.parse().ok().filter(|number| *number > 0)?;
-    let seconds = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 3_600,
-        "D" => 86_400,
-        "M" => 30 * 86_400,
-        "Y" => 365 * 86_400,
-        _ => return None,
-    };
-    number.checked_mul(seconds * 1_000)
 }
 
 #[cfg(test)]

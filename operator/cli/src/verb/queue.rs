@@ -1,5 +1,7 @@
 //! `millrace queue`.
 
+mod browse;
+
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, bail};
@@ -30,6 +32,8 @@ enum Verb {
     List,
     /// One queue
     Show { name: String },
+    /// Show messages without delivering them: their order and delivery counts stay
+    Browse(browse::Args),
     /// Declare a durable queue
     Put {
         name: String,
@@ -61,7 +65,8 @@ enum Verb {
         #[arg(long)]
         dry_run: bool,
     },
-    /// Feed a queue from another place of its topic (x-source-topic) on; what waits in it is dropped
+    /// Deliver again what a queue retains (x-retain); or drop what waits in one that is fed from a topic
+    /// (x-source-topic), and go on elsewhere in that
     Rewind {
         name: String,
         /// `first`, `next`, an offset, or how long ago: 90s, 15m, 2h, 7d
@@ -170,6 +175,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 "{examined} messages looked at, {replayed} {done} back to their queues, {refused} cannot"
             );
             Ok(())
+        }
+        Verb::Browse(args) => {
+            let page = admin
+                .browse_queue(&vhost, &args.name, &args.asked())
+                .await?;
+            show(format, &page, |page| browse::table(page))
         }
         Verb::Rewind { name, from } => {
             admin.rewind_queue(&vhost, &name, &Rewind { from }).await?;

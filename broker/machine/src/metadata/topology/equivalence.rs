@@ -2,7 +2,7 @@
 
 use super::super::command::Refusal;
 use super::super::image::{Exchange, ExchangeKind, Queue, QueueKind};
-use super::{SHOWN_TOPIC, SOURCE_TOPIC};
+use super::{SHOWN_TOPIC, SOURCE_TOPIC, retention};
 use crate::queue::MAX_PARKED;
 use crate::routing::delayed_message;
 use crate::value::{Table, Value};
@@ -21,7 +21,9 @@ const QUEUE_ARGUMENTS: [&str; 10] = [
     "x-queue-type",
 ];
 const CLASSIC_ARGUMENTS: [&str; 1] = ["x-max-priority"];
-const QUORUM_ARGUMENTS: [&str; 6] = [
+const QUORUM_ARGUMENTS: [&str; 8] = [
+    retention::AGE,
+    retention::BYTES,
     MAX_PARKED,
     SOURCE_TOPIC,
     "x-source-offset",

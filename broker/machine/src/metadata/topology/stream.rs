@@ -11,7 +11,7 @@ use model::TopicId;
 use super::super::command::{Assignment, Refusal, Reply, StreamTopic};
 use super::super::image::{Destination, Image, Queue, QueueKind};
 use super::super::topic;
-use super::{equivalence, history, unbinding};
+use super::{equivalence, history, retention, unbinding};
 use crate::value::Table;
 
 pub(super) fn declare(
@@ -89,7 +89,8 @@ fn shown(id: TopicId, asked: &StreamTopic) -> Result<TopicId, Refusal> {
 
 /// The topic that goes with a queue.
 pub(super) fn owned_topic(image: &Image, vhost: &str, queue: &str) -> Option<TopicId> {
-    owned(image.vhosts.get(vhost)?.queues.get(queue)?)
+    let queue = image.vhosts.get(vhost)?.queues.get(queue)?;
+    owned(queue).or_else(|| retention::topic_of(image, queue))
 }
 
 pub(super) fn owned(queue: &Queue) -> Option<TopicId> {
@@ -105,7 +106,9 @@ pub(super) fn owned_topics(image: &Image, vhost: &str) -> Vec<TopicId> {
         return Vec::new();
     };
     let queues = vhost.queues.values().chain(vhost.histories.values());
-    queues.filter_map(|queue| owned(queue)).collect()
+    queues
+        .filter_map(|queue| owned(queue).or_else(|| retention::topic_of(image, queue)))
+        .collect()
 }
 
 /// Removes the queues that showed a deleted topic.

@@ -71,6 +71,12 @@ fn put_op(out: &mut BytesMut, op: &Op) {
             put_uint(out, *call);
             out.put_u8(u8::from(*no_ack));
         }
+        Op::Browse { call, skip, count } => {
+            out.put_u8(12);
+            put_uint(out, *call);
+            put_uint(out, u64::from(*skip));
+            put_uint(out, u64::from(*count));
+        }
         Op::Purge { call } => {
             out.put_u8(9);
             put_uint(out, *call);
@@ -155,6 +161,11 @@ fn op(input: &mut Bytes) -> Result<Op, Malformed> {
         9 => Op::Purge { call: uint(input)? },
         10 => Op::Stats { call: uint(input)? },
         11 => Op::Declared { call: uint(input)? },
+        12 => Op::Browse {
+            call: uint(input)?,
+            skip: uint32(input)?,
+            count: uint32(input)?,
+        },
         _ => return Err(Malformed),
     })
 }

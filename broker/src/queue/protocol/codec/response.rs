@@ -107,6 +107,13 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
         Reply::NotFound => out.put_u8(8),
         Reply::Unavailable => out.put_u8(9),
         Reply::Crashed => out.put_u8(10),
+        Reply::Browsed(page) => {
+            out.put_u8(13);
+            put_uint(out, page.len() as u64);
+            for shown in page {
+                put_delivered(out, shown);
+            }
+        }
     }
 }
 
@@ -203,6 +210,10 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         8 => Reply::NotFound,
         9 => Reply::Unavailable,
         10 => Reply::Crashed,
+        13 => {
+            let page = (0..count(input)?).map(|_| delivered(input));
+            Reply::Browsed(page.collect::<Result<_, _>>()?)
+        }
         _ => return Err(Malformed),
     })
 }

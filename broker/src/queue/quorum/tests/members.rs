@@ -71,6 +71,9 @@ fn declare(queue: u64, dice: &mut Dice) -> Command {
         add("x-max-length", 5 + dice.below(20).cast_signed());
     }
     if dice.some(2) {
+        add("x-retain-bytes", 1 << 20);
+    }
+    if dice.some(2) {
         add("x-consumer-timeout", 500);
     }
     if dice.some(2) {
@@ -174,7 +177,9 @@ impl<'a> History<'a> {
     fn command(&mut self) -> Bytes {
         let queue = self.dice.below(QUEUES);
         let command = match self.dice.below(24) {
-            0 => Command::Adopt { level: 4 },
+            0 => Command::Adopt {
+                level: 4 + i16::from(self.dice.some(2)),
+            },
             1 => Command::Remove { queue },
             2 | 3 => declare(queue, &mut self.dice),
             4..7 => Command::Tick,
@@ -186,8 +191,15 @@ impl<'a> History<'a> {
                 other => other,
             },
             9 => {
-                let letters = &self.members[0].shard.state.letters;
-                let positions = letters.keys().copied().take(3).collect();
+                let state = &self.members[0].shard.state;
+                let acknowledged = state.retention.acknowledged.keys().take(3);
+                let positions = state
+                    .letters
+                    .keys()
+                    .take(3)
+                    .chain(acknowledged)
+                    .copied()
+                    .collect();
                 Command::Buried { positions }
             }
             10 => Command::Resolve(Resolve {
@@ -305,6 +317,7 @@ impl<'a> History<'a> {
                 state.level,
                 state.removed.clone(),
                 state.letters.clone(),
+                state.retention.clone(),
                 replies,
             )
         };

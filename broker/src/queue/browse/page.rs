@@ -1,0 +1,50 @@
+//! What a host shows of a queue at once. The members of a shard must answer alike, so these bounds change only with
+//! a level.
+
+use std::sync::Arc;
+
+use machine::queue::{Machine, Message as Ready};
+
+use crate::queue::message::Message;
+use crate::queue::protocol::Delivered;
+
+/// Messages of a page.
+pub(crate) const MESSAGES_MAX: u32 = 1_000;
+/// Bytes of properties and bodies of a page; its last message may exceed it.
+pub(super) const BYTES_MAX: usize = 1 << 20;
+/// Messages before a page: the host counts through them while its other queues wait.
+pub(crate) const SKIP_MAX: u32 = 1_000_000;
+
+/// Up to `count` ready messages behind the first `skip`.
+pub(in crate::queue) fn choose(machine: &Machine, skip: u32, count: u32) -> Vec<Ready> {
+    let behind = machine.browse().skip(skip.min(SKIP_MAX) as usize);
+    behind.take(count.min(MESSAGES_MAX) as usize).collect()
+}
+
+/// Adds the bodies, by position, until the page is full. A message whose body is lost is left out.
+///
+/// # Errors
+/// The first of `body`.
+pub(in crate::queue) fn fill<E>(
+    chosen: Vec<Ready>,
+    mut body: impl FnMut(u64) -> Result<Option<Arc<Message>>, E>,
+) -> Result<Vec<Delivered>, E> {
+    let (mut page, mut bytes) = (Vec::new(), 0);
+    for ready in chosen {
+        let Some(message) = body(ready.position)? else {
+            continue;
+        };
+        bytes += message.size();
+        page.push(Delivered {
+            position: ready.position,
+            redelivered: ready.redelivered,
+            delivery_count: ready.delivery_count,
+            acquired_count: ready.acquired_count,
+            message,
+        });
+        if bytes >= BYTES_MAX {
+            break;
+        }
+    }
+    Ok(page)
+}
