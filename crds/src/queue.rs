@@ -66,10 +66,12 @@ use crate::duration::Duration;
 #[x_kube(
     validation = Rule::new("has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name == oldSelf.name)")
         .message("name is immutable: another name is another queue").field_path(".name"),
-    validation = Rule::new("self.type != 'Quorum' || self.durable")
-        .message("a Quorum queue is always durable").field_path(".durable"),
+    validation = Rule::new("self.type == 'Classic' || self.durable")
+        .message("a Quorum queue or Stream is always durable").field_path(".durable"),
     validation = Rule::new("self.type == 'Quorum' || !has(self.deliveryLimit)")
         .message("deliveryLimit needs type Quorum").field_path(".deliveryLimit"),
+    validation = Rule::new("self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength) && !has(self.messageTtl))")
+        .message("a Stream has no deadLetter, maxLength or messageTtl: bound it by the arguments x-max-age and x-max-length-bytes").field_path(".type"),
     validation = Rule::new("has(self.deadLetter) == has(oldSelf.deadLetter) && (!has(self.deadLetter) || self.deadLetter == oldSelf.deadLetter)")
         .message("deadLetter is fixed when the queue is declared").field_path(".deadLetter"),
     validation = Rule::new("has(self.deliveryLimit) == has(oldSelf.deliveryLimit) && (!has(self.deliveryLimit) || self.deliveryLimit == oldSelf.deliveryLimit)")
@@ -97,7 +99,7 @@ pub struct QueueSpec {
     #[x_kube(validation = Rule::new("self == oldSelf").message("vhost is immutable"))]
     pub vhost: String,
     /// Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker.
-    /// Immutable.
+    /// Stream: a topic, which consumers read without taking anything away. Immutable.
     #[serde(default, rename = "type")]
     #[x_kube(validation = Rule::new("self == oldSelf").message("type is fixed when the queue is declared"))]
     pub type_: QueueType,
@@ -138,6 +140,7 @@ pub enum QueueType {
     #[default]
     Quorum,
     Classic,
+    Stream,
 }
 
 /// Where dead letters go.
@@ -199,9 +202,11 @@ impl QueueSpec {
     pub fn declared_arguments(&self) -> BTreeMap<String, Argument> {
         let mut arguments = self.arguments.clone();
         let mut set = |key: &str, value: Argument| arguments.insert(key.to_owned(), value);
-        if self.type_ == QueueType::Quorum {
-            set("x-queue-type", "quorum".into());
-        }
+        match self.type_ {
+            QueueType::Quorum => set("x-queue-type", "quorum".into()),
+            QueueType::Stream => set("x-queue-type", "stream".into()),
+            QueueType::Classic => None,
+        };
         if let Some(dead_letter) = &self.dead_letter {
             set(
                 "x-dead-letter-exchange",

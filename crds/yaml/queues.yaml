@@ -154,10 +154,11 @@ spec:
                 default: Quorum
                 description: |-
                   Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker.
-                  Immutable.
+                  Stream: a topic, which consumers read without taking anything away. Immutable.
                 enum:
                 - Quorum
                 - Classic
+                - Stream
                 type: string
                 x-kubernetes-validations:
                 - message: type is fixed when the queue is declared
@@ -181,11 +182,16 @@ spec:
                 has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name ==
                 oldSelf.name)
             - fieldPath: .durable
-              message: a Quorum queue is always durable
-              rule: self.type != 'Quorum' || self.durable
+              message: a Quorum queue or Stream is always durable
+              rule: self.type == 'Classic' || self.durable
             - fieldPath: .deliveryLimit
               message: deliveryLimit needs type Quorum
               rule: self.type == 'Quorum' || !has(self.deliveryLimit)
+            - fieldPath: .type
+              message: "a Stream has no deadLetter, maxLength or messageTtl: bound it by the arguments x-max-age and x-max-length-bytes"
+              rule: >-
+                self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength) &&
+                !has(self.messageTtl))
             - fieldPath: .deadLetter
               message: deadLetter is fixed when the queue is declared
               rule: >-

@@ -4,7 +4,12 @@ base:
 cases:
   - name: a quorum queue needs nothing else
   - { name: type as written, create: { type: Classic, durable: false } }
-  - { name: unknown type, create: { type: Stream }, refused: unsupported value }
+  - { name: unknown type, create: { type: Lazy }, refused: unsupported value }
+  - { name: stream, create: { type: Stream, arguments: { x-max-age: 7D } } }
+  - { name: transient stream, create: { type: Stream, durable: false }, refused: always durable }
+  - { name: length of a stream, create: { type: Stream, maxLength: 5 }, refused: a Stream has no }
+  - { name: time to live in a stream, create: { type: Stream, messageTtl: 1m }, refused: a Stream has no }
+  - { name: dead letters of a stream, create: { type: Stream, deadLetter: { exchange: a } }, refused: a Stream has no }
   - { name: transient quorum queue, create: { durable: false }, refused: always durable }
   - { name: transient quorum queue as written, create: { type: Quorum, durable: false }, refused: always durable }
   - { name: cluster changes, update: { clusterRef: { name: other } }, refused: clusterRef is immutable }

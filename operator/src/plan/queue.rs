@@ -50,6 +50,7 @@ pub fn declaration(spec: &QueueSpec) -> admin::QueueSpec {
         kind: match spec.type_ {
             QueueType::Quorum => admin::QueueKind::Quorum,
             QueueType::Classic => admin::QueueKind::Classic,
+            QueueType::Stream => admin::QueueKind::Stream,
         },
         durable: spec.durable,
         auto_delete: false,

@@ -62,3 +62,13 @@ fn an_equal_queue_is_left_alone_and_another_one_is_refused_by_name_of_the_differ
         "{refusal}"
     );
 }
+
+#[test]
+fn a_stream_is_declared_as_one() {
+    let arguments = json!({ "x-topic": "orders" });
+    let s =
+        spec(json!({ "clusterRef": { "name": "main" }, "type": "Stream", "arguments": arguments }));
+    let declared = declaration(&s);
+    assert_eq!(declared.kind, admin::QueueKind::Stream);
+    assert_eq!(json!(declared.arguments), arguments);
+}
