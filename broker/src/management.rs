@@ -14,6 +14,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod alarm;
 mod binding;
 mod body;
 mod channel;
@@ -99,6 +100,7 @@ fn routes() -> Router<Api> {
         .merge(overview::routes())
         .merge(login::routes())
         .merge(node::routes())
+        .merge(alarm::routes())
         .merge(vhost::routes())
         .merge(queue::routes())
         .merge(exchange::routes())

@@ -42,6 +42,7 @@ pub mod stream;
 mod sync;
 #[cfg(test)]
 mod testing;
+mod threshold;
 mod time_in_queue;
 mod traffic;
 
@@ -74,6 +75,7 @@ pub use session::{
     Attaching, Caller, ChannelId, Confirm, ConsumeError, ConsumeRequest, Consumer, Delivery, Event,
     Events, Outcome, Receipt, Session,
 };
+pub use threshold::Threshold;
 pub use traffic::{Counts, Rates};
 
 /// Bounds of this module; each is a documented `millrace.queue.*` key of the broker's config.
@@ -225,7 +227,7 @@ impl Queues {
         tokio::spawn(follow(parts.metadata.watch(), links.clone()));
         let disk = pressure::Disk {
             dir: parts.dir,
-            free_bytes_min: links.config().disk_free_bytes_min,
+            free_bytes_min: links.disk_free_bytes_min().clone(),
         };
         let budget = links.budget().clone();
         tokio::spawn(pressure::watch(

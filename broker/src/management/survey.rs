@@ -35,8 +35,6 @@ pub struct Parts {
     pub connections: Metrics,
     /// Where its data is.
     pub dir: PathBuf,
-    pub memory_bytes_max: usize,
-    pub disk_free_bytes_min: u64,
     pub began: Instant,
 }
 
@@ -161,6 +159,11 @@ impl Survey {
         answers.collect()
     }
 
+    /// The queues, from this broker.
+    pub(super) fn queues_here(&self) -> &Queues {
+        &self.0.queues
+    }
+
     /// This broker's own. Blocks: the machine is asked through its file system.
     fn node_now(&self) -> NodeStats {
         let parts = &*self.0;
@@ -171,12 +174,12 @@ impl Survey {
         NodeStats {
             process: process::figures(),
             uptime_ms: u64::try_from(parts.began.elapsed().as_millis()).unwrap_or(u64::MAX),
-            memory_bytes_max: parts.memory_bytes_max as u64,
+            memory_bytes_max: parts.queues.memory_bytes_max() as u64,
             disk_free_bytes,
-            disk_free_bytes_min: parts.disk_free_bytes_min,
+            disk_free_bytes_min: parts.queues.disk_free_bytes_min(),
             alarms: (
                 parts.queues.is_short_of_memory(),
-                disk_free_bytes < parts.disk_free_bytes_min,
+                disk_free_bytes < parts.queues.disk_free_bytes_min(),
             ),
             connections: open(metrics.connections.get()),
             connections_opened: metrics.connections_opened.get(),

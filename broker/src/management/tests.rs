@@ -1,5 +1,6 @@
 //! The API over real HTTP, on a front with real queues and metadata in memory.
 
+mod alarms;
 mod connections;
 mod definitions;
 mod messages;
@@ -43,8 +44,6 @@ impl Fixture {
             figures: amqp.figures.clone(),
             connections: amqp.front.metrics.clone(),
             dir: PathBuf::from("/"),
-            memory_bytes_max: 1 << 30,
-            disk_free_bytes_min: 1,
             began: Instant::now(),
         });
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

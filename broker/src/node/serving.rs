@@ -123,8 +123,6 @@ impl Serving {
             figures,
             connections: amqp.metrics.clone(),
             dir: data_dir.path().to_owned(),
-            memory_bytes_max: config.queue.memory_bytes_max,
-            disk_free_bytes_min: config.queue.disk_free_bytes_min,
             began: Instant::now(),
         });
         let management = management::Api::new(amqp, survey);

@@ -7,7 +7,7 @@
 //! mark the classic caches give way to their logs; at the bound the broker is *short* of memory and
 //! publishers wait (`pressure`). Consumers are never held back by it: they are what makes room.
 
-mod available;
+pub(super) mod available;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -28,7 +28,7 @@ pub(crate) fn default_bytes() -> usize {
 #[derive(Debug)]
 pub(crate) struct Budget {
     used: AtomicUsize,
-    bytes_max: usize,
+    bytes_max: AtomicUsize,
     /// A mark was passed, in either direction.
     passed: Notify,
 }
@@ -44,7 +44,7 @@ impl Budget {
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
             used: AtomicUsize::new(0),
-            bytes_max,
+            bytes_max: AtomicUsize::new(bytes_max),
             passed: Notify::new(),
         }
     }
@@ -55,7 +55,7 @@ impl Budget {
         }
         let before = self.used.fetch_add(bytes, Ordering::Relaxed);
         let passes = |mark: usize| before < mark && before + bytes >= mark;
-        if passes(self.tight_at()) || passes(self.bytes_max) {
+        if passes(self.tight_at()) || passes(self.bytes_max()) {
             self.passed.notify_one();
         }
     }
@@ -82,7 +82,7 @@ impl Budget {
         let mark = if was {
             self.relief_at()
         } else {
-            self.bytes_max
+            self.bytes_max()
         };
         self.used.load(Ordering::Relaxed) >= mark
     }
@@ -96,12 +96,22 @@ impl Budget {
         self.used.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn bytes_max(&self) -> usize {
+        self.bytes_max.load(Ordering::Relaxed)
+    }
+
+    /// Moves the bound, and the marks with it.
+    pub(crate) fn set_bytes_max(&self, bytes_max: usize) {
+        self.bytes_max.store(bytes_max, Ordering::Relaxed);
+        self.passed.notify_one();
+    }
+
     fn tight_at(&self) -> usize {
-        self.bytes_max / 5 * 4
+        self.bytes_max() / 5 * 4
     }
 
     fn relief_at(&self) -> usize {
-        self.bytes_max / 10 * 9
+        self.bytes_max() / 10 * 9
     }
 }
 

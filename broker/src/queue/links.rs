@@ -57,6 +57,8 @@ pub(crate) struct Links {
     config: Config,
     budget: Arc<Budget>,
     pressure: Pressure,
+    /// That of the config, until somebody sets another.
+    disk_free_bytes_min: Arc<AtomicU64>,
     owners: Owners,
     deletions: Deletions,
     policies: Policies,
@@ -81,6 +83,7 @@ impl Links {
             broker,
             budget: Arc::new(Budget::new(config.memory_bytes_max)),
             pressure: Pressure::default(),
+            disk_free_bytes_min: Arc::new(config.disk_free_bytes_min.into()),
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
@@ -142,6 +145,10 @@ impl Links {
 
     pub(crate) fn pressure(&self) -> &Pressure {
         &self.pressure
+    }
+
+    pub(super) fn disk_free_bytes_min(&self) -> &Arc<AtomicU64> {
+        &self.disk_free_bytes_min
     }
 
     pub(super) fn policies(&self) -> &Policies {

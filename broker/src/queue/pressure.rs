@@ -160,7 +160,7 @@ impl Pressure {
 /// Where the disk is looked at, and how much of it has to stay free.
 pub(crate) struct Disk {
     pub(crate) dir: PathBuf,
-    pub(crate) free_bytes_min: u64,
+    pub(crate) free_bytes_min: Arc<AtomicU64>,
 }
 
 /// Watches memory and disk for as long as there are queues.
@@ -196,7 +196,7 @@ impl Disk {
         let dir = self.dir.clone();
         let looked = tokio::task::spawn_blocking(move || crate::disk::Disk::holding(&dir));
         match looked.await {
-            Ok(Ok(disk)) => disk.free_bytes < self.free_bytes_min,
+            Ok(Ok(disk)) => disk.free_bytes < self.free_bytes_min.load(Ordering::Relaxed),
             Ok(Err(error)) => {
                 tracing::warn!(dir = %self.dir.display(), %error, "free disk space cannot be read");
                 was

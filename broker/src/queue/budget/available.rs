@@ -11,7 +11,7 @@ const LIMITS: [&str; 2] = [
 const GUESS_BYTES: usize = 1 << 30;
 
 /// Bytes of the machine's memory, or of the control group's limit where that is less.
-pub(super) fn memory_bytes() -> usize {
+pub(in crate::queue) fn memory_bytes() -> usize {
     let machine = fs::read_to_string("/proc/meminfo");
     let machine = machine.ok().as_deref().and_then(total_of);
     let limits = LIMITS

@@ -5,6 +5,7 @@ mod change;
 mod listing;
 mod management;
 mod term;
+mod threshold;
 mod words;
 
 use anyhow::{Result, bail};
@@ -31,7 +32,7 @@ pub(crate) struct Args {
 }
 
 /// Verbs with what follows them.
-const VERBS: [(&str, &str); 47] = [
+const VERBS: [(&str, &str); 49] = [
     ("add_user", "NAME PASSWORD"),
     ("add_vhost", "NAME"),
     ("await_startup", ""),
@@ -67,6 +68,7 @@ const VERBS: [(&str, &str); 47] = [
     ("list_vhosts", "[COLUMN...]"),
     ("ping", ""),
     ("purge_queue", "[-p VHOST] NAME"),
+    ("set_disk_free_limit", "SIZE | mem_relative FACTOR"),
     ("set_global_parameter", "NAME JSON"),
     (
         "set_operator_policy",
@@ -84,6 +86,7 @@ const VERBS: [(&str, &str); 47] = [
     ),
     ("set_user_tags", "NAME [TAG...]"),
     ("set_vhost_limits", "[-p VHOST] JSON"),
+    ("set_vm_memory_high_watermark", "FRACTION | absolute SIZE"),
     ("status", ""),
     ("trace_off", "[-p VHOST]"),
     ("trace_on", "[-p VHOST]"),

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result};
 use reqwest::Method;
 use serde_json::{Map, Value, json};
 
+use super::threshold::{of_memory, size};
 use super::words::Words;
 
 pub(super) struct Change<'a> {
@@ -158,10 +159,19 @@ pub(super) fn of<'a>(
                 &["connections", "username", user],
             )
         },
+        ("set_vm_memory_high_watermark", [part]) => alarm("memory", of_memory(part)?),
+        ("set_vm_memory_high_watermark", ["absolute", bytes]) => alarm("memory", size(bytes)?),
+        ("set_disk_free_limit", [bytes]) => alarm("disk", size(bytes)?),
+        ("set_disk_free_limit", ["mem_relative", factor]) => alarm("disk", of_memory(factor)?),
         ("set_vhost_limits", [limits]) => return limits_of(vhost, limits).map(Some),
         _ => return Ok(None),
     };
     Ok(Some(vec![change]))
+}
+
+fn alarm(resource: &str, threshold: Value) -> Change<'_> {
+    let object = format!("{resource} threshold");
+    Change::put(object, &["alarms", resource], threshold)
 }
 
 fn read_json(text: &str) -> Result<Value> {
