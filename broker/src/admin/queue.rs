@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
+use machine::metadata::topology::deletion;
 use machine::value::Value;
 use serde::Deserialize;
 
@@ -95,13 +96,7 @@ pub(super) async fn rewind(
     Body(rewind): Body<Rewind>,
 ) -> Result<StatusCode, Failure> {
     let (_, queue) = find(&api, &vhost, &name)?;
-    let start = match rewind.from {
-        RewindFrom::First => Start::First,
-        RewindFrom::Next => Start::Next,
-        RewindFrom::Offset(offset) => Start::Offset(offset),
-        RewindFrom::TimeMs(at) => Start::Time(at),
-    };
-    let rewound = api.parts.queues.rewind(&queue, start);
+    let rewound = api.parts.queues.rewind(&queue, start(rewind.from));
     match tokio::time::timeout(REWIND_TIMEOUT, rewound).await {
         Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
         Ok(Err(error @ RewindError::NotFed)) => Err(Failure::invalid("name", error.to_string())),
@@ -110,6 +105,15 @@ pub(super) async fn rewind(
             let message = "the queue or its topic has no leader now; it may still be rewound";
             Err(Failure::new(ErrorCode::Unavailable, message))
         }
+    }
+}
+
+pub(super) fn start(from: RewindFrom) -> Start {
+    match from {
+        RewindFrom::First => Start::First,
+        RewindFrom::Next => Start::Next,
+        RewindFrom::Offset(offset) => Start::Offset(offset),
+        RewindFrom::TimeMs(at) => Start::Time(at),
     }
 }
 
@@ -145,7 +149,7 @@ pub(super) async fn delete(
             return Err(Failure::new(ErrorCode::InUse, message));
         }
     }
-    api.submit(Command::DeleteQueue { vhost, name }).await?;
+    api.submit(deletion::command(&api.image(), &queue)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -13,7 +13,7 @@ use machine::metadata::image::{Image, Queue, QueueKind};
 use model::{BrokerId, ShardId, TopicId};
 use parking_lot::RwLock;
 use tokio::runtime;
-use tokio::sync::watch;
+use tokio::sync::{SetOnce, watch};
 use uuid::Uuid;
 
 use super::Config;
@@ -57,6 +57,8 @@ pub(crate) struct Links {
     config: Config,
     budget: Arc<Budget>,
     pressure: Pressure,
+    /// That of the config, until somebody sets another.
+    disk_free_bytes_min: Arc<AtomicU64>,
     owners: Owners,
     deletions: Deletions,
     policies: Policies,
@@ -65,7 +67,7 @@ pub(crate) struct Links {
     runtime: Option<runtime::Handle>,
     drivers: OnceLock<Vec<Sender<Input>>>,
     remote: OnceLock<Remote>,
-    streams: OnceLock<Streams>,
+    streams: SetOnce<Streams>,
     sessions: RwLock<HashMap<u64, Weak<Shared>>>,
     /// Number of the session that is opened next.
     next_session: AtomicU64,
@@ -81,6 +83,7 @@ impl Links {
             broker,
             budget: Arc::new(Budget::new(config.memory_bytes_max)),
             pressure: Pressure::default(),
+            disk_free_bytes_min: Arc::new(config.disk_free_bytes_min.into()),
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
@@ -89,7 +92,7 @@ impl Links {
             runtime: runtime::Handle::try_current().ok(),
             drivers: OnceLock::new(),
             remote: OnceLock::new(),
-            streams: OnceLock::new(),
+            streams: SetOnce::new(),
             sessions: RwLock::default(),
             next_session: AtomicU64::new(Uuid::new_v4().as_u64_pair().0),
         }
@@ -119,6 +122,11 @@ impl Links {
         self.streams.get()
     }
 
+    /// Waits until streams are served.
+    pub(super) async fn streams_started(&self) {
+        self.streams.wait().await;
+    }
+
     pub(crate) fn drivers(&self) -> &[Sender<Input>] {
         self.drivers.get().map_or(&[], Vec::as_slice)
     }
@@ -137,6 +145,10 @@ impl Links {
 
     pub(crate) fn pressure(&self) -> &Pressure {
         &self.pressure
+    }
+
+    pub(super) fn disk_free_bytes_min(&self) -> &Arc<AtomicU64> {
+        &self.disk_free_bytes_min
     }
 
     pub(super) fn policies(&self) -> &Policies {
@@ -352,6 +364,7 @@ pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
         Op::Consume(_, call)
         | Op::Get { call, .. }
         | Op::Purge { call }
+        | Op::Browse { call, .. }
         | Op::Stats { call }
         | Op::Declared { call } => Some(Response::Called {
             call,

@@ -12,4 +12,5 @@ mod management;
 mod metadata;
 mod parked;
 mod shards;
+mod stranded;
 mod streams;

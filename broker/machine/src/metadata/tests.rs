@@ -6,11 +6,13 @@ use super::feature::Levels;
 use super::image::{Image, Partition};
 
 mod brokers;
+mod deletions;
 mod eligible;
 mod feature;
 mod histories;
 mod invariants;
 mod reassignment;
+mod retention;
 mod shards;
 mod streams;
 mod submissions;

@@ -7,9 +7,11 @@ use super::command::{Command, Refusal, Reply};
 use super::image::{Binding, Destination, Exchange, ExchangeKind, Image, Queue, QueueKind, Vhost};
 use crate::value::Table;
 
+pub mod deletion;
 pub mod equivalence;
 mod history;
 mod locator;
+pub mod retention;
 pub(super) mod stream;
 mod suitability;
 mod unbinding;
@@ -108,13 +110,10 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             arguments,
             topic,
         } => stream::declare(image, &vhost, &name, arguments, topic),
-        Command::DeleteQueue { vhost, name } => {
-            let topic = stream::owned_topic(image, &vhost, &name);
-            let deleted = in_vhost(image, &vhost, |v| delete_queue(v, &name))?;
-            match topic {
-                Some(topic) => super::topic::delete(image, topic),
-                None => Ok(deleted),
-            }
+        Command::DeleteQueue { vhost, name } => deletion::by_name(image, &vhost, &name),
+        Command::DeleteQueueById { vhost, name, id } => deletion::by_id(image, &vhost, &name, id),
+        Command::DeleteStrandedQueue { vhost, name, id } => {
+            deletion::stranded(image, &vhost, &name, id)
         }
         Command::Bind {
             vhost,
@@ -243,6 +242,9 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
         return Ok(Reply::Declared { created: false });
     }
     has_room(image, &queue)?;
+    if quorum {
+        retention::begin(image, &queue)?;
+    }
     queue.kind = locator::locate(image, &queue, quorum)?;
     image.next_queue_id += 1;
     let queue = Arc::new(queue);
@@ -284,14 +286,6 @@ pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool
         _ => false,
     };
     chooses && image.brokers.len() < expected.min(SHARD_REPLICAS_MAX)
-}
-
-fn delete_queue(vhost: &mut Vhost, name: &str) -> Result<Reply, Refusal> {
-    if vhost.queues.remove(name).is_none() {
-        return Err(Refusal::NotFound(name.into()));
-    }
-    unbinding::to(vhost, Destination::Queue(name.into()));
-    Ok(Reply::Done)
 }
 
 fn bind(vhost: &mut Vhost, binding: Binding) -> Result<Reply, Refusal> {
