@@ -13,7 +13,7 @@ use model::Offset;
 use uuid::Uuid;
 
 use super::dispatch::{Answer, Call, Serve};
-use super::{Front, error_code, replicas};
+use super::{Front, directory, error_code, replicas};
 
 /// Stands for the end of what consumers can read.
 const ALL: i64 = -1;
@@ -53,6 +53,9 @@ async fn delete(
     topic: &str,
     asked: &DeleteRecordsPartition,
 ) -> Result<Offset, ErrorCode> {
+    if directory::topic(image, topic, Uuid::nil()).is_some_and(|known| known.internal) {
+        return Err(ErrorCode::InvalidTopicException);
+    }
     let replica = replicas::find(front, image, topic, Uuid::nil(), asked.partition_index)
         .map_err(|missing| missing.code)?;
     let status = replicas::leading(&replica, -1)?;

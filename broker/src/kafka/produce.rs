@@ -52,12 +52,19 @@ impl Serve for Request {
         // All appends are handed over before the first is waited for: that keeps the order of a
         // pipelining client, and lets the partitions work side by side.
         let topics = self.topic_data.into_iter().map(|topic| {
-            let known = directory::topic(&image, &topic.name, topic.topic_id).map(|known| known.id);
+            let known = directory::topic(&image, &topic.name, topic.topic_id);
             let unknown = match call.version {
                 TOPIC_IDS_FROM.. => ErrorCode::UnknownTopicId,
                 _ => ErrorCode::UnknownTopicOrPartition,
             };
-            let topic_id = known.ok_or_else(|| Failed::code(unknown));
+            let topic_id = match known {
+                // What is in those is believed by the brokers that read it.
+                Some(known) if known.internal => {
+                    Err(Failed::code(ErrorCode::InvalidTopicException))
+                }
+                Some(known) => Ok(known.id),
+                None => Err(Failed::code(unknown)),
+            };
             let partitions = topic.partition_data.into_iter().map(|partition| {
                 let target = topic_id.clone().map(|topic| TopicPartition {
                     topic,

@@ -165,6 +165,10 @@ func oneMember(p *Probe) {
 	p.Every("commit of an unknown member", func(int16) kmsg.Request { return p.commitOf(group, "nobody", 1, topic, 0, 1, nil) })
 	p.Every("commit without generation", func(int16) kmsg.Request { return p.commitOf(group, "", -1, topic, 0, 1, nil) })
 	p.Ask("commit of an unknown partition", p.commitOf(group, member, 1, topic, 9, 1, nil))
+	p.Every("produce to the topic of the offsets", func(int16) kmsg.Request {
+		return produceOf("__consumer_offsets", [16]byte{9}, 0, -1, of("forged").Bytes())
+	})
+	p.Ask("delete records of the topic of the offsets", p.DeleteBefore("__consumer_offsets", 0, 0))
 	p.Ask("commit of an unknown topic", p.commitOf(group, member, 1, p.Name("none"), 0, 1, nil))
 	p.Ask("commit of -1", p.commitOf(group, member, 1, topic, 1, -1, nil))
 	p.Ask("metadata of 4096", p.commitOf(group, member, 1, topic, 1, 3, kmsg.StringPtr(strings.Repeat("m", 4096))))
