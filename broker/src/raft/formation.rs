@@ -202,7 +202,12 @@ impl Formation {
         }
         let (_, voters) = &*told.insert(now);
         let group = self.group.0;
-        if has_begun {
+        if has_begun && voters.is_empty() {
+            tracing::error!(
+                group,
+                "this broker's log of the group is empty, and the other voters are no majority without it; restore its disk"
+            );
+        } else if has_begun {
             tracing::warn!(
                 group,
                 ?voters,

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use openraft::RaftMetrics;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::rt::WatchReceiver;
 use tokio::sync::{mpsc, oneshot};
@@ -17,7 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::applier::Applier;
 use super::group::Proposal;
-use super::types::{Payload, Replies, broker_id};
+use super::types::{Payload, Replies, TypeConfig, broker_id};
 use super::wal::Wal;
 use super::{Config, GroupId, ProposeError, Raft, codec};
 use crate::clock::wall_ms;
@@ -104,7 +105,7 @@ async fn write(raft: &Raft, payload: Payload) -> Result<Replies, ProposeError> {
     let mut pause = ASK_AGAIN.0;
     loop {
         // Before the try: a change after it is not missed.
-        drop(metrics.borrow_and_update());
+        let before = standing(&metrics.borrow_and_update());
         let hint = match raft.client_write(payload.clone()).await {
             Ok(written) => return Ok(written.data),
             // Refused before the entry was in the log: surely without effect.
@@ -129,11 +130,23 @@ async fn write(raft: &Raft, payload: Payload) -> Result<Replies, ProposeError> {
             return Err(ProposeError::Stopped);
         }
         // Their answers show in the metrics, and so does a leadership that has begun or is over.
-        if let Ok(Err(_)) = timeout(pause, metrics.changed()).await {
+        // Not any change will do: the refusal itself is one, and a leader without a majority would spin.
+        let answered = async {
+            while standing(&metrics.borrow_and_update()) == before {
+                metrics.changed().await.ok()?;
+            }
+            Some(())
+        };
+        if let Ok(None) = timeout(pause, answered).await {
             return Err(ProposeError::Stopped);
         }
         pause = (pause * 2).min(ASK_AGAIN.1);
     }
+}
+
+/// What decides whether a write is taken.
+fn standing(seen: &RaftMetrics<TypeConfig>) -> impl PartialEq + use<> {
+    (seen.state, seen.vote, seen.last_quorum_acked)
 }
 
 fn answer(outcome: Result<Replies, ProposeError>, replies: Vec<Reply>) {
