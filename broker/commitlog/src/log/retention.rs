@@ -37,8 +37,12 @@ impl Log {
             if !too_many && !self.is_expired(segment, now_ms)? {
                 break;
             }
-            if active {
-                self.roll(end)?;
+            if active && let Err(error) = self.roll(end) {
+                // On a full disk the closed ones make room for the next try.
+                if count > 0 {
+                    break;
+                }
+                return self.remove_retired(now_ms).and(Err(error));
             }
             bytes = rest;
             count = i + 1;
@@ -56,6 +60,8 @@ impl Log {
             .first()
             .map_or_else(|| self.end_offset(), |s| s.base);
         let start = start.max(self.start_offset());
+        // They are gone, whether or not there is room to write that down.
+        self.shared().start.store(start.0, Ordering::Release);
         self.store_start(start)?;
         Ok(Some(start))
     }

@@ -105,3 +105,20 @@ fn a_record_of_the_future_keeps_its_segment_until_then() {
         Some(Offset(3))
     );
 }
+
+#[test]
+fn closed_segments_go_though_no_new_one_can_be_made() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = Config {
+        retention_ms: Some(100),
+        delete_delay_ms: 50,
+        ..small()
+    };
+    let mut log = filled(dir.path(), config, 20);
+    let next = crate::log::files::segment(Offset(20), "log");
+    std::fs::create_dir(dir.path().join(next)).unwrap();
+    let start = log.apply_retention(5000, Offset(20)).unwrap();
+    assert_eq!(start, Some(log.active.base));
+    assert!(log.apply_retention(5050, Offset(20)).is_err());
+    assert!(log.retired.is_empty());
+}
