@@ -173,7 +173,7 @@ async fn declare_active(
         arguments: asked.arguments.clone(),
     };
     if let Some(existing) = &existing {
-        stranded::delete(client, existing).await?;
+        stranded::delete(client, existing, &asked).await?;
     }
     // Compared again where it is applied: someone else may be first, with other properties.
     client.submit(command).await?;

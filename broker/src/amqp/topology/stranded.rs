@@ -12,7 +12,7 @@ use tokio::time::timeout;
 
 use super::{Client, Error};
 
-/// How long a declare waits for the home of a queue that is not exclusive. Clients declare those all the time, so
+/// How long a declare waits for the home, unless both queues are exclusive. Clients declare others all the time, so
 /// a declare does not show that anybody has lost its connection.
 const SHARED_GRACE: Duration = Duration::from_secs(5);
 
@@ -25,13 +25,13 @@ pub(super) fn gives_way(client: &Client, queue: &Queue) -> bool {
         && image.admits(&command(queue)).is_ok()
 }
 
-/// Deletes `queue`, unless its home comes back or somebody else has replaced it first.
+/// Deletes `queue` for the one that is `asked` for, unless its home comes back or somebody else has replaced it first.
 ///
 /// # Errors
 /// [`Error::Metadata`] when the metadata group does not answer.
-pub(super) async fn delete(client: &Client, queue: &Queue) -> Result<(), Error> {
+pub(super) async fn delete(client: &Client, queue: &Queue, asked: &Queue) -> Result<(), Error> {
     let metadata = &client.front.metadata;
-    if queue.exclusive.is_none() {
+    if queue.exclusive.and(asked.exclusive).is_none() {
         let mut images = metadata.watch();
         let back = images.wait_for(|image| !is_stranded(image, queue));
         if timeout(SHARED_GRACE, back).await.is_ok() {

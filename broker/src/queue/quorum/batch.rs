@@ -122,6 +122,9 @@ impl Shard {
         now_ms: i64,
         effects: &mut Vec<Effect>,
     ) -> bool {
+        if self.awaits_topics(id) {
+            return false;
+        }
         let Some(hosted) = self.state.queues.get_mut(&id) else {
             return false;
         };

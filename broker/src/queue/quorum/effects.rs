@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use machine::queue::{ConsumerKey, Effect};
+use machine::queue::{ConsumerKey, Effect, Reason};
 
 use super::Shard;
 use crate::queue::host;
@@ -59,6 +59,11 @@ impl Shard {
                         self.release(position);
                     }
                 }
+                // Its topic still has it, and no consumer has failed at it.
+                Effect::Died {
+                    position,
+                    reason: Reason::Expired | Reason::MaxLen,
+                } if self.state.retention.recalled.contains(&position) => self.release(position),
                 Effect::Died { position, reason } => self.die(id, position, reason, now_ms),
                 Effect::Cancelled { consumer } => self.push_cancelled(consumer, true),
                 Effect::TimedOut { consumer, after_ms } => {

@@ -19,6 +19,9 @@ use super::source::Source;
 use crate::queue::protocol::QueueId;
 use crate::queue::protocol::codec::{self, Malformed};
 
+/// Acknowledged messages that a shard keeps for topics that take nothing, before it refuses publishes.
+pub(super) const ACKNOWLEDGED_MAX: usize = 250_000;
+
 /// What is replicated of it. Cheap to clone.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Retention {
@@ -43,6 +46,11 @@ impl Shard {
         let hosted = self.state.queues.get(&id);
         self.state.level >= retention::LEVEL.0
             && hosted.is_some_and(|hosted| retention::is_asked(&hosted.queue.arguments))
+    }
+
+    /// Whether the queue takes nothing until the topics have caught up.
+    pub(super) fn awaits_topics(&self, id: QueueId) -> bool {
+        self.state.retention.acknowledged.len() >= ACKNOWLEDGED_MAX && self.retains(id)
     }
 
     /// A message of a queue that retains is acknowledged.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::Queue;
 use machine::metadata::topology::SOURCE_TOPIC;
-use machine::queue::Enqueued;
+use machine::queue::{Enqueued, Machine};
 use machine::value::Value;
 use model::TopicId;
 use uuid::Uuid;
@@ -125,6 +125,10 @@ impl Shard {
             if is_beyond(offset) {
                 break;
             }
+            if recall_end.is_some() && would_displace(&hosted.machine, &message) {
+                to = offset;
+                break;
+            }
             // A command carries many.
             message.detach(usize::MAX);
             let message = Arc::new(message);
@@ -192,12 +196,15 @@ impl Shard {
             return None;
         }
         let hosted = self.state.queues.get(&id)?;
-        if !self.state.retention.ends.contains_key(&id) {
+        let is_recall = self.state.retention.ends.contains_key(&id);
+        if !is_recall {
             topic_of(&hosted.queue)?;
         }
+        // A recall leaves the other half to publishers.
+        let share = |limit: u64| if is_recall { limit.div_ceil(2) } else { limit };
         let (machine, config) = (&hosted.machine, hosted.machine.config());
-        let most = config.length_max.unwrap_or(u64::MAX).min(WAITING_MAX);
-        let most_bytes = config.length_bytes_max.unwrap_or(u64::MAX);
+        let most = config.length_max.map_or(u64::MAX, share).min(WAITING_MAX);
+        let most_bytes = config.length_bytes_max.map_or(u64::MAX, share);
         let most_bytes = most_bytes.min(WAITING_BYTES_MAX);
         let (ready, ready_bytes) = (machine.ready_len(), machine.ready_bytes());
         // Records of parked keys would be refused: the topic keeps them, and what is behind them.
@@ -212,6 +219,15 @@ impl Shard {
             is_low: has_room && ready <= most / 2 && ready_bytes <= most_bytes / 2,
         })
     }
+}
+
+/// Whether the queue would be over a limit with it, and drop one that waits: perhaps one that nobody has had yet.
+fn would_displace(machine: &Machine, message: &Message) -> bool {
+    let (config, ready) = (machine.config(), machine.ready_len());
+    let bytes = machine.ready_bytes() + message.size() as u64;
+    let is_over = config.length_max.is_some_and(|max| ready >= max)
+        || config.length_bytes_max.is_some_and(|max| bytes > max);
+    ready > 0 && is_over
 }
 
 /// The topic that a queue is fed from.

@@ -3,7 +3,7 @@
 use machine::metadata::topology::retention::{BYTES, topic_id};
 
 use super::*;
-use crate::queue::quorum::retention::Recall;
+use crate::queue::quorum::retention::{ACKNOWLEDGED_MAX, Recall};
 use crate::queue::quorum::source::{Feed, Part};
 
 fn run(shard: &mut Shard, command: &Command) -> Bytes {
@@ -112,4 +112,41 @@ async fn an_empty_recall_ends_the_one_under_way() {
     run(&mut shard, &recall(0, 5));
     run(&mut shard, &recall(5, 5));
     assert_eq!(run(&mut shard, &feed(0, 1)), [0_u8][..]);
+}
+
+#[tokio::test]
+async fn a_recall_pushes_nothing_out_of_a_queue_with_a_limit() {
+    let broker = Broker::new();
+    let mut shard = retaining(&broker, 5);
+    let arguments = [(BYTES, 1 << 20), ("x-max-length", 2)];
+    let arguments = arguments
+        .map(|(name, value)| (name.to_owned(), Value::Int(value)))
+        .into();
+    run(
+        &mut shard,
+        &Command::Configure {
+            queue: 7,
+            arguments,
+        },
+    );
+    run(&mut shard, &recall(0, 5));
+    assert_eq!(run(&mut shard, &feed(0, 5)), [0_u8][..]);
+    let gets = batch(1, 2, vec![get(1), get(2)]);
+    assert_eq!(
+        bodies(apply(&mut shard, &entry(2, vec![gets]))),
+        ["2", "r0"]
+    );
+}
+
+#[tokio::test]
+async fn publishes_are_refused_while_too_much_waits_for_the_topic() {
+    let broker = Broker::new();
+    let mut shard = retaining(&broker, 5);
+    let waiting = (10_u64..).take(ACKNOWLEDGED_MAX - 1).map(|at| (at, 7_u64));
+    shard.state.retention.acknowledged.extend(waiting);
+    apply(&mut shard, &entry(2, vec![batch(1, 2, vec![publish(3)])]));
+    assert_eq!(counts(&shard), (1, 0));
+    run(&mut shard, &Command::Buried { positions: vec![0] });
+    apply(&mut shard, &entry(3, vec![batch(1, 3, vec![publish(4)])]));
+    assert_eq!(counts(&shard), (2, 0));
 }
