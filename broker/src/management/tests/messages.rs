@@ -120,6 +120,8 @@ async fn a_queue_tells_how_old_its_oldest_messages_are() {
         );
         ages(&shown)
     };
+    // A new queue has figures once its host has answered for it.
+    fixture.get("/queues/%2F/q").await;
     assert_eq!(ages().await, [None; 3]);
     let before = wall_ms() as f64 / 1_000.0;
     let publish = "/exchanges/%2F/amq.default/publish";

@@ -278,12 +278,16 @@ async fn damaged_log_is_copied_again_only_when_the_cluster_does_without_it() {
     let segment = segment_of(cluster.directory(2), partition);
     rewrite(&segment, &damaged(&std::fs::read(&segment).unwrap()));
     let mut image = cluster.metadata.watch();
-    image.borrow_and_update();
+    let agreed = |image: &Image| {
+        let agreed = &image.topics[&partition.topic].partitions[0];
+        (agreed.partition_epoch, agreed.isr.len())
+    };
+    let (epoch, _) = agreed(&image.borrow());
     // The cluster still counts on it: nobody has noticed that it was away.
     cluster.resume(2, Shutdown::Unclean);
-    let isr = |image: &Image| image.topics[&partition.topic].partitions[0].isr.len();
-    image.wait_for(|image| isr(image) == 1).await.unwrap();
-    image.wait_for(|image| isr(image) == 2).await.unwrap();
+    // Out and in again; the image between the two may be gone before anybody looks.
+    let back = image.wait_for(|image| matches!(agreed(image), (now, 2) if now >= epoch + 2));
+    back.await.unwrap();
     let copied = cluster
         .until(2, partition, |s| s.log_end == Offset(2))
         .await;

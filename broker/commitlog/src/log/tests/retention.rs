@@ -115,7 +115,7 @@ fn closed_segments_go_though_no_new_one_can_be_made() {
         ..small()
     };
     let mut log = filled(dir.path(), config, 20);
-    let next = crate::log::files::segment(Offset(20), "log");
+    let next = files::segment(Offset(20), "log");
     std::fs::create_dir(dir.path().join(next)).unwrap();
     let start = log.apply_retention(5000, Offset(20)).unwrap();
     assert_eq!(start, Some(log.active.base));
