@@ -17,6 +17,10 @@ use crate::{Effect, Local, local::extend};
 /// Milliseconds between looks for room.
 const LOOK_AGAIN_MS: i64 = 1000;
 
+/// In-sync replicas that one which is only slow leaves behind, whatever the topic asks for: a single one may have
+/// lost its disk just now, and who has resigned is not elected.
+const OTHERS_MIN: usize = 2;
+
 /// Why a replica is out of work.
 #[derive(Debug)]
 pub struct Fault {
@@ -124,7 +128,7 @@ impl Local {
 
     fn others_suffice(&self) -> bool {
         let in_sync = self.machine.membership().in_sync.iter();
-        in_sync.filter(|id| **id != self.this).count() >= self.machine.required()
+        in_sync.filter(|id| **id != self.this).count() >= self.machine.required().max(OTHERS_MIN)
     }
 
     /// Goes on if the fault is over.

@@ -152,7 +152,7 @@ fn resigns(local: &mut Local, now_ms: i64) -> bool {
 fn replica_whose_sync_stalls_gives_way_and_is_back_only_if_that_ends_well() {
     for ends_well in [true, false] {
         let directory = tempfile::tempdir().unwrap();
-        let (mut local, task) = syncing(directory.path(), &[1, 2]);
+        let (mut local, task) = syncing(directory.path(), &[1, 2, 3]);
         assert!(!resigns(&mut local, 10_099));
         assert_eq!(local.next_deadline(), Some(10_100));
         assert!(resigns(&mut local, 10_100));
@@ -173,7 +173,7 @@ fn replica_whose_sync_stalls_gives_way_and_is_back_only_if_that_ends_well() {
 #[test]
 fn replica_that_is_needed_goes_on_though_its_sync_stalls() {
     let directory = tempfile::tempdir().unwrap();
-    let (mut local, _task) = syncing(directory.path(), &[2]);
+    let (mut local, _task) = syncing(directory.path(), &[1, 2]);
     assert!(!resigns(&mut local, 20_000));
     assert!(local.fault().is_none());
 }
