@@ -117,6 +117,6 @@ mod tests {
         let niceness = || rustix::process::getpriority_process(None).unwrap();
         let pool = Pool::giving_way("nice", 1).unwrap();
         let theirs = pool.run(niceness).await.unwrap();
-        assert!(theirs >= NICE, "{theirs}");
+        assert_eq!(theirs, (niceness() + NICE).min(19));
     }
 }
