@@ -1,4 +1,4 @@
-// Package killed produces and consumes with franz-go while somebody kills the brokers of KGO_SEEDS in turn.
+// Package killed produces, consumes and administers with franz-go while somebody kills the brokers of KGO_SEEDS in turn.
 package killed
 
 import (
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -38,6 +39,7 @@ func client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 
 // TestEveryRecordIsStoredOnceAndComesToTheGroup is about what a client was told, so it checks every promise, too.
 func TestEveryRecordIsStoredOnceAndComesToTheGroup(t *testing.T) {
+	t.Parallel()
 	records, err := strconv.Atoi(os.Getenv("KGO_TEST_RECORDS"))
 	if err != nil {
 		t.Fatal("KGO_TEST_RECORDS is the number of records")
@@ -64,18 +66,34 @@ func TestEveryRecordIsStoredOnceAndComesToTheGroup(t *testing.T) {
 
 func create(t *testing.T, c *kgo.Client, topic string) {
 	t.Helper()
+	until(t, "create "+topic, func(ctx context.Context) error {
+		_, err := kadm.NewClient(c).CreateTopic(ctx, partitions, 3, map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}, topic)
+		return unless(err, kerr.TopicAlreadyExists)
+	})
+}
+
+// until asks again while it fails: the broker may be dead, or just started.
+func until(t *testing.T, what string, ask func(context.Context) error) {
+	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		_, err := kadm.NewClient(c).CreateTopic(ctx, partitions, 3, map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}, topic)
+		err := ask(ctx)
 		cancel()
-		// The one who was to answer may have been killed after it was done.
-		if err == nil || strings.Contains(err.Error(), "TOPIC_ALREADY_EXISTS") {
+		if err == nil {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatal(err)
+			t.Fatalf("%s: %v", what, err)
 		}
 	}
+}
+
+// unless is nil for the error which says that it is done already: who was to answer may have been killed after it was.
+func unless(err, doneAlready error) error {
+	if errors.Is(err, doneAlready) {
+		return nil
+	}
+	return err
 }
 
 // produce waits for every promise: none may fail, and the offsets of a partition follow each other.
