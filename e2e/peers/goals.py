@@ -52,10 +52,15 @@ def figure(row: str, samples: list[float]) -> float:
     return max(samples) if row.startswith("X1 ") else statistics.median(samples)
 
 
+def begins_with(row: str, words: str) -> bool:
+    """By whole words: W10 is none of W1's."""
+    return f"{row} ".startswith(f"{words} ")
+
+
 def verdict(row: str, unit: str, ours: float, ratio: float) -> str:
     """The goal of a row, and whether it is missed; nothing where it has none."""
     for (begins, of), ((sign, reaches), bound, kind) in GOALS.items():
-        if f"{row} ".startswith(f"{begins} ") and unit == of:
+        if begins_with(row, begins) and unit == of:
             reached = reaches(ratio if kind == RATIO else ours, bound)
             return f"{sign} {bound:g}{kind}" + ("" if reached else " **short**")
     return ""

@@ -103,16 +103,7 @@ class Server:
 
     def whole(self, topic: str) -> None:
         """Waits until every replica of the topic is in sync and led by its first one."""
-        until = time.monotonic() + 120
-        while time.monotonic() < until:
-            out = script("kafka-tool", "topics", "--bootstrap-server", self.bootstrap, "--describe", "--topic", topic)
-            lines = [line.split() for line in out.splitlines() if "Partition:" in line]
-            told = [{k: line[line.index(k) + 1] for k in ("Leader:", "Replicas:", "Isr:")} for line in lines]
-            if told and all(len(t["Isr:"].split(",")) == len(t["Replicas:"].split(",")) for t in told):
-                script("kafka-tool", "leader-election", "--bootstrap-server", self.bootstrap, "--election-type",
-                       "preferred", "--all-topic-partitions")
-                return
-        raise RuntimeError(f"{topic} is not whole within 120 s")
+        script("kbench", "whole", "-brokers", self.bootstrap, "-topic", topic, "-timeout", "120s")
 
 
 class Kafka(Server):

@@ -14,6 +14,8 @@ from servers import last_json, script
 
 # How often a server that compiles itself is given more to do before it is measured.
 WARMING_MAX = 15
+# Groups that read along, and records a second for so many.
+FANOUT = ((1, 20_000), (10, 10_000), (50, 2_000))
 
 
 def kbench(server, mode: str, *args: str, timeout: float = 300) -> dict:
@@ -65,7 +67,7 @@ def compressed(server, scale: float) -> dict:
 def fanout(server, scale: float) -> dict:
     """20 MB/s that one group reads along, 10 MB/s for 10, 2 MB/s for 50: the clients share the machine."""
     found = {}
-    for groups, rate in ((1, 20_000), (10, 10_000), (50, 2_000)):
+    for groups, rate in FANOUT:
         topic = server.topic(f"w5-{groups}")
         seconds = max(2, int(8 * scale))
         with Meter(server.pids()) as m:
@@ -90,20 +92,6 @@ def forget_files() -> None:
     os.sync()
     with open("/proc/sys/vm/drop_caches", "w") as f:
         f.write("3")
-
-
-def cold_read_mb_s(mb: int = 2000) -> float:
-    """MB/s at which one reader has one file from the disk."""
-    with tempfile.NamedTemporaryFile(dir="/var/tmp") as f:
-        for _ in range(mb):
-            f.write(os.urandom(1 << 10) * (1 << 10))
-        f.flush()
-        forget_files()
-        began = time.monotonic()
-        with open(f.name, "rb", buffering=0) as again:
-            while again.read(1 << 20):
-                pass
-        return mb * 1.048576 / (time.monotonic() - began)
 
 
 def fill(server, topic: str, gb: float) -> None:
@@ -183,17 +171,6 @@ def unclean(server, scale: float) -> dict:
     """10 GB in one broker that is killed: from its next start to the first acknowledged produce."""
     fill(server, "x2", 10 * scale)
     return {f"X2 start over {10 * scale:.0f} GB after kill -9": {"s": server.kill_and_start()}}
-
-
-def floor() -> dict:
-    """CPU seconds that kernel and memory ask for, whoever the server is: see `kbench floor`."""
-    r = last_json(script("kbench", "floor"))
-    hop, store = r["loopback_cpu_s_gb"], r["append_cpu_s_gb"] + r["crc_cpu_s_gb"]
-    return {"W1, W2 produce RF 3 (half a client hop, 2 hops, 3 stores)": f"{2.5 * hop + 3 * store:.2f} broker CPU s/GB",
-            "W5 a group more (half a hop)": f"{hop / 2:.2f} broker CPU s/GB out",
-            "W10 end to end (4 hops, 3 of them by another thread)": f"{2 * r['round_trip']['p50_ms']:.3f} ms at p50",
-            "W6 cold read of a file": f"{cold_read_mb_s():.0f} MB/s",
-            "fdatasync of 4 KiB": f"{r['fdatasync']['p50_ms']:.2f} ms at p50"}
 
 
 # Of brokers that have run for a while.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"hash/crc32"
 	"io"
@@ -8,11 +9,15 @@ import (
 	"os"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
 	floorBytes = 2 << 30
 	floorPiece = 64 << 10
+	// Records of 1 KB in a batch of the default size.
+	floorBatchRecords = 16
 )
 
 // doFloor: what this machine's kernel and memory ask for a GB, in CPU seconds of all who take part: once over loopback, once
@@ -61,7 +66,36 @@ func doFloor(context.Context) {
 		die(syscall.Fdatasync(int(file.Fd())))
 		syncs = append(syncs, now()-began)
 	}
-	emit(map[string]any{"loopback_cpu_s_gb": loopback, "append_cpu_s_gb": appended, "crc_cpu_s_gb": checked, "round_trip": pct(roundTrips()), "fdatasync": pct(syncs)})
+	codecs := map[string]any{"lz4": codecFloor(kgo.Lz4Compression()), "zstd": codecFloor(kgo.ZstdCompression())}
+	emit(map[string]any{"codecs": codecs, "loopback_cpu_s_gb": loopback, "append_cpu_s_gb": appended, "crc_cpu_s_gb": checked, "round_trip": pct(roundTrips()), "fdatasync": pct(syncs)})
+}
+
+// codecFloor: the part of a batch that is left when it is compressed, and CPU seconds for a GB there and back, with the client's library.
+func codecFloor(codec kgo.CompressionCodec) map[string]float64 {
+	const times = 5000
+	batch := bytes.Join(payloads(1000)[:floorBatchRecords], nil)
+	perGB := func(work func()) float64 {
+		before := cpu()
+		for range times {
+			work()
+		}
+		return r3((cpu() - before) / (float64(times*len(batch)) / 1e9))
+	}
+	compressor, err := kgo.DefaultCompressor(codec)
+	die(err)
+	var room bytes.Buffer
+	var compressed []byte
+	var kind kgo.CompressionCodecType
+	there := perGB(func() {
+		room.Reset()
+		compressed, kind = compressor.Compress(&room, batch)
+	})
+	decompressor := kgo.DefaultDecompressor()
+	back := perGB(func() {
+		_, err := decompressor.Decompress(compressed, kind)
+		die(err)
+	})
+	return map[string]float64{"left": r3(float64(len(compressed)) / float64(len(batch))), "compress_cpu_s_gb": there, "inflate_cpu_s_gb": back}
 }
 
 func pair() (net.Conn, net.Conn) {
