@@ -25,6 +25,7 @@ pub(crate) mod parking;
 mod queues;
 mod retainer;
 pub(crate) mod retention;
+mod room;
 mod snapshot;
 pub(crate) mod source;
 #[cfg(test)]

@@ -11,7 +11,7 @@ impl Machine {
     }
 
     /// Messages and bytes that limits count. What waits in a quorum queue for its time does, as in RabbitMQ.
-    fn counted(&self) -> (u64, u64) {
+    pub fn counted(&self) -> (u64, u64) {
         let (len, bytes) = (self.ready_len(), self.ready_bytes());
         match self.config.kind {
             Kind::Classic => (len, bytes),

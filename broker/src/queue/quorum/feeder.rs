@@ -16,18 +16,17 @@ use tokio::time::sleep;
 
 use super::command::Command;
 use super::keeper::Outlook;
+use super::room::Room;
 use super::source::{Fed, Feed, Level, Part, topic_of};
 use crate::leaders::{Gone, Leaders};
 use crate::queue::links::Links;
+use crate::queue::message::Message;
 use crate::queue::protocol::QueueId;
 use crate::queue::stream::{Reader, Start, first, message};
 use crate::raft::{Group, ProposeError};
 
 /// The argument that says where in the topic a queue begins, as consumers of streams say it.
 pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
-
-/// Bytes of messages in one command; one that is larger goes alone.
-const COMMAND_BYTES: usize = 512 << 10;
 
 /// Before it is tried again, where something was in the way.
 const AGAIN: Duration = Duration::from_millis(100);
@@ -74,6 +73,13 @@ struct Feeder {
     links: Arc<Links>,
 }
 
+/// A record that was read, as a message.
+struct Read {
+    partition: i32,
+    offset: i64,
+    message: Message,
+}
+
 /// What is fed now is not what was, or the shard has another leader.
 struct Changed;
 
@@ -103,9 +109,11 @@ impl Feeder {
         let budget = self.links.budget();
         let mut reader = Reader::new(leaders, budget, topic, &offsets);
         let mut images = self.links.images().ok_or(Changed)?;
+        // What found no room, and comes first when there is some.
+        let mut next: Option<Read> = None;
         loop {
-            let (messages, bytes) = self.room().await?;
-            let parts = gather(&mut reader, &mut cursors, messages, bytes);
+            let room = self.room().await?;
+            let parts = gather(&mut reader, &mut next, &mut cursors, room);
             if !parts.is_empty() {
                 self.propose(topic, parts).await?;
                 continue;
@@ -115,10 +123,20 @@ impl Feeder {
                 let now = fed.queues.get(&id).map(|level| &level.source);
                 now.is_none_or(|now| now.topic != topic || !now.cursors.values().eq(&cursors))
             };
+            let fits = |fed: &Fed| {
+                fed.queues
+                    .get(&id)?
+                    .room?
+                    .after(next.as_ref()?.message.size())
+            };
             tokio::select! {
-                more = reader.more() => more?,
-                // It is rewound.
-                _ = self.levels.wait_for(is_elsewhere) => return Err(Changed),
+                more = reader.more(), if next.is_none() => more?,
+                fed = self.levels.wait_for(|fed| is_elsewhere(fed) || fits(fed).is_some()) => {
+                    // It is rewound.
+                    if is_elsewhere(&*fed.map_err(|_| Changed)?) {
+                        return Err(Changed);
+                    }
+                }
                 _ = images.wait_for(|image| source(image, queue) != Some((topic, partitions))) => {
                     return Err(Changed);
                 }
@@ -185,13 +203,13 @@ impl Feeder {
         Ok(begins)
     }
 
-    /// Waits until the queue has become short of messages; then how many it takes, and bytes.
-    async fn room(&mut self) -> Result<(u64, u64), Changed> {
+    /// Waits until the queue has become short of messages.
+    async fn room(&mut self) -> Result<Room, Changed> {
         let id = self.id;
-        let low = |fed: &Fed| fed.queues.get(&id).is_none_or(|level| level.is_low);
+        let low = |fed: &Fed| fed.queues.get(&id).is_none_or(|level| level.room.is_some());
         let fed = self.levels.wait_for(low).await.map_err(|_| Changed)?;
         let level = fed.queues.get(&id).ok_or(Changed)?;
-        Ok(level.room)
+        level.room.ok_or(Changed)
     }
 
     async fn propose(&self, topic: TopicId, parts: Vec<Part>) -> Result<(), Changed> {
@@ -227,18 +245,31 @@ pub(crate) fn source(image: &Image, queue: &Queue) -> Option<(TopicId, i32)> {
     Some((topic.id, partitions))
 }
 
-/// What is read and has room, by partition.
-fn gather(reader: &mut Reader, cursors: &mut [i64], messages: u64, bytes: u64) -> Vec<Part> {
-    let bytes_max = usize::try_from(bytes).unwrap_or(usize::MAX);
-    let bytes_max = bytes_max.min(COMMAND_BYTES);
+fn read(reader: &mut Reader) -> Option<Read> {
+    let (partition, record) = reader.next()?;
+    let place = reader.place(partition, &record);
+    Some(Read {
+        partition,
+        offset: record.offset.0,
+        message: message(record, place),
+    })
+}
+
+/// What is read and has room, by partition. Begins with `next`, and leaves there the first that has none.
+fn gather(
+    reader: &mut Reader,
+    next: &mut Option<Read>,
+    cursors: &mut [i64],
+    mut room: Room,
+) -> Vec<Part> {
     let mut parts: BTreeMap<i32, Part> = BTreeMap::new();
-    let (mut count, mut bytes) = (0, 0);
-    while count < messages
-        && bytes < bytes_max
-        && let Some((partition, record)) = reader.next()
-    {
-        let place = reader.place(partition, &record);
-        let offset = record.offset.0;
+    while let Some(read) = next.take().or_else(|| read(reader)) {
+        let Some(left) = room.after(read.message.size()) else {
+            *next = Some(read);
+            break;
+        };
+        room = left;
+        let partition = read.partition;
         let Some(cursor) = usize::try_from(partition)
             .ok()
             .and_then(|partition| cursors.get_mut(partition))
@@ -250,11 +281,8 @@ fn gather(reader: &mut Reader, cursors: &mut [i64], messages: u64, bytes: u64) -
             from: Some(*cursor),
             ..Part::default()
         });
-        let message = message(record, place);
-        count += 1;
-        bytes += message.size();
-        part.messages.push((offset, message));
-        part.to = offset + 1;
+        part.messages.push((read.offset, read.message));
+        part.to = read.offset + 1;
         *cursor = part.to;
     }
     parts.into_values().collect()

@@ -15,16 +15,12 @@ use machine::value::Value;
 use model::TopicId;
 use uuid::Uuid;
 
+use super::room::Room;
 use super::{LEVEL_4, Shard, State};
 use crate::queue::host;
 use crate::queue::message::Message;
 use crate::queue::protocol::QueueId;
 use crate::queue::protocol::codec::{self, Malformed};
-
-/// Messages that wait in a queue of what its topic has, and bytes of them; the backlog stays in the topic. Less
-/// where the queue's own limits are lower.
-const WAITING_MAX: u64 = 2_000;
-const WAITING_BYTES_MAX: u64 = 8 << 20;
 
 /// How far a topic has come into a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -65,10 +61,8 @@ pub(crate) struct Fed {
 pub(crate) struct Level {
     pub(crate) queue: Arc<Queue>,
     pub(crate) source: Source,
-    /// Messages that may come in, and bytes.
-    pub(crate) room: (u64, u64),
-    /// There is enough of it to go on.
-    pub(crate) is_low: bool,
+    /// `None` until the queue has become short of messages.
+    pub(crate) room: Option<Room>,
 }
 
 impl Shard {
@@ -200,28 +194,16 @@ impl Shard {
         if !is_recall {
             topic_of(&hosted.queue)?;
         }
-        // A recall leaves the other half to publishers.
-        let share = |limit: u64| if is_recall { limit.div_ceil(2) } else { limit };
-        let (machine, config) = (&hosted.machine, hosted.machine.config());
-        let most = config.length_max.map_or(u64::MAX, share).min(WAITING_MAX);
-        let most_bytes = config.length_bytes_max.map_or(u64::MAX, share);
-        let most_bytes = most_bytes.min(WAITING_BYTES_MAX);
-        let (ready, ready_bytes) = (machine.ready_len(), machine.ready_bytes());
-        // Records of parked keys would be refused: the topic keeps them, and what is behind them.
-        let has_room = !machine.is_parking_full();
         Some(Level {
             queue: hosted.queue.clone(),
             source: self.state.sources.get(&id).cloned().unwrap_or_default(),
-            room: (
-                most.saturating_sub(ready),
-                most_bytes.saturating_sub(ready_bytes),
-            ),
-            is_low: has_room && ready <= most / 2 && ready_bytes <= most_bytes / 2,
+            room: Room::of(&hosted.machine, is_recall),
         })
     }
 }
 
 /// Whether the queue would be over a limit with it, and drop one that waits: perhaps one that nobody has had yet.
+/// The leader keeps to its [`Room`]; this is for what was published while it proposed.
 fn would_displace(machine: &Machine, message: &Message) -> bool {
     let (config, ready) = (machine.config(), machine.ready_len());
     let bytes = machine.ready_bytes() + message.size() as u64;

@@ -22,7 +22,10 @@ async fn filled(
     cluster.sees(broker, |image| image.level.0 >= 5).await;
     let mut client = connect(cluster, broker).await;
     let arguments = arguments.iter();
-    let arguments = arguments.map(|&(name, value)| (name.into(), value.to_owned().into()));
+    let arguments = arguments.map(|&(name, value)| match value.parse::<i64>() {
+        Ok(number) => (name.into(), Value::I64(number)),
+        Err(_) => (name.into(), value.to_owned().into()),
+    });
     let declare = queue::Declare {
         arguments: Table(arguments.collect()),
         ..declare(name, None)
@@ -106,6 +109,29 @@ async fn a_rewind_delivers_again_what_was_acknowledged_and_drops_nothing() {
         .await
         .unwrap();
     assert_eq!(up_to(&admin, "q", READY, "e").await.concat(), "abcde");
+}
+
+#[tokio::test]
+async fn a_rewound_message_beyond_its_share_waits_until_the_queue_is_empty() {
+    let cluster = Cluster::start_with(1, &[], &[GUEST]).await;
+    let admin = admin(&cluster);
+    let limited = [RETAINING[0], RETAINING[1], ("x-max-length-bytes", "10000")];
+    let large = "x".repeat(9_000);
+    let bodies = ["a", &large, "z"];
+    let mut client = filled(&cluster, 0, "q", &limited, &bodies).await;
+    for _ in bodies {
+        get(&mut client, "q", true).await;
+    }
+    up_to(&admin, "q", RETAINED, "z").await;
+    let from = RewindFrom::First;
+    admin
+        .rewind_queue("/", "q", &Rewind { from })
+        .await
+        .unwrap();
+    for body in bodies {
+        assert_eq!(up_to(&admin, "q", READY, body).await, [body]);
+        get(&mut client, "q", true).await;
+    }
 }
 
 #[tokio::test]

@@ -113,10 +113,11 @@ async fn what_finds_no_room_comes_again() {
         ("x-overflow", Value::String("reject-publish".to_owned())),
     ];
     let mut fixture = Fixture::new(&arguments);
-    assert_eq!(fixture.level().room.0, 2);
+    let rooms = std::iter::successors(fixture.level().room, |room| room.after(1));
+    assert_eq!(rooms.skip(1).count(), 2);
     assert!(!fixture.feed(TOPIC, part(None, &["a", "b", "c"])));
     assert_eq!(fixture.level().source.cursors[&0], 2);
-    assert!(!fixture.level().is_low);
+    assert!(fixture.level().room.is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]
