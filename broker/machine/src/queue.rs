@@ -9,6 +9,7 @@
 //! exactly one of [`Effect::Settled`], [`Effect::Died`], [`Effect::Purged`]; a consumer never holds more
 //! than its prefetch; with a single active consumer at most one gets messages.
 
+mod backlog;
 pub mod config;
 mod consumers;
 mod delayed;
@@ -22,6 +23,7 @@ mod ready;
 mod retry;
 mod snapshot;
 mod timeout;
+mod varint;
 
 #[cfg(test)]
 mod model;

@@ -1,11 +1,12 @@
-//! Ready messages in the order they are delivered: 16 bytes for one that was never delivered.
+//! Ready messages in the order they are delivered.
 //!
 //! First `front` (returned to a quorum queue, in return order), then the lanes from the highest priority
 //! down. In a lane, what came back to its original place precedes what was never delivered: it was taken
 //! from the head.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
+use super::backlog::Backlog;
 use super::front::Front;
 
 /// A deadline that never comes.
@@ -45,31 +46,8 @@ pub(super) struct Ready {
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Lane {
     returned: BTreeMap<u64, Message>,
-    fresh: VecDeque<Slot>,
-    /// When the fresh ones came in: runs of (count, time), since many come in one moment.
-    times: VecDeque<(u32, i64)>,
-    /// Fresh ones that a [`Slot`] cannot hold.
-    exact: BTreeMap<u64, Message>,
+    fresh: Backlog,
 }
-
-/// A fresh message.
-#[derive(Clone, Copy, Debug, PartialEq)]
-struct Slot {
-    position: u64,
-    size: u32,
-    /// Milliseconds, [`NO_TTL`], or [`IN_EXACT`].
-    ttl: u32,
-}
-
-/// Capacity that an empty lane keeps, so that a busy short queue does not allocate.
-const KEPT_SLOTS: usize = 1_024;
-
-/// What a backlog costs in memory, per message.
-#[cfg(test)]
-pub(super) const SLOT_BYTES: usize = size_of::<Slot>();
-
-const NO_TTL: u32 = u32::MAX;
-const IN_EXACT: u32 = u32::MAX - 1;
 
 impl Ready {
     pub(super) fn new(priority_max: u8) -> Self {
@@ -98,7 +76,7 @@ impl Ready {
     /// A message that was never delivered (or, restored, may have been).
     pub(super) fn push(&mut self, message: Message) {
         self.count_in(&message);
-        self.lane(message.priority).push(message);
+        self.lane(message.priority).fresh.push(message);
     }
 
     /// Back to its original place.
@@ -117,25 +95,21 @@ impl Ready {
     /// Behind everything of its priority.
     pub(super) fn put_last(&mut self, message: Message) {
         self.count_in(&message);
-        self.lane(message.priority).push(message);
+        self.lane(message.priority).fresh.push(message);
     }
 
     pub(super) fn pop(&mut self) -> Option<Message> {
         let popped = match self.front.pop() {
             Some(message) => Some(message),
-            None => self
-                .lanes
-                .iter_mut()
-                .rev()
-                .find_map(|(of, lane)| lane.pop(*of)),
+            None => self.lanes.values_mut().rev().find_map(Lane::pop),
         };
         popped.inspect(|message| self.count_out(message))
     }
 
     /// Takes a message out that was pushed and not taken since. Whether it was there.
     pub(super) fn withdraw(&mut self, position: u64) -> bool {
-        let mut lanes = self.lanes.iter_mut();
-        let withdrawn = lanes.find_map(|(of, lane)| lane.withdraw(position, *of));
+        let mut lanes = self.lanes.values_mut();
+        let withdrawn = lanes.find_map(|lane| lane.fresh.withdraw(position));
         if let Some(message) = &withdrawn {
             self.count_out(message);
         }
@@ -150,11 +124,8 @@ impl Ready {
         let popped = if self.front.head().is_some_and(&dead) {
             self.front.pop()
         } else {
-            let mut lanes = self.lanes.iter_mut().rev();
-            lanes.find_map(|(of, lane)| {
-                let head = lane.head(*of)?;
-                if dead(&head) { lane.pop(*of) } else { None }
-            })
+            let mut lanes = self.lanes.values_mut().rev();
+            lanes.find(|lane| lane.head().is_some_and(&dead))?.pop()
         };
         popped.inspect(|message| self.count_out(message))
     }
@@ -180,24 +151,16 @@ impl Ready {
     }
 
     pub(super) fn positions(&self) -> impl Iterator<Item = u64> + '_ {
-        let front = self.front.iter().map(|message| message.position);
-        let lanes = self.lanes.values().rev().flat_map(|lane| {
-            let fresh = lane.fresh.iter().map(|slot| slot.position);
-            lane.returned.keys().copied().chain(fresh)
-        });
-        front.chain(lanes)
+        self.messages().map(|(_, message)| message.position)
     }
 
     /// Everything with where it waits, in the order of delivery.
     pub(super) fn messages(&self) -> impl Iterator<Item = (Place, Message)> + '_ {
         let front = self.front.iter().map(|message| (Place::Front, *message));
-        let lanes = self.lanes.iter().rev().flat_map(|(of, lane)| {
+        let lanes = self.lanes.values().rev().flat_map(|lane| {
             let returned = lane.returned.values();
             let returned = returned.map(|message| (Place::Returned, *message));
-            returned.chain(
-                lane.fresh_messages(*of)
-                    .map(|message| (Place::Fresh, message)),
-            )
+            returned.chain(lane.fresh.iter().map(|message| (Place::Fresh, message)))
         });
         front.chain(lanes)
     }
@@ -206,9 +169,9 @@ impl Ready {
         *self = Self::new(self.priority_max);
     }
 
-    fn heads(&self) -> impl Iterator<Item = Message> + '_ {
-        let lanes = self.lanes.iter().filter_map(|(of, lane)| lane.head(*of));
-        self.front.head().copied().into_iter().chain(lanes)
+    fn heads(&self) -> impl Iterator<Item = &Message> {
+        let lanes = self.lanes.values().filter_map(Lane::head);
+        self.front.head().into_iter().chain(lanes)
     }
 
     fn lane(&mut self, priority: u8) -> &mut Lane {
@@ -239,122 +202,22 @@ pub(super) enum Place {
 }
 
 impl Lane {
-    fn push(&mut self, message: Message) {
-        let ttl = if message.deadline_ms == NEVER {
-            Some(NO_TTL)
-        } else {
-            let ttl = message.deadline_ms.checked_sub(message.enqueued_ms);
-            let ttl = ttl.and_then(|ttl| u32::try_from(ttl).ok());
-            ttl.filter(|ttl| *ttl < IN_EXACT)
-        };
-        let plain = !message.redelivered && message.delivery_count == 0 && message.group == 0;
-        let ttl = ttl.filter(|_| plain).unwrap_or(IN_EXACT);
-        if ttl == IN_EXACT {
-            self.exact.insert(message.position, message);
-        }
-        self.fresh.push_back(Slot {
-            position: message.position,
-            size: message.size,
-            ttl,
-        });
-        match self.times.back_mut() {
-            Some((count, time)) if *time == message.enqueued_ms && *count < u32::MAX => *count += 1,
-            _ => self.times.push_back((1, message.enqueued_ms)),
+    fn pop(&mut self) -> Option<Message> {
+        match self.returned.pop_first() {
+            Some((_, message)) => Some(message),
+            None => self.fresh.pop(),
         }
     }
 
-    fn pop(&mut self, priority: u8) -> Option<Message> {
-        if let Some((_, message)) = self.returned.pop_first() {
-            return Some(message);
-        }
-        let message = self.head(priority)?;
-        let slot = self.fresh.pop_front()?;
-        if slot.ttl == IN_EXACT {
-            self.exact.remove(&slot.position);
-        }
-        if let Some((count, _)) = self.times.front_mut() {
-            *count -= 1;
-            if *count == 0 {
-                self.times.pop_front();
-            }
-        }
-        if self.fresh.is_empty() && self.fresh.capacity() > KEPT_SLOTS {
-            // A backlog that was drained gives its memory back.
-            self.fresh = VecDeque::new();
-        }
-        Some(message)
+    fn head(&self) -> Option<&Message> {
+        let returned = self.returned.values().next();
+        returned.or_else(|| self.fresh.head())
     }
 
-    /// Positions of a lane ascend where this is asked.
-    fn withdraw(&mut self, position: u64, priority: u8) -> Option<Message> {
-        let found = self.fresh.binary_search_by_key(&position, |s| s.position);
-        let at = found.ok()?;
-        // Newest first: it is one of the last.
-        let mut behind = u32::try_from(self.fresh.len() - at - 1).unwrap_or(u32::MAX);
-        let run = self.times.iter_mut().rev().find(|(count, _)| {
-            let here = behind < *count;
-            if !here {
-                behind -= *count;
-            }
-            here
-        });
-        let (count, enqueued_ms) = run?;
-        *count -= 1;
-        let (emptied, enqueued_ms) = (*count == 0, *enqueued_ms);
-        if emptied {
-            self.times.retain(|(count, _)| *count > 0);
-        }
-        let slot = self.fresh.remove(at)?;
-        let message = self.full(slot, enqueued_ms, priority);
-        if slot.ttl == IN_EXACT {
-            self.exact.remove(&slot.position);
-        }
-        Some(message)
-    }
-
-    fn head(&self, priority: u8) -> Option<Message> {
-        if let Some((_, message)) = self.returned.first_key_value() {
-            return Some(*message);
-        }
-        let slot = self.fresh.front()?;
-        let (_, enqueued_ms) = self.times.front()?;
-        Some(self.full(*slot, *enqueued_ms, priority))
-    }
-
-    /// Positions ascend with time but for what has come back, which is in `returned` or in `exact`.
+    /// Positions ascend with time, so of what has come back the first is the oldest.
     fn oldest_ms(&self) -> Option<i64> {
-        let first = |of: &BTreeMap<u64, Message>| Some(of.first_key_value()?.1.enqueued_ms);
-        let fresh = self.times.front().map(|(_, came_ms)| *came_ms);
-        let oldest = [first(&self.returned), first(&self.exact), fresh];
-        oldest.into_iter().flatten().min()
-    }
-
-    fn full(&self, slot: Slot, enqueued_ms: i64, priority: u8) -> Message {
-        if slot.ttl == IN_EXACT
-            && let Some(message) = self.exact.get(&slot.position)
-        {
-            return *message;
-        }
-        Message {
-            position: slot.position,
-            size: slot.size,
-            enqueued_ms,
-            deadline_ms: match slot.ttl {
-                NO_TTL => NEVER,
-                ttl => enqueued_ms.saturating_add(i64::from(ttl)),
-            },
-            priority,
-            delivery_count: 0,
-            acquired_count: 0,
-            redelivered: false,
-            group: 0,
-        }
-    }
-
-    fn fresh_messages(&self, priority: u8) -> impl Iterator<Item = Message> + '_ {
-        let times = self.times.iter();
-        let times = times.flat_map(|(count, time)| (0..*count).map(|_| *time));
-        let slots = self.fresh.iter().zip(times);
-        slots.map(move |(slot, time)| self.full(*slot, time, priority))
+        let returned = self.returned.values().next();
+        let returned_ms = returned.map(|message| message.enqueued_ms);
+        returned_ms.into_iter().chain(self.fresh.oldest_ms()).min()
     }
 }

@@ -19,6 +19,7 @@ use super::consumers::{Consumer, State, Taken};
 use super::groups::Group;
 use super::parking::Key;
 use super::ready::{Message, Place};
+use super::varint::{byte, put, put_signed, take, take_signed, take_u32};
 use super::{Attach, Config, ConsumerKey, Machine, Reason};
 
 /// Which builds can read it.
@@ -41,6 +42,17 @@ pub struct Corrupt;
 impl Machine {
     /// Everything but the config, which comes from the metadata image.
     pub fn encode(&self, version: Version, out: &mut Vec<u8>) {
+        self.encode_draining(version, out, |_| {});
+    }
+
+    /// As [`Self::encode`]. `drain` is shown `out` after each ready message and may empty it: a backlog takes many times
+    /// more bytes here than in memory.
+    pub fn encode_draining(
+        &self,
+        version: Version,
+        out: &mut Vec<u8>,
+        mut drain: impl FnMut(&mut Vec<u8>),
+    ) {
         let parks = version >= Version::Two && !self.parking.is_empty();
         out.push(if parks { PARKING } else { version as u8 });
         put(out, self.deliveries);
@@ -57,6 +69,7 @@ impl Machine {
                 Place::Fresh => 2,
             });
             put_message(out, version, &message);
+            drain(out);
         }
         // Members that were restored have counted fewer attachments: only who was first matters.
         let mut orders: Vec<u64> = self.consumers.iter().map(|(c, _)| c.order).collect();
@@ -298,43 +311,4 @@ fn take_key(bytes: &mut &[u8]) -> Result<ConsumerKey, Corrupt> {
         session: take(bytes)?,
         number: take_u32(bytes)?,
     })
-}
-
-fn put(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push((number as u8) | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
-fn put_signed(out: &mut Vec<u8>, number: i64) {
-    put(out, ((number << 1) ^ (number >> 63)) as u64);
-}
-
-fn byte(bytes: &mut &[u8]) -> Result<u8, Corrupt> {
-    let (first, rest) = bytes.split_first().ok_or(Corrupt)?;
-    *bytes = rest;
-    Ok(*first)
-}
-
-fn take(bytes: &mut &[u8]) -> Result<u64, Corrupt> {
-    let mut number = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let next = byte(bytes)?;
-        number |= u64::from(next & 0x7f) << shift;
-        if next < 0x80 {
-            return Ok(number);
-        }
-    }
-    Err(Corrupt)
-}
-
-fn take_signed(bytes: &mut &[u8]) -> Result<i64, Corrupt> {
-    let number = take(bytes)?;
-    Ok((number >> 1) as i64 ^ -((number & 1) as i64))
-}
-
-fn take_u32(bytes: &mut &[u8]) -> Result<u32, Corrupt> {
-    u32::try_from(take(bytes)?).map_err(|_| Corrupt)
 }

@@ -186,14 +186,41 @@ fn write_state(state: &State, to: &mut dyn Write) -> io::Result<()> {
         let mut description = BytesMut::new();
         put_description(&mut description, *id, &hosted.queue)?;
         codec::put_bytes(&mut out, &description);
-        let mut machine = Vec::new();
-        hosted.machine.encode(Layout::Two, &mut machine);
-        codec::put_uint(&mut out, machine.len() as u64);
         to.write_all(&out)?;
-        to.write_all(&machine)?;
         out.clear();
+        write_machine(&hosted.machine, to)?;
     }
     to.write_all(&out)
+}
+
+/// Its length comes first, so one with a backlog is encoded twice rather than held whole.
+fn write_machine(machine: &Machine, to: &mut dyn Write) -> io::Result<()> {
+    let mut chunked_bytes = 0;
+    let rest = in_chunks(machine, |chunk| chunked_bytes += chunk.len());
+    let mut len = BytesMut::new();
+    codec::put_uint(&mut len, (chunked_bytes + rest.len()) as u64);
+    let mut written = to.write_all(&len);
+    if chunked_bytes > 0 {
+        in_chunks(machine, |chunk| {
+            if written.is_ok() {
+                written = to.write_all(chunk);
+            }
+        });
+    }
+    written?;
+    to.write_all(&rest)
+}
+
+/// Gives `each` the encoded machine chunk by chunk, and returns what is left over.
+fn in_chunks(machine: &Machine, mut each: impl FnMut(&[u8])) -> Vec<u8> {
+    let mut rest = Vec::new();
+    machine.encode_draining(Layout::Two, &mut rest, |out| {
+        if out.len() > CHUNK_BYTES {
+            each(out);
+            out.clear();
+        }
+    });
+    rest
 }
 
 fn write_2(state: &State, bodies: &[(u64, Arc<Message>)], to: &mut dyn Write) -> io::Result<()> {

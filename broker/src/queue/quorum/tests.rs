@@ -317,6 +317,21 @@ async fn restored_snapshot_goes_on_as_the_original() {
     }
 }
 
+#[tokio::test]
+async fn a_backlog_of_several_chunks_is_restored_whole() {
+    let broker = Broker::new();
+    let mut original = shard(&broker);
+    let adopt = Command::Adopt { level: 4 }.encode();
+    let publishes = batch(1, 1, (1..=40_000).map(publish).collect());
+    apply(&mut original, &entry(1, vec![adopt, declare(), publishes]));
+    let mut restored = shard(&broker);
+    restored
+        .restore(&mut bytes_of(&original).as_slice())
+        .unwrap();
+    assert_eq!(counts(&restored), (40_000, 0));
+    assert!(restored.state.queues[&7].machine == original.state.queues[&7].machine);
+}
+
 fn bodies(replies: Vec<Bytes>) -> Vec<String> {
     let got = responses(replies)
         .into_iter()

@@ -97,11 +97,6 @@ fn purge_takes_the_ready_ones_only() {
 }
 
 #[test]
-fn a_never_delivered_message_costs_sixteen_bytes() {
-    assert_eq!(ready::SLOT_BYTES, 16);
-}
-
-#[test]
 fn arguments_are_checked_as_rabbitmq_does() {
     use crate::value::{Table, Value};
     let one = |name: &str, value: Value| Table::from([(name.to_owned(), value)]);

@@ -1,0 +1,130 @@
+//! Some messages in few bytes: field by field, each as its difference to that of the message before.
+//!
+//! A difference is a zig-zag varint; a 0 is followed by how many more of them there are. The bytes never leave memory.
+
+use crate::queue::varint::{put, put_signed, take, take_signed};
+use crate::queue::{Message, NEVER};
+
+const FIELDS: usize = 9;
+
+/// A message as numbers that mostly equal those of its neighbours.
+type Row = [i64; FIELDS];
+
+/// Never empty.
+#[derive(Clone, Debug)]
+pub(super) struct Block {
+    /// The least and the greatest position.
+    span: (u64, u64),
+    len: usize,
+    bytes: Box<[u8]>,
+}
+
+impl Block {
+    /// `None` of no messages.
+    pub(super) fn pack(messages: &[Message]) -> Option<Self> {
+        let positions = messages.iter().map(|message| message.position);
+        let span = (positions.clone().min()?, positions.max()?);
+        let rows: Vec<Row> = messages.iter().zip(0..).map(row).collect();
+        let mut differences = (0..FIELDS)
+            .flat_map(|field| differences(&rows, field))
+            .peekable();
+        let mut bytes = Vec::new();
+        while let Some(difference) = differences.next() {
+            put_signed(&mut bytes, difference);
+            if difference == 0 {
+                let more = std::iter::from_fn(|| differences.next_if_eq(&0)).count();
+                put(&mut bytes, more as u64);
+            }
+        }
+        Some(Self {
+            span,
+            len: messages.len(),
+            bytes: bytes.as_slice().into(),
+        })
+    }
+
+    pub(super) fn unpack(&self) -> Vec<Message> {
+        let mut differences = Differences {
+            bytes: &self.bytes,
+            zeros: 0,
+        };
+        let mut rows = vec![Row::default(); self.len];
+        for field in 0..FIELDS {
+            let mut value = 0_i64;
+            let column = rows.iter_mut().filter_map(|row| row.get_mut(field));
+            for (cell, difference) in column.zip(&mut differences) {
+                value = value.wrapping_add(difference);
+                *cell = value;
+            }
+        }
+        rows.iter().zip(0..).map(message).collect()
+    }
+
+    /// Whether that message may be here.
+    pub(super) fn spans(&self, position: u64) -> bool {
+        (self.span.0..=self.span.1).contains(&position)
+    }
+
+    #[cfg(test)]
+    pub(super) fn memory_bytes(&self) -> usize {
+        size_of::<Self>() + self.bytes.len()
+    }
+}
+
+fn differences(rows: &[Row], field: usize) -> impl Iterator<Item = i64> {
+    let mut before = 0;
+    let column = rows.iter().filter_map(move |row| row.get(field));
+    column.map(move |value| value.wrapping_sub(std::mem::replace(&mut before, *value)))
+}
+
+fn row((message, index): (&Message, u64)) -> Row {
+    [
+        message.position.wrapping_sub(index).cast_signed(),
+        message.size.into(),
+        message.enqueued_ms,
+        message.deadline_ms ^ NEVER,
+        message.priority.into(),
+        message.delivery_count.into(),
+        message.acquired_count.into(),
+        message.redelivered.into(),
+        message.group.cast_signed(),
+    ]
+}
+
+/// The inverse of [`row`], so no cast loses anything.
+fn message((row, index): (&Row, u64)) -> Message {
+    Message {
+        position: row[0].cast_unsigned().wrapping_add(index),
+        size: row[1] as u32,
+        enqueued_ms: row[2],
+        deadline_ms: row[3] ^ NEVER,
+        priority: row[4] as u8,
+        delivery_count: row[5] as u32,
+        acquired_count: row[6] as u32,
+        redelivered: row[7] != 0,
+        group: row[8].cast_unsigned(),
+    }
+}
+
+/// Reads the bytes of a block.
+struct Differences<'a> {
+    bytes: &'a [u8],
+    /// That come before the next byte is read.
+    zeros: u64,
+}
+
+impl Iterator for Differences<'_> {
+    type Item = i64;
+
+    fn next(&mut self) -> Option<i64> {
+        if self.zeros > 0 {
+            self.zeros -= 1;
+            return Some(0);
+        }
+        let difference = take_signed(&mut self.bytes).ok()?;
+        if difference == 0 {
+            self.zeros = take(&mut self.bytes).ok()?;
+        }
+        Some(difference)
+    }
+}
