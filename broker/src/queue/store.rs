@@ -62,10 +62,12 @@ pub(crate) struct Config {
 pub(crate) struct Store {
     config: Config,
     /// Made with the first record.
-    log: Option<Log>,
+    log: Option<Box<Log>>,
     /// The log could not be opened: what is only there cannot be read.
     closed: bool,
     next: u64,
+    /// No message from here on has been handed out, in this life or an earlier one.
+    delivered_to: u64,
     memory: BTreeMap<u64, Kept>,
     /// Bytes of those bodies, and what they take with all that is around them.
     cached_bytes: usize,
@@ -96,6 +98,7 @@ impl Store {
             log: None,
             closed: true,
             next: 0,
+            delivered_to: 0,
             memory: BTreeMap::new(),
             cached_bytes: 0,
             memory_bytes: 0,
@@ -109,7 +112,7 @@ impl Store {
         }
     }
 
-    fn open_log(&self) -> Result<Log, Error> {
+    fn open_log(&self) -> Result<Box<Log>, Error> {
         let config = commitlog::Config {
             segment_bytes: SEGMENT_BYTES,
             segment_ms: i64::MAX,
@@ -122,12 +125,12 @@ impl Store {
             ..commitlog::Config::default()
         };
         let (log, _) = Log::open(&self.config.dir, config)?;
-        Ok(log)
+        Ok(Box::new(log))
     }
 
     /// Whether the log has to be opened (anew) before it takes anything.
     pub(crate) fn is_broken(&self) -> bool {
-        self.closed || self.log.as_ref().is_some_and(Log::is_poisoned)
+        self.closed || self.log.as_deref().is_some_and(Log::is_poisoned)
     }
 
     /// The position that the next [`Store::put`] gives.
@@ -176,6 +179,11 @@ impl Store {
         }
         self.read(at)?;
         Ok(self.take_ahead(at))
+    }
+
+    /// A client gets that message: after a restart it is marked as redelivered, and so is all before it.
+    pub(crate) fn delivered(&mut self, position: u64) {
+        self.delivered_to = self.delivered_to.max(position + 1);
     }
 
     fn place(&self, position: u64) -> u64 {
@@ -351,7 +359,15 @@ impl Store {
     pub(crate) fn close(mut self) -> Result<(), Error> {
         self.append()?;
         match self.log {
-            Some(log) => Ok(log.close()?),
+            Some(mut log) => {
+                let mut last = Batches::default();
+                last.closed(self.next, self.delivered_to);
+                let holds_some = self.live.first().is_some();
+                let marked = holds_some.then(|| log.append(&last.build())).transpose();
+                // What was settled is synced also where that finds no room.
+                log.close()?;
+                Ok(marked.map(drop)?)
+            }
             None if self.closed => Err(Error::Closed),
             None => Ok(()),
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use commitlog::Shutdown;
+use commitlog::DataDir;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::feature::{Level, Levels};
 use machine::metadata::image::{Image, Queue, QueueKind};
@@ -141,7 +141,7 @@ impl Broker {
         let parts = Parts {
             config: bounds,
             dir: dir.path().to_owned(),
-            opened_after: Shutdown::Unclean,
+            opened_after: DataDir::lock(dir.path()).unwrap().left(),
             metadata: metadata.clone(),
             mesh: mesh.clone(),
             groups: Groups::in_memory(HERE, raft),
@@ -159,6 +159,15 @@ impl Broker {
     pub(super) fn restart(self) -> Self {
         self.queues.close();
         Self::over(self.dir, self.metadata)
+    }
+
+    /// As [`Self::restart`], and known to have stopped in order.
+    pub(super) fn restart_cleanly(self) -> Self {
+        DataDir::lock(self.dir.path())
+            .unwrap()
+            .mark_clean()
+            .unwrap();
+        self.restart()
     }
 
     pub(super) async fn declare(

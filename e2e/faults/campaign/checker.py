@@ -66,6 +66,7 @@ class Checker:
         self.finished, self.settled = collections.defaultdict(set), collections.defaultdict(set)
         # What each worker got for the first time, in order.
         self.taken = collections.defaultdict(list)
+        self.taken_as_new = collections.defaultdict(set)
         # By queue and message: the counts that its deliveries had, its nacks, and the faults that were over before it.
         self.counts, self.returns, self.healed_before = collections.defaultdict(list), collections.Counter(), {}
         self.events = collections.Counter()
@@ -133,6 +134,9 @@ class Checker:
     def on_take(self, worker, queue, n, again):
         self.may_come(queue, int(n))
         if again == "0":
+            if int(n) in self.taken_as_new[queue]:
+                self.found.add("a message came again and was not marked as redelivered", f"{queue}: {n}")
+            self.taken_as_new[queue].add(int(n))
             self.taken[worker, queue].append(int(n))
 
     def on_count(self, queue, n, acquired, failed):

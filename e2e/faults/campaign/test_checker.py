@@ -207,6 +207,12 @@ class Planted(unittest.TestCase):
             return events
         self.each(spoil, "a return was counted that never was")
 
+    def test_a_message_comes_twice_as_new(self):
+        def spoil(events, dice):
+            i = pick(events, dice, "finish")
+            return events[:i] + [f"take two w {events[i].split()[2]} 0"] + events[i:]
+        self.each(spoil, "a message came again and was not marked as redelivered")
+
     def test_two_messages_change_places(self):
         def spoil(events, dice):
             i, j = sorted(dice.sample([i for i, e in enumerate(events) if e.startswith("take one")], 2))

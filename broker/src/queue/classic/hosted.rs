@@ -182,6 +182,7 @@ impl Hosted {
             }
             match body {
                 Ok(Some(message)) => {
+                    self.store.delivered(got.position);
                     self.counts.got(got.redelivered);
                     let delivered = Delivered {
                         position: got.position,

@@ -47,6 +47,27 @@ async fn persistent_messages_survive_a_restart_but_not_settled_or_transient_ones
     let mut client = broker.client();
     client.consume(&queue, 0).await;
     assert_eq!(client.bodies(3).await, ["2", "3", "4"]);
+    // It was opened as after a crash.
+    assert!(client.deliveries.iter().all(|d| d.redelivered));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn after_a_stop_in_order_only_what_was_handed_out_is_redelivered() {
+    let mut broker = Broker::new();
+    let queue = broker.declare("q", true, &[]).await;
+    let mut client = broker.client();
+    for body in ["got", "consumed"] {
+        assert!(client.put(&queue, message(body)).await);
+    }
+    client.get(&queue).await.unwrap();
+    for wanted in [[true, false], [true, true]] {
+        broker = broker.restart_cleanly();
+        let mut client = broker.client();
+        client.consume(&queue, 0).await;
+        client.bodies(2).await;
+        let marked: Vec<bool> = client.deliveries.iter().map(|d| d.redelivered).collect();
+        assert_eq!(marked, wanted);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,6 @@
 //! What a queue's log holds: a message (key: kind 0 and envelope, value: body) or a settlement (key:
-//! kind 1 and positions).
+//! kind 1 and positions). A log that was closed in order ends with a settlement of nothing, whose value says how far
+//! messages were handed out; builds that do not know of that pass over it.
 
 use std::sync::Arc;
 
@@ -29,6 +30,10 @@ pub(in crate::queue) struct Unwritten {
 pub(in crate::queue) enum Entry {
     Message(Message),
     Settled(Vec<u64>),
+    /// No message from this position on had been handed out when the log was closed.
+    Closed {
+        delivered_to: u64,
+    },
 }
 
 impl Entry {
@@ -40,7 +45,12 @@ impl Entry {
                 message.body = record.value.clone().unwrap_or_default();
                 Ok(Self::Message(message))
             }
-            Ok(SETTLED) => Ok(Self::Settled(codec::positions(&mut key)?)),
+            Ok(SETTLED) => Ok(match record.value.clone() {
+                None => Self::Settled(codec::positions(&mut key)?),
+                Some(mut value) => Self::Closed {
+                    delivered_to: codec::uint(&mut value)?,
+                },
+            }),
             _ => Err(Malformed),
         }
     }
@@ -73,11 +83,22 @@ impl Batches {
 
     /// Behind all messages.
     pub(super) fn settled(&mut self, at: u64, positions: &[u64]) {
+        self.settlement(at, positions, None);
+    }
+
+    /// Behind everything: see [`Entry::Closed`].
+    pub(super) fn closed(&mut self, at: u64, delivered_to: u64) {
+        let mut value = BytesMut::new();
+        codec::put_uint(&mut value, delivered_to);
+        self.settlement(at, &[], Some(&value));
+    }
+
+    fn settlement(&mut self, at: u64, positions: &[u64], value: Option<&[u8]>) {
         self.end_batch(at);
         self.key.clear();
         self.key.put_u8(SETTLED);
         codec::put_positions(&mut self.key, positions);
-        self.builder.push(0, Some(&self.key), None);
+        self.builder.push(0, Some(&self.key), value);
         self.expected = None;
     }
 

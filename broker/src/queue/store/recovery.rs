@@ -1,7 +1,10 @@
 //! Opening a queue's log: at a start, and again after the disk failed.
 //!
-//! At a start the whole log is replayed: persistent messages without a settlement are what the queue
-//! has. After a failed sync the queue is still in memory, and what the log holds behind its recovery
+//! At a start persistent messages without a settlement are what the queue has. The log is read twice, for which
+//! they are and then for them, so that a backlog never lies in memory unpacked. Deliveries are not logged: after
+//! a crash any message may have been seen, and all are marked as redelivered, as RabbitMQ does.
+//!
+//! After a failed sync the queue is still in memory, and what the log holds behind its recovery
 //! point is in doubt: the system may show bytes there that never reached the disk. So that part is read
 //! back, cut off and written again; only a sync of the new bytes says that they are safe. What was
 //! confirmed lies before the recovery point, since it is moved before a confirm leaves.
@@ -13,6 +16,7 @@ use commitlog::{Log, Shutdown};
 use machine::queue::{Config, NEVER};
 use model::Offset;
 use model::batch::{self, Record};
+use roaring::RoaringTreemap;
 
 use super::record::{Entry, Unwritten};
 use super::{Error, READ_BYTES, Store, offset, position};
@@ -21,22 +25,48 @@ use crate::queue::message::Message;
 /// A message, and when it is due if it was published for later.
 type Restored = (machine::queue::Message, Option<i64>);
 
+/// What an earlier life has left in a log.
+#[derive(Default)]
+struct Left {
+    /// Of persistent messages without a settlement.
+    positions: RoaringTreemap,
+    /// If the log ends with [`Entry::Closed`].
+    delivered_to: Option<u64>,
+}
+
 impl Store {
-    /// Opens what there is; the messages are those to be restored, in order, each with when it is due if it
-    /// was published for later. After an error it can be tried again.
-    pub(crate) fn open(&mut self, config: &Config) -> Result<Vec<Restored>, Error> {
-        let mut messages = Vec::new();
+    /// Opens what there is, and gives `restore` the messages, in order. After an error those are to be forgotten, and
+    /// it can be tried again.
+    pub(crate) fn open(
+        &mut self,
+        config: &Config,
+        mut restore: impl FnMut(Restored),
+    ) -> Result<(), Error> {
         if self.config.dir.exists() {
             let log = self.open_log()?;
-            messages = replay(&log, config)?;
+            let Left {
+                positions,
+                delivered_to,
+            } = left_in(&log)?;
             self.next = position(log.end_offset());
-            for (message, _) in &messages {
-                self.live.add(message.position);
+            // An older one may end the log of a life that only delivered, and crashed.
+            let delivered_to = delivered_to.filter(|_| self.config.opened_after == Shutdown::Clean);
+            self.delivered_to = delivered_to.unwrap_or(self.next);
+            let first = positions.min().unwrap_or(self.next);
+            scan(&log, offset(first), |record, entry| {
+                if let Entry::Message(message) = entry
+                    && positions.contains(position(record.offset))
+                {
+                    restore(restored(record, &message, config, self.delivered_to));
+                }
+            })?;
+            for position in positions {
+                self.live.add(position);
             }
             self.log = Some(log);
         }
         self.closed = false;
-        Ok(messages)
+        Ok(())
     }
 
     /// Opens the log anew after a failure. `needed` are the positions whose bodies must be readable; those
@@ -86,6 +116,7 @@ impl Store {
                 }
             }
             Entry::Settled(positions) => settled.extend(positions),
+            Entry::Closed { .. } => {}
         })?;
         for at in needed {
             if let Some(kept) = self.memory.get(&at).filter(|kept| kept.logged) {
@@ -130,25 +161,27 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
     Ok(())
 }
 
-/// Persistent messages without a settlement.
-fn replay(log: &Log, config: &Config) -> Result<Vec<Restored>, Error> {
-    let mut messages = BTreeMap::new();
-    scan(log, log.start_offset(), |record, entry| match entry {
-        Entry::Message(message) => {
-            if message.persistent {
-                messages.insert(position(record.offset), restored(record, &message, config));
+fn left_in(log: &Log) -> Result<Left, Error> {
+    let mut left = Left::default();
+    scan(log, log.start_offset(), |record, entry| {
+        left.delivered_to = None;
+        match entry {
+            Entry::Message(message) if message.persistent => {
+                left.positions.insert(position(record.offset));
             }
-        }
-        Entry::Settled(positions) => {
-            for position in positions {
-                messages.remove(&position);
+            Entry::Message(_) => {}
+            Entry::Settled(positions) => {
+                for position in positions {
+                    left.positions.remove(position);
+                }
             }
+            Entry::Closed { delivered_to } => left.delivered_to = Some(delivered_to),
         }
     })?;
-    Ok(messages.into_values().collect())
+    Ok(left)
 }
 
-fn restored(record: &Record, message: &Message, config: &Config) -> Restored {
+fn restored(record: &Record, message: &Message, config: &Config, delivered_to: u64) -> Restored {
     let after = |ms: u64| {
         let ms = i64::try_from(ms).unwrap_or(NEVER);
         record.timestamp.saturating_add(ms)
@@ -164,7 +197,7 @@ fn restored(record: &Record, message: &Message, config: &Config) -> Restored {
         priority: message.priority.unwrap_or(0),
         delivery_count: 0,
         acquired_count: 0,
-        redelivered: false,
+        redelivered: position(record.offset) < delivered_to,
         group: message.group(config.group_key.as_ref()),
     };
     (restored, message.delay_ms.map(after))

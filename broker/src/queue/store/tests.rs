@@ -11,15 +11,19 @@ use crate::queue::message::Message;
 use crate::queue::testing::{message, text, transient};
 
 fn store(dir: &Path) -> Store {
+    opened(dir, Shutdown::Unclean).0
+}
+
+fn opened(dir: &Path, opened_after: Shutdown) -> (Store, Vec<machine::queue::Message>) {
     let mut store = Store::new(Config {
         dir: dir.to_owned(),
-        opened_after: Shutdown::Unclean,
+        opened_after,
         cache_bytes_max: 1 << 20,
     });
-    store
-        .open(&machine::queue::Config::new(machine::queue::Kind::Classic))
-        .unwrap();
-    store
+    let config = machine::queue::Config::new(machine::queue::Kind::Classic);
+    let mut restored = Vec::new();
+    store.open(&config, |(m, _)| restored.push(m)).unwrap();
+    (store, restored)
 }
 
 fn put(store: &mut Store, message: Message) {
@@ -93,17 +97,8 @@ fn what_is_in_doubt_after_a_failed_sync_is_written_again_as_far_as_it_is_needed(
     check(&mut queue, &[(1, "1"), (3, "3"), (4, "4"), (last, "last")]);
     assert!(queue.get(2).unwrap().is_none());
     drop(queue);
-    let mut again = Store::new(Config {
-        dir,
-        opened_after: Shutdown::Unclean,
-        cache_bytes_max: 0,
-    });
-    let restored: Vec<u64> = again
-        .open(&machine::queue::Config::new(machine::queue::Kind::Classic))
-        .unwrap()
-        .iter()
-        .map(|(m, _)| m.position)
-        .collect();
+    let (_, restored) = opened(&dir, Shutdown::Unclean);
+    let restored: Vec<u64> = restored.iter().map(|m| m.position).collect();
     assert_eq!(restored, [1, 3, last]);
 }
 
@@ -124,4 +119,28 @@ fn a_body_that_left_memory_is_read_from_its_new_place_until_it_is_settled() {
     queue.settle(1);
     assert!(queue.get(1).unwrap().is_none());
     check(&mut queue, &[(2, "2")]);
+}
+
+#[test]
+fn whatever_a_client_may_have_seen_comes_back_as_redelivered() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path().join("q");
+    let again = |after, wanted: [bool; 3]| {
+        let (queue, restored) = opened(&dir, after);
+        let marked: Vec<bool> = restored.iter().map(|m| m.redelivered).collect();
+        assert_eq!(marked, wanted);
+        queue
+    };
+    let mut queue = store(&dir);
+    for body in ["seen", "seen before a crash", "never seen"] {
+        put(&mut queue, message(body));
+    }
+    queue.delivered(0);
+    queue.close().unwrap();
+    again(Shutdown::Clean, [true, false, false])
+        .close()
+        .unwrap();
+    again(Shutdown::Clean, [true, false, false]).delivered(1);
+    again(Shutdown::Unclean, [true; 3]).close().unwrap();
+    again(Shutdown::Clean, [true; 3]);
 }

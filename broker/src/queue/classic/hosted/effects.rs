@@ -31,6 +31,7 @@ impl Hosted {
                     acquired_count,
                 } => match self.store.get(position) {
                     Ok(Some(message)) => {
+                        self.store.delivered(position);
                         self.counts.delivered(redelivered);
                         let delivered = Delivered {
                             position,

@@ -8,16 +8,19 @@ use crate::queue::store;
 impl Hosted {
     /// Takes over what an earlier life left.
     pub(super) fn restore(&mut self) -> Result<(), store::Error> {
-        let messages = self.store.open(self.machine.config())?;
+        // Not the queue's own before all is read: another try would add the same again.
+        let mut machine = self.machine.clone();
         let ttl = self.machine.config().message_ttl_ms;
         let ttl = ttl.map(|ttl| i64::try_from(ttl).unwrap_or(NEVER));
-        for (mut message, due_ms) in messages {
+        let config = self.machine.config();
+        self.store.open(config, |(mut message, due_ms)| {
             if let Some(ttl) = ttl {
                 let deadline = message.enqueued_ms.saturating_add(ttl);
                 message.deadline_ms = message.deadline_ms.min(deadline);
             }
-            self.machine.restore(message, due_ms);
-        }
+            machine.restore(message, due_ms);
+        })?;
+        self.machine = machine;
         self.restored = true;
         Ok(())
     }
