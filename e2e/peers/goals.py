@@ -43,6 +43,10 @@ GOALS = {
     ("A6", "of a short queue's rate"): (AT_LEAST, 0.9, OWN),
     ("A7", "declared/s"): (AT_LEAST, 5, RATIO),
     ("A7", "resident MB"): (AT_MOST, 0.2, RATIO),
+    ("A7", "KiB each"): (AT_MOST, 4, OWN),
+    ("Memory, classic", "B each"): (AT_MOST, 1, OWN),
+    ("Memory, quorum", "B each"): (AT_MOST, 16, OWN),
+    ("Memory, connections:", "KiB each"): (AT_MOST, 16, OWN),
     ("X1 quorum queue, a broker killed", "s without confirm"): (AT_MOST, 0.3, OWN),
 }
 

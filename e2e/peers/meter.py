@@ -27,10 +27,11 @@ def thread_seconds(pids: list[int], name: str) -> float:
     return sum(seconds for thread, seconds in threads if thread.startswith(name))
 
 
-def resident_mb(pid: int) -> float:
+def resident_mb(pid: int, part: str = "VmRSS") -> float:
+    """RssAnon is without the pages of the program; VmHWM is the most that there ever was."""
     try:
         with open(f"/proc/{pid}/status") as f:
-            found = re.search(r"VmRSS:\s+(\d+)", f.read())
+            found = re.search(rf"{part}:\s+(\d+)", f.read())
     except OSError:
         return 0.0
     return int(found[1]) / 1024 if found else 0.0

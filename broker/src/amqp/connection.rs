@@ -59,43 +59,46 @@ const OUTPUT_BYTES_MAX: usize = 1 << 20;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs one connection to its end.
+///
+/// A task is as large as the largest thing that it ever awaits, also while it is idle: what happens once is boxed.
 pub(super) async fn run(
     stream: TcpStream,
     peer: SocketAddr,
     front: Arc<Front>,
     stop: CancellationToken,
 ) {
-    let clock = Clock::start();
-    let metrics = front.metrics.clone();
-    let Ok(local) = stream.local_addr() else {
-        // Reset before it was looked at.
+    let opening = stop.run_until_cancelled(open(stream, peer, &front));
+    let Some((connection, events)) = Box::pin(opening).await.flatten() else {
         return;
     };
-    let handshake = Box::pin(handshake::shake(
-        Socket::new(stream),
-        peer,
-        front.clone(),
-        &clock,
-    ));
+    front.metrics.connections_opened.inc();
+    front.metrics.connections.inc();
+    Box::pin(connection.run(events, stop)).await;
+    front.metrics.connections.dec();
+}
+
+/// `None` where the client does not get through its handshake.
+async fn open(
+    stream: TcpStream,
+    peer: SocketAddr,
+    front: &Arc<Front>,
+) -> Option<(Box<Connection>, Events)> {
+    let clock = Clock::start();
+    // It may have been reset before it was looked at.
+    let local = stream.local_addr().ok()?;
+    let handshake = handshake::shake(Socket::new(stream), peer, front.clone(), &clock);
     let timeout = front.config.handshake_timeout;
-    let opened = tokio::select! {
-        opened = tokio::time::timeout(timeout, handshake) => opened,
-        () = stop.cancelled() => return,
-    };
-    let opened = match opened {
-        Ok(Ok(Some(opened))) => opened,
-        Ok(Ok(None)) => return,
+    let opened = match tokio::time::timeout(timeout, handshake).await {
+        Ok(Ok(opened)) => opened?,
         Ok(Err(error)) => {
             tracing::debug!(%peer, %error, "AMQP connection lost in its handshake");
-            return;
+            return None;
         }
         Err(_elapsed) => {
             tracing::info!(%peer, ?timeout, "AMQP handshake took too long");
-            return;
+            return None;
         }
     };
-    metrics.connections_opened.inc();
-    metrics.connections.inc();
     let (mut session, events) = front.queues.open();
     if let Some(wait_max) = front.config.publish_wait_max {
         session.wait_at_most(wait_max);
@@ -120,15 +123,14 @@ pub(super) async fn run(
         blocked: false,
         leaving: None,
         input_cut: false,
-        metrics: metrics.clone(),
+        metrics: front.metrics.clone(),
         clock,
         peer,
         tracked,
         received_bytes: 0,
         sent_bytes: 0,
     };
-    Box::pin(connection.run(events, stop)).await;
-    metrics.connections.dec();
+    Some((Box::new(connection), events))
 }
 
 struct Connection {
@@ -140,7 +142,7 @@ struct Connection {
     client: Arc<Client>,
     session: Session,
     routes: routing::Cache,
-    channels: HashMap<u16, Channel>,
+    channels: HashMap<u16, Box<Channel>>,
     /// Numbers of open channels, by the id under which queues know them.
     numbers: HashMap<ChannelId, u16>,
     /// What queues have said and is not in the output yet.
@@ -185,7 +187,7 @@ enum Woken {
 // === impl Connection ===
 
 impl Connection {
-    async fn run(mut self, mut events: Events, stop: CancellationToken) {
+    async fn run(mut self: Box<Self>, mut events: Events, stop: CancellationToken) {
         let reason = self.work(&mut events, &stop).await;
         match &reason {
             Ok(Closed::ByClient { .. }) => {}
@@ -195,7 +197,7 @@ impl Connection {
             }
             Err(error) => tracing::info!(peer = %self.peer, %error, "AMQP connection lost"),
         }
-        self.leave(reason.is_ok()).await;
+        Box::pin(self.leave(reason.is_ok())).await;
     }
 
     async fn work(&mut self, events: &mut Events, stop: &CancellationToken) -> io::Result<Closed> {
@@ -329,7 +331,7 @@ impl Connection {
 
     /// Tells the error that closes the connection.
     async fn close(&mut self) -> Option<Closed> {
-        self.give_up_first().await;
+        Box::pin(self.give_up_first()).await;
         match self.wire.close() {
             Some(WireEvent::Closed { reason, .. }) => Some(reason),
             _ => None,
@@ -391,7 +393,7 @@ impl Connection {
             match self.wire.receive(&mut self.socket.input)? {
                 WireEvent::ChannelOpened { channel } => {
                     let id = self.session.open_channel();
-                    self.channels.insert(channel, Channel::new(id));
+                    self.channels.insert(channel, Box::new(Channel::new(id)));
                     self.numbers.insert(id, channel);
                     self.metrics.channels.inc();
                     self.metrics.channels_opened.inc();

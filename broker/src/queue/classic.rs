@@ -86,7 +86,8 @@ pub(crate) fn start(
 struct Driver {
     context: Context,
     image: Arc<Image>,
-    queues: HashMap<QueueId, Hosted>,
+    /// Boxed, for up to half of a table is empty.
+    queues: HashMap<QueueId, Box<Hosted>>,
     /// Next look at a queue's clock.
     timers: BTreeSet<(i64, QueueId)>,
     touched: BTreeSet<QueueId>,
@@ -252,7 +253,7 @@ impl Driver {
         let dir = self.context.dir.join(queue.id.to_string());
         let (image, context) = (&self.image, &self.context);
         let hosted = Hosted::open(queue.clone(), dir, image, context, host::now_ms());
-        self.queues.insert(queue.id, hosted);
+        self.queues.insert(queue.id, Box::new(hosted));
         self.touched.insert(queue.id);
     }
 
@@ -368,7 +369,7 @@ impl Driver {
     }
 
     fn close(&mut self) -> bool {
-        let queues: BTreeMap<QueueId, Hosted> = self.queues.drain().collect();
+        let queues: BTreeMap<QueueId, _> = self.queues.drain().collect();
         // Every one is closed, also after one that failed.
         let mut cleanly = true;
         for queue in queues.into_values() {

@@ -73,7 +73,7 @@ pub struct Metrics {
     classic: Arc<Mutex<TimeInQueue>>,
     quorum: Arc<Mutex<TimeInQueue>>,
     /// What was last set, so that a busy queue does not look up its labels for nothing.
-    known: Arc<Mutex<HashMap<Labels, Known>>>,
+    known: Arc<Mutex<HashMap<Labels, Box<Known>>>>,
 }
 
 /// What is known of one queue that this broker hosts.
@@ -196,7 +196,7 @@ impl Metrics {
                 consumers: self.consumers.get_or_create(labels).clone(),
                 parked: None,
             };
-            known.insert(labels.clone(), gauges);
+            known.insert(labels.clone(), Box::new(gauges));
         }
         if let Some(gauges) = known.get_mut(labels) {
             gauges.traffic.observe(wall_ms(), stats, counts);

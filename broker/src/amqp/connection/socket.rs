@@ -88,10 +88,8 @@ impl Socket {
                 Err(error) => return Err(error),
             }
         }
-        // A buffer that grew for a burst is not kept.
-        if output.capacity() > READ_LEN {
-            *output = BytesMut::new();
-        }
+        // Kept, it would be as large as the largest burst for as long as the connection is idle.
+        *output = BytesMut::new();
         Ok(wrote)
     }
 

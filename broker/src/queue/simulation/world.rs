@@ -101,7 +101,7 @@ impl World {
         let network = Network::new(run.clone(), plan.brokers.clone(), delay_max_us);
         let ledger = Ledger::new(run.clone());
         let log = Log::new(run.clone(), network.clone(), ledger.clone(), mutation);
-        log.begin_with(Command::Adopt { level: 4 }.encode());
+        log.begin_with(Command::Adopt { level: 5 }.encode());
         let queues: Rc<[_]> = (1..=2).map(|id| queue(id, &run)).collect();
         Self {
             config: Config::default(),
@@ -358,7 +358,7 @@ fn queue(id: u64, run: &Run) -> Arc<Queue> {
 
 fn image(brokers: &[BrokerId], queues: &[Arc<Queue>]) -> Image {
     let mut image = Image::genesis();
-    image.level = Level(4);
+    image.level = Level(5);
     image.next_queue_id = queues.len() as u64 + 1;
     let shard = Shard::new(SHARD, brokers[..MEMBERS].to_vec(), brokers[0]);
     image.shards.insert(SHARD, Arc::new(shard));
