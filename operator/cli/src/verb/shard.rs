@@ -46,6 +46,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             }
         }
         Verb::Shrink { broker } => {
+            check_known(&admin, broker).await?;
             for id in &ids {
                 admin.remove_member(*id, broker).await?;
                 admin.await_member(*id, broker, false).await?;
@@ -56,6 +57,17 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let mut shards = admin.shards().await?;
     shards.retain(|shard| ids.contains(&shard.id));
     show(format, &shards, |shards| members(shards))
+}
+
+/// To take out who is no member is done already, so a mistyped number would pass for a success.
+async fn check_known(admin: &Admin, broker: i32) -> Result<()> {
+    let (cluster, shards) = (admin.cluster().await?, admin.shards().await?);
+    let carries = |shard: &Shard| shard.members.contains(&broker) || shard.joining == Some(broker);
+    ensure!(
+        cluster.brokers.iter().any(|known| known.id == broker) || shards.iter().any(carries),
+        "there is no broker {broker}; `millrace shard` lists the members"
+    );
+    Ok(())
 }
 
 async fn verify(admin: &Admin, ids: &[u32], format: Format) -> Result<()> {
