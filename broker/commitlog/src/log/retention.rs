@@ -37,7 +37,7 @@ impl Log {
             if !too_many && !self.is_expired(segment, now_ms)? {
                 break;
             }
-            if active && let Err(error) = self.roll(end) {
+            if active && let Err(error) = self.roll_to_delete(end) {
                 // On a full disk the closed ones make room for the next try.
                 if count > 0 {
                     break;
@@ -123,6 +123,14 @@ impl Log {
             if self.shared().disk.remove(&path).is_err() {
                 self.retired.push((path, None));
             }
+        }
+    }
+
+    /// Closes the active segment, which is deleted next: it can do without indexes that find no room.
+    fn roll_to_delete(&mut self, end: Offset) -> Result<(), Error> {
+        match self.roll(end) {
+            Err(error) if error.is_out_of_space() => self.begin_segment(end),
+            rolled => rolled,
         }
     }
 

@@ -122,3 +122,25 @@ fn closed_segments_go_though_no_new_one_can_be_made() {
     assert!(log.apply_retention(5050, Offset(20)).is_err());
     assert!(log.retired.is_empty());
 }
+
+#[test]
+#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+fn an_active_segment_is_deleted_on_a_disk_without_a_free_block() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = Config {
+        retention_ms: Some(1),
+        delete_delay_ms: 0,
+        ..Config::default()
+    };
+    let (mut log, _) = Log::open(&dir.path().join("log"), config).unwrap();
+    for _ in 0..20 {
+        let mut batch = Builder::new(log.end_offset());
+        batch.push(1, None, Some(&vec![1; 100_000]));
+        log.append(&[batch.build().unwrap()]).unwrap();
+    }
+    let write = |name, bytes| std::fs::write(dir.path().join(name), vec![1; bytes]);
+    assert!(write("ballast", 32 << 20).is_err());
+    let end = log.end_offset();
+    assert_eq!(log.apply_retention(1_000, end).unwrap(), Some(end));
+    write("in the room that was made", 1 << 20).unwrap();
+}
