@@ -225,7 +225,7 @@ impl Handle {
                 let _one = one.lock();
                 let mut image = Image::clone(&self.0.image.borrow());
                 let index = image.index + 1;
-                let reply = image.apply(command, 0, index);
+                let reply = image.apply(command, wall_ms(), index);
                 self.0.image.send_replace(Arc::new(image));
                 return Ok(reply);
             }

@@ -3,7 +3,7 @@
 //! A record may be read once the delay has passed since it was appended and everything before it may be
 //! read too: readers go by offset and never back. When it was appended its batch says, which the leader
 //! stamped (`LogAppendTime`); a batch without such a stamp was written before the topic had a delay and
-//! waits for nothing but its turn. So what is due follows from the log, the delay and the clock, and every
+//! waits for nothing but its turn. So what is due follows from the log, the [`Delay`] and the clock, and every
 //! replica finds the same after a restart or a change of leader. Owns no log: asks to be
 //! told what lies ahead, a few batches at a time, however many wait.
 //!
@@ -21,6 +21,21 @@ use model::{Offset, batch::Header};
 /// Batches known ahead at most; those of the same millisecond count as one.
 const AHEAD_MAX: usize = 256;
 
+/// Milliseconds by which the controller's clock may be ahead of a broker's.
+const SKEW_MS_MAX: i64 = 1_000;
+
+/// The config of a topic that sets [`Delay::ms`].
+pub const DELAY_KEY: &str = "millrace.delivery.delay.ms";
+
+/// How long the records of a topic wait. All of it is metadata, and so the same for a replica that was away, or is new.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Delay {
+    /// Milliseconds from append to delivery; 0 holds nothing back.
+    pub ms: i64,
+    /// What was appended up to then (milliseconds since 1970) was due by an earlier delay, and stays so.
+    pub due_up_to_ms: Option<i64>,
+}
+
 /// A batch and when it was appended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Appended {
@@ -33,14 +48,28 @@ pub struct Appended {
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub struct Delivery {
-    /// Milliseconds from append to delivery; 0 holds nothing back.
-    delay_ms: i64,
+    delay: Delay,
     /// Everything below is due.
     due: Offset,
     /// What follows it, by offset.
     ahead: VecDeque<Appended>,
     /// Everything below is due or known ahead.
     seen: Offset,
+}
+
+// === impl Delay ===
+
+impl Delay {
+    /// Batches wait that were appended later than this (milliseconds since 1970). All that lies before the first of
+    /// them is due.
+    pub fn appended_after(self, now_ms: i64) -> i64 {
+        let by_age = now_ms.saturating_sub(self.ms);
+        // Taken from a clock that was far ahead, it would let everything through until this one has caught up.
+        let earlier = self
+            .due_up_to_ms
+            .filter(|ms| *ms <= now_ms.saturating_add(SKEW_MS_MAX));
+        earlier.map_or(by_age, |ms| ms.max(by_age))
+    }
 }
 
 // === impl Appended ===
@@ -62,10 +91,10 @@ impl Appended {
 
 impl Delivery {
     /// Starts over with this delay, for a log of which everything below `due` is due: see
-    /// [`Self::appended_after`].
-    pub fn begin(&mut self, delay_ms: i64, due: Offset) {
+    /// [`Delay::appended_after`].
+    pub fn begin(&mut self, delay: Delay, due: Offset) {
         *self = Self {
-            delay_ms,
+            delay,
             due,
             ahead: VecDeque::new(),
             seen: due,
@@ -74,19 +103,18 @@ impl Delivery {
 
     /// Something may be held back.
     pub fn is_on(&self) -> bool {
-        self.delay_ms > 0
+        self.delay.ms > 0
     }
 
-    /// With a delay of `delay_ms`, batches wait that were appended later than this (milliseconds since
-    /// 1970). All that lies before the first of them is due.
-    pub fn appended_after(delay_ms: i64, now_ms: i64) -> i64 {
-        now_ms.saturating_sub(delay_ms)
+    /// What it was begun with.
+    pub fn delay(&self) -> Delay {
+        self.delay
     }
 
     /// Looks at the clock, for a log from `start` to `end`. `Some`: what lies at that offset has to be
     /// told with [`Self::found`] before more can be said.
     pub fn advance(&mut self, start: Offset, end: Offset, now_ms: i64) -> Option<Offset> {
-        let appended_after = Self::appended_after(self.delay_ms, now_ms);
+        let appended_after = self.delay.appended_after(now_ms);
         while let Some(first) = self.ahead.front()
             && (first.next <= start || first.at_ms <= appended_after)
         {
@@ -141,6 +169,6 @@ impl Delivery {
     /// When the next record is due, in milliseconds since 1970; `None` when none is known that waits.
     pub fn next_due(&self) -> Option<i64> {
         let first = self.ahead.front()?;
-        Some(first.at_ms.saturating_add(self.delay_ms))
+        Some(first.at_ms.saturating_add(self.delay.ms))
     }
 }

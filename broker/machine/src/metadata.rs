@@ -104,12 +104,14 @@ impl Image {
                 topology::retention::protect(self, topic)?;
                 topic::create_partitions(self, topic, count, assignments)
             }
-            Command::AlterConfigs { resource, changes } => config::alter(self, resource, changes),
+            Command::AlterConfigs { resource, changes } => {
+                config::alter(self, resource, changes, now_ms)
+            }
             Command::ReviseConfigs {
                 resource,
                 before,
                 changes,
-            } => config::revise(self, resource, &before, changes),
+            } => config::revise(self, resource, &before, changes, now_ms),
             Command::AlterPartition {
                 topic,
                 partition,

@@ -143,7 +143,7 @@ impl Local {
     /// know after a crash in between.
     fn note_cut(&mut self, end: Offset) -> Result<(), Error> {
         self.watermarks.cut(self.partition, end);
-        self.delivering.cut(end, &self.directory);
+        self.delivering.cut(end);
         self.holding.cut(&self.directory, end)
     }
 
@@ -156,7 +156,7 @@ impl Local {
         );
         producers::forget(&self.directory);
         self.watermarks.cut(self.partition, start);
-        self.delivering.cut(start, &self.directory);
+        self.delivering.cut(start);
         self.holding.forget(&self.directory)?;
         self.log.reset_to(start)?;
         self.holding.reset(&self.directory, start);

@@ -3,13 +3,11 @@
 //! Reads ahead of that end a few KiB at a time, and has nothing to do until the first batch that waits is
 //! due.
 
-use std::path::Path;
-
 use commitlog::{Error, Reader};
-use machine::delivery::{Appended, Delivery};
+use machine::delivery::{Appended, Delay, Delivery};
 use model::{Offset, batch};
 
-use crate::{Local, delivered::Delivered};
+use crate::Local;
 
 /// Bytes of the log that are looked at in one go; a larger batch comes whole.
 const LOOK_BYTES: usize = 16 << 10;
@@ -24,73 +22,15 @@ const LOOK_AGAIN_MS: i64 = 1000;
 /// What of a log is due.
 #[derive(Debug, Default)]
 pub(crate) struct Delivering {
-    due: Delivery,
-    /// As it was written down; `None` until that was looked for.
-    kept: Option<Delivered>,
+    pub(crate) due: Delivery,
     /// When to look at the clock.
     wake_ms: Option<i64>,
 }
 
 impl Delivering {
-    /// See [`Local::delay_delivery`].
-    fn delay(&mut self, delay_ms: i64, reader: &Reader, directory: &Path, wall_ms: i64) {
-        let kept = match self.kept {
-            Some(kept) => kept,
-            None => self.find(delay_ms, reader, directory, wall_ms),
-        };
-        if kept.delay_ms == delay_ms {
-            return;
-        }
-        let kept = Delivered {
-            delay_ms,
-            upto: self.due.readable_end(reader.end_offset()),
-        };
-        kept.store(directory);
-        self.begin(kept, reader, wall_ms);
-    }
-
-    /// As the log was left. Where that is not known nothing counts as due that is not by its age.
-    fn find(
-        &mut self,
-        delay_ms: i64,
-        reader: &Reader,
-        directory: &Path,
-        wall_ms: i64,
-    ) -> Delivered {
-        let found = Delivered::load(directory);
-        let kept = found.unwrap_or(Delivered {
-            delay_ms,
-            upto: Offset(0),
-        });
-        if found.is_none() && delay_ms > 0 {
-            kept.store(directory);
-        }
-        self.begin(kept, reader, wall_ms);
-        kept
-    }
-
-    fn begin(&mut self, kept: Delivered, reader: &Reader, wall_ms: i64) {
-        let end = reader.end_offset();
-        let due = if kept.delay_ms == 0 {
-            end
-        } else {
-            first_waiting(kept.delay_ms, reader, wall_ms).max(kept.upto.min(end))
-        };
-        self.due.begin(kept.delay_ms, due);
-        self.kept = Some(kept);
-        self.wake_ms = None;
-    }
-
-    /// The log in `directory` is about to be cut at `end`, or ends there now.
-    pub(crate) fn cut(&mut self, end: Offset, directory: &Path) {
+    /// The log is about to be cut at `end`, or ends there now.
+    pub(crate) fn cut(&mut self, end: Offset) {
         self.due.cut(end);
-        if let Some(kept) = &mut self.kept
-            && kept.delay_ms > 0
-            && end < kept.upto
-        {
-            kept.upto = end;
-            kept.store(directory);
-        }
     }
 
     /// When [`Local::deliver`] has something to do.
@@ -100,12 +40,22 @@ impl Delivering {
 }
 
 impl Local {
-    /// Consumers may read what was appended at least `delay_ms` ago; 0 holds nothing back. To be told when
-    /// the log was opened, and of every other delay. What was due before stays so. Waits for the disk when
-    /// the delay is another one.
-    pub fn delay_delivery(&mut self, delay_ms: i64, wall_ms: i64) {
-        self.delivering
-            .delay(delay_ms, &self.reader, &self.directory, wall_ms);
+    /// Consumers may read what has waited for `delay`. To be told when the log was opened, and of every other delay.
+    /// Reads the time index when the delay is another one.
+    pub fn delay_delivery(&mut self, delay: Delay, wall_ms: i64) {
+        if self.delivering.due.delay() == delay {
+            return;
+        }
+        let mut due = match delay.ms {
+            0 => self.reader.end_offset(),
+            _ => first_waiting(delay, &self.reader, wall_ms),
+        };
+        if self.machine.is_leading() && self.delays_delivery() {
+            // It has shown what became due until it heard of the change.
+            due = due.max(self.readable_end());
+        }
+        self.delivering.due.begin(delay, due);
+        self.delivering.wake_ms = None;
     }
 
     /// Records may have to wait.
@@ -165,8 +115,8 @@ fn ahead(reader: &Reader, from: Offset, end: Offset) -> Result<Vec<Appended>, Er
 }
 
 /// The first batch that is not due by its age. Where the time index cannot say, all there is is looked at.
-fn first_waiting(delay_ms: i64, reader: &Reader, wall_ms: i64) -> Offset {
-    let appended_after = Delivery::appended_after(delay_ms, wall_ms);
+fn first_waiting(delay: Delay, reader: &Reader, wall_ms: i64) -> Offset {
+    let appended_after = delay.appended_after(wall_ms);
     match reader.batch_for_time(appended_after.saturating_add(1)) {
         Ok(Some(batch)) => batch.header.base_offset,
         Ok(None) => reader.end_offset(),

@@ -16,7 +16,6 @@
 
 mod copying;
 mod deleting;
-mod delivered;
 mod delivering;
 mod fault;
 mod holding;

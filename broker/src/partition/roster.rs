@@ -165,17 +165,19 @@ impl Follower {
 
     fn topic(&self, image: &Image, before: Option<&Arc<Topic>>, topic: &Arc<Topic>) {
         let mut settings = None;
+        // A delay that was lowered and raised again between two images shows in no config.
+        let is_due_alike = before.is_some_and(|before| before.due_up_to_ms == topic.due_up_to_ms);
         for (partition, agreed) in partitions(topic) {
             let known = before.and_then(|t| {
                 let number = usize::try_from(partition.partition).ok()?;
                 t.partitions.get(number)
             });
-            if known.is_some_and(|known| Arc::ptr_eq(known, agreed)) {
+            if is_due_alike && known.is_some_and(|known| Arc::ptr_eq(known, agreed)) {
                 continue;
             }
             if agreed.replicas.contains(&self.this) {
                 let settings =
-                    settings.get_or_insert_with(|| Arc::new(self.settings(image, &topic.name)));
+                    settings.get_or_insert_with(|| Arc::new(self.settings(image, topic)));
                 self.assign(partition, topic, agreed, settings);
             } else if known.is_some_and(|known| known.replicas.contains(&self.this)) {
                 self.tell(partition, Job::Remove { partition });
@@ -210,7 +212,7 @@ impl Follower {
             named.collect()
         };
         for topic in topics {
-            let settings = Arc::new(self.settings(image, &topic.name));
+            let settings = Arc::new(self.settings(image, topic));
             for (partition, agreed) in partitions(topic) {
                 if agreed.replicas.contains(&self.this) {
                     self.assign(partition, topic, agreed, &settings);
@@ -242,31 +244,28 @@ impl Follower {
         self.tell(partition, job);
     }
 
-    fn settings(&self, image: &Image, name: &Arc<str>) -> Settings {
-        let id = image.topic_names.get(name);
-        let internal = id
-            .and_then(|id| image.topics.get(id))
-            .is_some_and(|t| t.internal);
-        let topic = ConfigResource::Topic(name.clone());
+    fn settings(&self, image: &Image, topic: &Topic) -> Settings {
+        let resource = ConfigResource::Topic(topic.name.clone());
         let resolved = layered(
             self.this,
             &self.file,
             image,
-            &topic,
+            &resource,
             topic::Settings::resolve,
         );
         // No watermark may move where the elections count on its standing still.
-        let in_sync_min = image.in_sync_min(name);
-        Settings::new(topic::Settings {
+        let in_sync_min = image.in_sync_min(&topic.name);
+        let resolved = topic::Settings {
             min_insync_replicas: resolved.min_insync_replicas.max(in_sync_min),
             // The coordinators read what they have just written.
-            delivery_delay_ms: if internal {
+            delivery_delay_ms: if topic.internal {
                 0
             } else {
                 resolved.delivery_delay_ms
             },
             ..resolved
-        })
+        };
+        Settings::new(resolved, topic.due_up_to_ms)
     }
 
     fn tell(&self, partition: TopicPartition, job: Job) {

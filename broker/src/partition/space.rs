@@ -25,6 +25,7 @@ pub(super) struct Space(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     short: AtomicBool,
+    exhausted: AtomicBool,
     free_bytes_min: u64,
     refuses: Gauge,
 }
@@ -42,6 +43,7 @@ impl Space {
         });
         let space = Self(Arc::new(Inner {
             short: AtomicBool::new(false),
+            exhausted: AtomicBool::new(false),
             free_bytes_min,
             refuses,
         }));
@@ -57,7 +59,12 @@ impl Space {
         self.0.short.load(Ordering::Relaxed)
     }
 
-    /// What they are told.
+    /// Less than an eighth of the limit is free: records that are due wait too.
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.0.exhausted.load(Ordering::Relaxed)
+    }
+
+    /// What producers are told.
     pub(super) fn shortage(&self) -> String {
         format!(
             "the disk of this broker has less than {} bytes free (millrace.disk.free.limit.bytes): \
@@ -88,6 +95,8 @@ impl Inner {
         let Ok(disk) = Disk::holding(directory) else {
             return;
         };
+        let exhausted = disk.free_bytes < self.free_bytes_min / 8;
+        self.exhausted.store(exhausted, Ordering::Relaxed);
         let was = self.short.load(Ordering::Relaxed);
         let short = is_short(was, disk.free_bytes, self.free_bytes_min);
         if short == was {

@@ -84,13 +84,17 @@ impl Cluster {
 
     /// Starts them again on what they left, or on what became of it.
     fn resume(&mut self, id: i32, left: Shutdown) {
+        self.resume_with(id, left, Config::default());
+    }
+
+    fn resume_with(&mut self, id: i32, left: Shutdown, config: Config) {
         let broker = self.brokers.get_mut(&id).unwrap();
         broker.partitions = begin(
             &self.metadata,
             &broker.mesh,
             broker.directory.path(),
             left,
-            Config::default(),
+            config,
         );
     }
 

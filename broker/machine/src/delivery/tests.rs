@@ -8,10 +8,17 @@ struct Log {
     told: usize,
 }
 
+fn delay(ms: i64) -> Delay {
+    Delay {
+        ms,
+        due_up_to_ms: None,
+    }
+}
+
 impl Log {
     fn new(delay_ms: i64, appended: &[i64]) -> Self {
         let mut delivery = Delivery::default();
-        delivery.begin(delay_ms, Offset(0));
+        delivery.begin(delay(delay_ms), Offset(0));
         Self {
             delivery,
             appended: appended.to_vec(),
@@ -77,7 +84,7 @@ fn what_is_not_committed_is_not_readable_however_old() {
 fn without_a_delay_all_that_is_committed_is_readable() {
     let mut delivery = Delivery::default();
     assert_eq!(delivery.readable_end(Offset(7)), Offset(7));
-    delivery.begin(0, Offset(0));
+    delivery.begin(delay(0), Offset(0));
     assert_eq!(delivery.readable_end(Offset(7)), Offset(7));
 }
 
@@ -117,7 +124,7 @@ fn deleted_records_and_what_compaction_has_left_out_are_passed_over() {
     );
     log.delivery.found(log.batches(Offset(2)), Offset(3));
     assert_eq!(log.delivery.readable_end(Offset(3)), Offset(2));
-    log.delivery.begin(100, Offset(1));
+    log.delivery.begin(delay(100), Offset(1));
     assert_eq!(
         log.delivery.advance(Offset(0), Offset(3), 1000),
         Some(Offset(1))
@@ -125,4 +132,14 @@ fn deleted_records_and_what_compaction_has_left_out_are_passed_over() {
     log.delivery.found([], Offset(3));
     assert_eq!(log.delivery.advance(Offset(0), Offset(3), 1000), None);
     assert_eq!(log.delivery.readable_end(Offset(3)), Offset(3));
+}
+
+#[test]
+fn what_was_due_by_an_earlier_delay_stays_so_unless_that_time_is_far_ahead() {
+    let raised = Delay {
+        ms: 100,
+        due_up_to_ms: Some(1_000),
+    };
+    let waiting_after = [-1, 0, 1_100, 1_101].map(|now_ms| raised.appended_after(now_ms));
+    assert_eq!(waiting_after, [-101, 1_000, 1_000, 1_001]);
 }

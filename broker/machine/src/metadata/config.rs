@@ -8,6 +8,7 @@ use imbl::OrdMap;
 use super::command::{Refusal, Reply};
 use super::image::{ConfigResource, Image};
 use super::{eligible, partition};
+use crate::delivery::DELAY_KEY;
 
 /// Alters configs if they are `before`.
 pub(super) fn revise(
@@ -15,11 +16,12 @@ pub(super) fn revise(
     resource: ConfigResource,
     before: &[(String, String)],
     changes: Vec<(String, Option<String>)>,
+    now_ms: i64,
 ) -> Result<Reply, Refusal> {
     if image.configs_of(&resource) != before {
         return Err(Refusal::ConfigsChanged);
     }
-    alter(image, resource, changes)
+    alter(image, resource, changes, now_ms)
 }
 
 impl Image {
@@ -32,8 +34,35 @@ impl Image {
     }
 }
 
-/// `None` removes a key. A resource without keys left is forgotten.
+/// As [`set`], of a resource that may be in use.
 pub(super) fn alter(
+    image: &mut Image,
+    resource: ConfigResource,
+    changes: Vec<(String, Option<String>)>,
+    now_ms: i64,
+) -> Result<Reply, Refusal> {
+    let before_ms = delay_ms(image, &resource);
+    let reply = set(image, resource.clone(), changes)?;
+    if delay_ms(image, &resource) > before_ms
+        && let ConfigResource::Topic(name) = &resource
+        && let Some(id) = image.topic_names.get(name)
+        && let Some(topic) = image.topics.get_mut(id)
+    {
+        // What is appended in this very millisecond may have come after the change.
+        let due_ms = now_ms.saturating_sub(before_ms.max(1));
+        let topic = Arc::make_mut(topic);
+        topic.due_up_to_ms = topic.due_up_to_ms.max(Some(due_ms));
+    }
+    Ok(reply)
+}
+
+fn delay_ms(image: &Image, resource: &ConfigResource) -> i64 {
+    let value = image.configs.get(resource).and_then(|of| of.get(DELAY_KEY));
+    value.and_then(|ms| ms.trim().parse().ok()).unwrap_or(0)
+}
+
+/// `None` removes a key. A resource without keys left is forgotten.
+pub(super) fn set(
     image: &mut Image,
     resource: ConfigResource,
     changes: Vec<(String, Option<String>)>,

@@ -137,6 +137,9 @@ pub struct Topic {
     pub internal: bool,
     /// Index in the vector = partition number.
     pub partitions: imbl::Vector<Arc<Partition>>,
+    /// See [`crate::delivery::Delay`]; `None` while that was never raised. No command goes by it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub due_up_to_ms: Option<i64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

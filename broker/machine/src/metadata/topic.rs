@@ -68,6 +68,7 @@ pub(super) fn create(
     image.topics.insert(
         id,
         Arc::new(Topic {
+            due_up_to_ms: None,
             id,
             name: Arc::clone(&name),
             internal: is_internal(&name),
@@ -80,7 +81,7 @@ pub(super) fn create(
             .into_iter()
             .map(|(key, value)| (key, Some(value)))
             .collect();
-        config::alter(image, ConfigResource::Topic(name), changes)?;
+        config::set(image, ConfigResource::Topic(name), changes)?;
     }
     Ok(Reply::TopicCreated { id })
 }

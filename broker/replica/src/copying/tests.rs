@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+use machine::delivery::Delay;
 use machine::replica::{Membership, Rules};
 use model::{BrokerId, TopicId, TopicPartition, batch::Builder};
 
@@ -119,11 +120,15 @@ fn records_that_come_twice_are_taken_once_and_the_newer_watermark_with_them() {
 fn cut_inside_a_batch_leaves_nothing_noted_beyond_where_the_log_ends() {
     let directory = tempfile::tempdir().unwrap();
     let mut local = follower(directory.path());
-    local.delay_delivery(0, 0);
     let some = records(0, &[0, 3, 6], 0);
     assert!(local.fetched(Epoch(0), some, 0).0);
     // All that is there is due and stays so.
-    local.delay_delivery(1000, 0);
+    let delay = Delay {
+        ms: 1000,
+        due_up_to_ms: Some(7),
+    };
+    local.delay_delivery(delay, 7);
+    assert_eq!(local.delivering.due.readable_end(Offset(9)), Offset(9));
     let partition = local.partition;
     local.watermarks.note(partition, Offset(9));
     let diverging = Answer::Diverging {
@@ -132,7 +137,6 @@ fn cut_inside_a_batch_leaves_nothing_noted_beyond_where_the_log_ends() {
     };
     assert!(local.fetched(Epoch(0), diverging, 0).0);
     assert_eq!(local.log.end_offset(), Offset(3));
-    let delivered = crate::delivered::Delivered::load(&local.directory).unwrap();
-    assert_eq!(delivered.upto, Offset(3));
+    assert_eq!(local.delivering.due.readable_end(Offset(9)), Offset(3));
     assert_eq!(local.watermarks.of(partition), Some(Offset(3)));
 }

@@ -60,8 +60,8 @@ impl Hosted {
         let log = changed.then(|| settings.log(&self.context.resources));
         if changed {
             self.shared.settings.store(settings.clone());
-            let delay_ms = settings.topic().delivery_delay_ms;
-            self.local.delay_delivery(delay_ms, clock::wall_ms());
+            self.local
+                .delay_delivery(settings.delay(), clock::wall_ms());
         }
         let rules = settings.rules(&self.context.config);
         let before = self.local.machine().membership().in_sync.len();
@@ -137,7 +137,8 @@ impl Hosted {
     pub(super) fn write(&mut self, now_ms: i64) {
         let effects = self.local.write(now_ms);
         self.act(effects);
-        if self.context.space.is_short() {
+        // Also while producers are refused: retention makes no room behind a record that waits.
+        if self.context.space.is_exhausted() {
             self.local.hand_over_later(now_ms);
             return;
         }

@@ -59,7 +59,7 @@ impl Hosted {
         .open()?;
         // While nobody looked some may have become too old.
         local.expire_producers(clock::wall_ms() - context.tuning.producers_expire_ms());
-        local.delay_delivery(settings.topic().delivery_delay_ms, clock::wall_ms());
+        local.delay_delivery(settings.delay(), clock::wall_ms());
         let shared = Arc::new(Shared {
             partition,
             mailbox: mailbox.clone(),

@@ -132,6 +132,41 @@ async fn another_delay_counts_from_the_append_and_hides_nothing_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_replica_that_was_away_knows_what_had_been_due_meanwhile() {
+    let (mut cluster, partition, handle) = lone(Config::default(), &[HOUR]).await;
+    put(&handle, "was due").await;
+    assert!(cluster.stop(1).await);
+    cluster.delay(partition, 0).await;
+    // What is waited for is the clock itself.
+    tokio::time::sleep(Duration::from_millis(2)).await;
+    cluster.delay(partition, 3_600_000).await;
+    cluster.resume(1, Shutdown::Clean);
+    let again = cluster
+        .until(1, partition, |s| s.role == Role::Leader)
+        .await;
+    put(&again, "waits").await;
+    assert_eq!(read(&again, Limit::HighWatermark), ["was due"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_that_was_away_does_not_go_by_the_delay_that_it_knew() {
+    const BEFORE_MS: i64 = 1_000;
+    let before = BEFORE_MS.to_string();
+    let (mut cluster, partition, handle) = lone(Config::default(), &[(HOUR.0, &before)]).await;
+    let sent = append(values(&["a"]), Acks::All);
+    let stamp = handle.append(sent).await.unwrap().log_append_time.unwrap();
+    assert!(cluster.stop(1).await);
+    cluster.delay(partition, 3_600_000).await;
+    let was_raised_in_time = clock::wall_ms() < stamp + BEFORE_MS;
+    tokio::time::sleep(Duration::from_millis(BEFORE_MS.unsigned_abs())).await;
+    cluster.resume(1, Shutdown::Clean);
+    let again = cluster
+        .until(1, partition, |s| s.high_watermark == Offset(1))
+        .await;
+    assert!(again.status().readable_end == Offset(0) || !was_raised_in_time);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn retention_takes_nothing_that_nobody_could_read_yet() {
     let config = Config {
         drivers: 1,

@@ -150,3 +150,26 @@ async fn a_time_that_is_none_or_too_far_and_too_much_that_waits_are_refused() {
     cluster.until(1, partition, |s| s.held == 1).await;
     assert_eq!(read(&handle, Limit::HighWatermark), ["plain", "visible"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_is_due_is_handed_over_while_producers_are_refused_for_want_of_room() {
+    let (mut cluster, partition, handle) = lone(Config::default(), &[]).await;
+    let at = (clock::wall_ms() + 1_000).to_string();
+    let waits = timed(Builder::default(), &[("waits", Some(&at))]);
+    send(&handle, waits).await.unwrap();
+    assert!(cluster.stop(1).await);
+    let disk = crate::disk::Disk::holding(cluster.directory(1)).unwrap();
+    let short = Config {
+        disk_free_bytes_min: 3 * disk.free_bytes,
+        ..Config::default()
+    };
+    cluster.resume_with(1, Shutdown::Clean, short);
+    let again = cluster
+        .until(1, partition, |s| s.held == 0 && s.readable_end == Offset(2))
+        .await;
+    let refused = send(&again, values(&["more"])).await;
+    assert!(
+        matches!(refused, Err(AppendError::Storage(_))),
+        "{refused:?}"
+    );
+}
