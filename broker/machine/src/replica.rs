@@ -138,6 +138,8 @@ pub struct Replica {
 struct Leading {
     /// End of the log when this replica was elected.
     epoch_start: Offset,
+    /// When that was.
+    elected_ms: i64,
     /// End including what was admitted and is not written yet.
     staged: Offset,
     followers: Followers,
@@ -306,6 +308,7 @@ impl Replica {
                 let mut effects = waiting.fail_from(kept, &Refusal::NotLeader);
                 self.leading = Some(Leading {
                     epoch_start: self.ends.end,
+                    elected_ms: now_ms,
                     staged: self.ends.end,
                     followers: Followers::elected(&self.membership, self.this, now_ms),
                     proposed: None,

@@ -2,7 +2,7 @@
 
 use model::{Epoch, Offset, batch::Header};
 
-use super::{Ack, Replica, Token, producers::Known};
+use super::{Ack, Replica, Token, missed::KEPT_MS, producers::Known};
 
 /// What becomes of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +78,12 @@ impl Replica {
                     }
                     _ => None,
                 };
+                if missed.is_none()
+                    && matches!(refusal, Refusal::OutOfOrder { .. })
+                    && self.may_have_overtaken(header, now_ms)
+                {
+                    return self.refuse(header, Refusal::NotLeader, now_ms);
+                }
                 return Admission::Refused(missed.unwrap_or(refusal));
             }
             Ok(Known::First) => {
@@ -122,6 +128,18 @@ impl Replica {
         let expected = self.producers.expected(header);
         self.missed.note_refused(header, expected, &why, now_ms);
         Admission::Refused(why)
+    }
+
+    /// Whether the batch before this one may have gone to the former leader, which refuses it: librdkafka does not
+    /// always wait for that answer. For what "out of order" would cost see [`super::missed`].
+    fn may_have_overtaken(&self, header: &Header, now_ms: i64) -> bool {
+        self.leading.as_ref().is_some_and(|leading| {
+            self.membership.leader_epoch > Epoch(0)
+                && now_ms < leading.elected_ms.saturating_add(KEPT_MS)
+                && self
+                    .producers
+                    .resumes_behind_gap(header, leading.epoch_start)
+        })
     }
 
     /// Why this replica takes nothing that is to be acknowledged like that.

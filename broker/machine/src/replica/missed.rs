@@ -18,7 +18,7 @@ use super::{Refusal, producers::Lost};
 const KEPT_MAX: usize = 64;
 /// Milliseconds for which a refusal explains a gap: longer than an answer and what was sent before it
 /// take to cross. A client that leaves the batch out for good is told after that.
-const KEPT_MS: i64 = 5000;
+pub(super) const KEPT_MS: i64 = 5000;
 
 /// See the module. Oldest first, one of each producer.
 #[derive(Debug, Default)]

@@ -107,6 +107,16 @@ impl Producers {
         Some(after(newest.last_sequence, 1))
     }
 
+    /// Whether this batch leaves out sequences of a producer that has written nothing from `since` on.
+    pub(super) fn resumes_behind_gap(&self, header: &Header, since: Offset) -> bool {
+        let given = Lost::from(header);
+        let end = self.0.get(&header.producer_id).and_then(Producer::end);
+        let next = self
+            .expected(header)
+            .map(|sequence| Lost { sequence, ..given });
+        end.is_some_and(|end| end < since) && next.is_some_and(|next| next.is_before(&given))
+    }
+
     /// Takes note of a batch in the log.
     pub fn observe(&mut self, header: &Header) {
         if !header.is_idempotent() || header.is_control() {

@@ -287,3 +287,37 @@ fn batch_that_is_left_out_for_good_is_a_gap_in_the_end() {
         Refusal::OutOfOrder { expected: 2, .. }
     ));
 }
+
+/// Elected at time 0, with sequence 0 of producer 5 in its log.
+fn successor() -> Replica {
+    let mut r = leader(1, &[1]);
+    send(&mut r, 0, 0);
+    r.written(Offset(1), 0);
+    r.assign(membership(2, 2, &[1]), 0);
+    r
+}
+
+fn send(r: &mut Replica, sequence: i32, now_ms: i64) -> Admission {
+    r.admit(&header(5, 0, sequence, 1), Ack::Leader, now_ms, 9_999, 1)
+}
+
+#[test]
+fn batch_that_overtakes_one_sent_to_the_former_leader_comes_again() {
+    let mut r = successor();
+    assert_eq!(refusal(send(&mut r, 2, 1)), Refusal::NotLeader);
+    assert!(matches!(send(&mut r, 1, 2), Admission::Write { .. }));
+    assert_eq!(refusal(send(&mut r, 3, 2)), Refusal::NotLeader);
+    for sequence in [2, 3] {
+        assert!(matches!(send(&mut r, sequence, 3), Admission::Write { .. }));
+    }
+    let own_gap = refusal(send(&mut r, 5, 4));
+    assert!(matches!(own_gap, Refusal::OutOfOrder { expected: 4, .. }));
+}
+
+#[test]
+fn a_change_of_leaders_explains_a_gap_only_for_a_while() {
+    let mut r = successor();
+    assert_eq!(refusal(send(&mut r, 2, 4_999)), Refusal::NotLeader);
+    let told = refusal(send(&mut r, 2, 5_000));
+    assert!(matches!(told, Refusal::OutOfOrder { expected: 1, .. }));
+}
