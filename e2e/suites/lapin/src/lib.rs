@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_lite::StreamExt as _;
+use futures_lite::{Stream, StreamExt as _};
 use lapin::message::Delivery;
 use lapin::options::{
     BasicAckOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions,
@@ -65,9 +65,16 @@ async fn publish(channel: &Channel, queue: &ShortString, body: &str) -> Result<(
     let properties = BasicProperties::default().with_delivery_mode(2);
     let body = body.as_bytes();
     let sent = channel.basic_publish("".into(), queue.clone(), options, body, properties);
-    let confirmed = sent.await?.await?;
+    let confirmed = tokio::time::timeout(PATIENCE, async { sent.await?.await }).await;
+    let confirmed = confirmed.expect("an answer in time")?;
     assert!(confirmed.is_ack(), "{confirmed:?}");
     Ok(())
+}
+
+async fn connected(events: &mut (impl Stream<Item = Event> + Unpin)) {
+    let connected = events.find(|event| matches!(event, Event::Connected));
+    let connected = tokio::time::timeout(PATIENCE, connected).await;
+    connected.expect("connected in time").expect("events");
 }
 
 async fn recover(channel: &Channel, error: Error) {
@@ -128,9 +135,7 @@ async fn a_connection_that_the_broker_closes_comes_back_with_all_that_it_had() {
 
     let closed = tokio::task::spawn_blocking(move || brokers::close_connections(name));
     closed.await.expect("closed");
-    let again = events.find(|event| matches!(event, Event::Connected));
-    let again = tokio::time::timeout(PATIENCE, again).await;
-    again.expect("connected again in time").expect("events");
+    connected(&mut events).await;
     assert!(before.acker.poisoned());
     for body in ["first", "second"] {
         publish_until_taken(&publisher, key, body).await;
@@ -184,6 +189,8 @@ async fn collect(channel: Channel, mut consumer: Consumer, count: usize) -> BTre
 async fn nothing_confirmed_is_lost_when_the_broker_of_a_connection_is_killed() {
     const MESSAGES: usize = 600;
     let (connection, current) = connect_to_any("lapin-killed").await;
+    let mut events = pin!(connection.events_listener());
+    connected(&mut events).await;
     let sender = connection.create_channel().await.expect("a channel");
     let confirms = sender.confirm_select(ConfirmSelectOptions::default());
     confirms.await.expect("confirms");
@@ -195,16 +202,20 @@ async fn nothing_confirmed_is_lost_when_the_broker_of_a_connection_is_killed() {
     let declared = sender.queue_declare(queue.clone(), options, arguments);
     declared.await.expect("a queue");
     let receiver = connection.create_channel().await.expect("a channel");
-    let consumer = consume(&receiver, &queue).await;
-    let received = tokio::spawn(collect(receiver, consumer, MESSAGES));
+    let mut consumer = consume(&receiver, &queue).await;
+    for body in (0..MESSAGES / 2).map(|number| number.to_string()) {
+        publish(&sender, &queue, &body).await.expect("confirmed");
+        // Not acknowledged: it has to come again.
+        assert_eq!(text(&next(&mut consumer).await), body);
+    }
 
+    // Nothing is sent meanwhile: with a frame that it could not write, lapin 4.13 waits on the dead socket for ever.
     let first = current.load(Ordering::SeqCst);
-    for number in 0..MESSAGES {
-        if number == MESSAGES / 2 {
-            brokers::kill(first);
-        }
-        let body = number.to_string();
-        // What was cut off before its confirm is published anew.
+    brokers::kill(first);
+    connected(&mut events).await;
+    let received = tokio::spawn(collect(receiver, consumer, MESSAGES));
+    for body in (MESSAGES / 2..MESSAGES).map(|number| number.to_string()) {
+        // The channel comes back after its connection.
         while let Err(error) = publish(&sender, &queue, &body).await {
             recover(&sender, error).await;
         }
