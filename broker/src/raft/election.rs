@@ -33,6 +33,9 @@ mod tests;
 
 /// How much later each further voter campaigns.
 const STEP: Duration = Duration::from_millis(150);
+/// The same in a shard, which is busy as a rule: its voters refuse everybody until the lease of the old leader is over, and
+/// one that came just before that would have to wait for its turn once more.
+const SHARD_STEP: Duration = Duration::from_millis(VOTE_TIMEOUT_MS + 45);
 /// A campaign that was refused (the old leader's lease, a tie) is repeated after this.
 /// Doubled each time up to [`CAMPAIGN`], since answers may take longer than that.
 const AGAIN: Duration = Duration::from_millis(25);
@@ -78,6 +81,8 @@ pub(super) struct View<'a> {
     pub(super) passed: usize,
     /// How often this leadership was offered to others in vain.
     pub(super) offers: usize,
+    /// How much later each further voter campaigns.
+    pub(super) step: Duration,
     pub(super) alive: &'a Alive,
 }
 
@@ -122,7 +127,7 @@ pub(super) fn decide(view: &View<'_>) -> Step {
             .position(|id| id == view.this)
             .unwrap_or(0),
     };
-    let after = STEP * u32::try_from(turn).unwrap_or(u32::MAX);
+    let after = view.step * u32::try_from(turn).unwrap_or(u32::MAX);
     Step::Campaign(match view.voted_for {
         Some(id) if id == view.this => STANDING + after,
         // A campaign of its own would take that vote back.
@@ -224,6 +229,11 @@ pub(super) async fn supervise(
                 unfit: full || leaves,
                 passed,
                 offers,
+                step: if group == GroupId::METADATA {
+                    STEP
+                } else {
+                    SHARD_STEP
+                },
                 alive: &alive,
             })
         };

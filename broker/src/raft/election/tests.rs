@@ -24,6 +24,7 @@ const AT_EASE: View<'static> = View {
     unfit: false,
     passed: 0,
     offers: 0,
+    step: STEP,
     alive: &NOBODY,
 };
 
