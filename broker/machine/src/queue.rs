@@ -297,6 +297,12 @@ impl Machine {
         self.waiting().chain(self.consumers.positions())
     }
 
+    /// The least of [`Self::positions`], without a look at each message of a backlog.
+    pub fn least_position(&self) -> Option<u64> {
+        let others = self.held_back().chain(self.consumers.positions());
+        others.chain(self.ready.least_position()).min()
+    }
+
     /// The ready messages in the order of delivery; last those that were passed over because their key is busy.
     pub fn browse(&self) -> impl Iterator<Item = Message> + '_ {
         let ready = self.ready.messages().map(|(_, message)| message);
@@ -305,9 +311,12 @@ impl Machine {
     }
 
     fn waiting(&self) -> impl Iterator<Item = u64> + '_ {
-        let ready = self.ready.positions().chain(self.groups.positions());
-        let ready = ready.chain(self.delayed.positions());
-        ready.chain(self.parking.positions())
+        self.ready.positions().chain(self.held_back())
+    }
+
+    fn held_back(&self) -> impl Iterator<Item = u64> + '_ {
+        let behind = self.groups.positions().chain(self.delayed.positions());
+        behind.chain(self.parking.positions())
     }
 
     pub fn enqueue(

@@ -3,14 +3,14 @@
 mod ages;
 
 use std::collections::HashMap;
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use api::metric;
 use machine::metadata::image::Queue;
 use machine::queue::{Kind, Oldest};
 use parking_lot::Mutex;
-use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
@@ -27,22 +27,32 @@ use crate::clock::wall_ms;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(crate) struct Labels {
-    vhost: String,
-    queue: String,
+    vhost: Name,
+    queue: Name,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct DeathLabels {
-    vhost: String,
-    queue: String,
+    vhost: Name,
+    queue: Name,
     reason: &'static str,
+}
+
+/// Shared with the metadata: every family has its own copy of the labels of every queue.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Name(Arc<str>);
+
+impl EncodeLabelValue for Name {
+    fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> fmt::Result {
+        EncodeLabelValue::encode(&&*self.0, encoder)
+    }
 }
 
 impl Labels {
     pub(crate) fn of(queue: &Queue) -> Self {
         Self {
-            vhost: queue.vhost.to_string(),
-            queue: queue.name.to_string(),
+            vhost: Name(queue.vhost.clone()),
+            queue: Name(queue.name.clone()),
         }
     }
 }
@@ -104,8 +114,8 @@ struct Known {
 impl Known {
     fn figures(&mut self, labels: &Labels, now_ms: i64) -> Figures {
         Figures {
-            vhost: labels.vhost.clone(),
-            queue: labels.queue.clone(),
+            vhost: labels.vhost.0.to_string(),
+            queue: labels.queue.0.to_string(),
             stats: self.traffic.stats,
             oldest: self.oldest,
             counts: self.traffic.counts,
@@ -177,8 +187,8 @@ impl Metrics {
     /// One queue, if this broker hosts it.
     pub fn figures_of(&self, vhost: &str, queue: &str) -> Option<Figures> {
         let labels = Labels {
-            vhost: vhost.to_owned(),
-            queue: queue.to_owned(),
+            vhost: Name(vhost.into()),
+            queue: Name(queue.into()),
         };
         let mut known = self.known.lock();
         Some(known.get_mut(&labels)?.figures(&labels, wall_ms()))
@@ -243,10 +253,26 @@ impl Metrics {
                 queue,
                 reason,
             } = labels;
-            tracing::info!(vhost, queue, reason, %why, "messages of a queue are dropped; more of them are only counted");
+            tracing::info!(vhost = &*vhost.0, queue = &*queue.0, reason, %why, "messages of a queue are dropped; more of them are only counted");
         }
     }
 
+    /// The queue is deleted. Its counters go too, or temporary queues would leave ever more series.
+    pub(crate) fn deleted(&self, labels: &Labels) {
+        self.forget(labels);
+        for reason in [
+            Reason::Rejected,
+            Reason::Expired,
+            Reason::MaxLen,
+            Reason::DeliveryLimit,
+        ] {
+            let labels = DeathLabels::of(labels, reason);
+            self.dead_lettered.remove(&labels);
+            self.dropped.remove(&labels);
+        }
+    }
+
+    /// This broker hosts the queue no more.
     pub(crate) fn forget(&self, labels: &Labels) {
         self.known.lock().remove(labels);
         self.ready.remove(labels);
@@ -260,4 +286,30 @@ impl Metrics {
 
 fn gauge(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counters_outlive_a_leadership_but_not_their_queue() {
+        let mut registry = Registry::default();
+        let metrics = Metrics::register(&mut registry);
+        let series = || {
+            let mut text = String::new();
+            prometheus_client::encoding::text::encode(&mut text, &registry)
+                .map(|()| text.matches(r#"queue="q""#).count())
+        };
+        let labels = Labels {
+            vhost: Name("/".into()),
+            queue: Name("q".into()),
+        };
+        metrics.dead_lettered(&labels, Reason::Rejected, 1);
+        metrics.dropped(&labels, Reason::Expired, "no exchange");
+        metrics.forget(&labels);
+        assert_eq!(series(), Ok(2));
+        metrics.deleted(&labels);
+        assert_eq!(series(), Ok(0));
+    }
 }

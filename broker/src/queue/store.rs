@@ -25,6 +25,7 @@ use self::live::Live;
 use self::record::{Batches, Entry, Unwritten};
 use super::message::Message;
 use super::protocol::codec;
+use super::protocol::codec::message::Address;
 
 /// Bytes of a segment of a queue's log.
 const SEGMENT_BYTES: u64 = 32 << 20;
@@ -219,6 +220,7 @@ impl Store {
             Some(log) if offset(from) < log.end_offset() => log.read(offset(from), READ_BYTES)?,
             _ => return Ok(()),
         };
+        let mut last = Address::default();
         for run in runs {
             let run_bytes = run.len();
             for batch in batch::split(run)? {
@@ -228,7 +230,7 @@ impl Store {
                     if at < from || self.memory.contains_key(&at) {
                         continue;
                     }
-                    if let Entry::Message(mut message) = Entry::parse(&record)? {
+                    if let Entry::Message(mut message) = Entry::parse(&record, &mut last)? {
                         message.detach(run_bytes);
                         self.ahead_bytes += message.memory_bytes();
                         self.ahead.insert(at, Arc::new(message));

@@ -12,7 +12,7 @@
 //! that can be deleted, stream queues, queues that are fed from a topic, and exchanges of types
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
 //! Level 5 has shards whose members change, and queues that are placed by `x-queue-leader-locator`, are deleted by
-//! their id, or retain what was acknowledged.
+//! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -35,7 +35,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 5 };
+    pub const BUILD: Self = Self { min: 1, max: 6 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)

@@ -7,7 +7,7 @@ mod tests;
 
 use std::collections::VecDeque;
 
-use self::block::Block;
+pub(super) use self::block::Block;
 use super::Message;
 
 /// Messages that are packed together, and kept in full at either end.
@@ -25,6 +25,12 @@ pub(super) struct Backlog {
     /// Position and `enqueued_ms` of messages that are older than the one before them and than all behind them, as one is
     /// that was put back to the end. The oldest of all is the first of these, or the head.
     overtaken: VecDeque<(u64, i64)>,
+}
+
+/// Messages as they are kept.
+pub(super) enum Stored<'a> {
+    Full(&'a Message),
+    Packed(&'a Block),
 }
 
 impl Backlog {
@@ -81,6 +87,13 @@ impl Backlog {
         let packed = self.blocks.iter().flat_map(Block::unpack);
         let head = self.head.iter().copied();
         head.chain(packed).chain(self.tail.iter().copied())
+    }
+
+    /// As [`Self::iter`], but nothing is unpacked.
+    pub(super) fn stored(&self) -> impl Iterator<Item = Stored<'_>> {
+        let head = self.head.iter().map(Stored::Full);
+        let packed = self.blocks.iter().map(Stored::Packed);
+        head.chain(packed).chain(self.tail.iter().map(Stored::Full))
     }
 
     fn note_age(&mut self, message: &Message) {

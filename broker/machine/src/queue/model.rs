@@ -546,6 +546,7 @@ fn walk(seed: u64, config: &Config, steps: usize) {
                 model.advance(now, config.length_max);
             }
             Step::Snapshot => {
+                assert_eq!(machine.least_position(), machine.positions().min());
                 let mut bytes = Vec::new();
                 machine.encode(Version::Two, &mut bytes);
                 let restored = Machine::decode(config.clone(), &mut bytes.as_slice()).unwrap();

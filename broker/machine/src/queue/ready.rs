@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::backlog::Backlog;
+use super::backlog::{Backlog, Stored};
 use super::front::Front;
 
 /// A deadline that never comes.
@@ -163,6 +163,24 @@ impl Ready {
             returned.chain(lane.fresh.iter().map(|message| (Place::Fresh, message)))
         });
         front.chain(lanes)
+    }
+
+    /// As [`Self::messages`], but nothing is unpacked.
+    pub(super) fn stored(&self) -> impl Iterator<Item = (Place, Stored<'_>)> {
+        let full = |place| move |message| (place, Stored::Full(message));
+        let lanes = self.lanes.values().rev().flat_map(move |lane| {
+            let returned = lane.returned.values().map(full(Place::Returned));
+            returned.chain(lane.fresh.stored().map(|stored| (Place::Fresh, stored)))
+        });
+        self.front.iter().map(full(Place::Front)).chain(lanes)
+    }
+
+    pub(super) fn least_position(&self) -> Option<u64> {
+        let least = self.stored().map(|(_, stored)| match stored {
+            Stored::Full(message) => message.position,
+            Stored::Packed(block) => block.least_position(),
+        });
+        least.min()
     }
 
     pub(super) fn clear(&mut self) {

@@ -11,14 +11,16 @@
 //! consumer may have a timeout of its own there, behind the byte that says so, and whether it is exclusive.
 //! Version 3 is written where keys are parked, and adds those: `varint n, n x (key, u8 reason, i64 since, varint
 //! deliveries, varint m, m x message)`.
+//! In [`Version::Packed`] `u8 3, varint m, varint size, bytes` stands for m of the n ready messages (`backlog::block`).
 //! Numbers are LEB128 varints; times zig-zag.
 
 use std::collections::VecDeque;
 
+use super::backlog::{Block, Stored};
 use super::consumers::{Consumer, State, Taken};
 use super::groups::Group;
 use super::parking::Key;
-use super::ready::{Message, Place};
+use super::ready::{Message, Place, Ready};
 use super::varint::{byte, put, put_signed, take, take_signed, take_u32};
 use super::{Attach, Config, ConsumerKey, Machine, Reason};
 
@@ -26,13 +28,17 @@ use super::{Attach, Config, ConsumerKey, Machine, Reason};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Version {
     /// Every build. Of a queue that goes by `Config::before_level_4`, and has nothing that needs more.
-    One = 1,
+    One,
     /// Those that know level 4 of `metadata::feature`. Where keys are parked its first byte is 3.
-    Two = 2,
+    Two,
+    /// Those that know level 6: as [`Version::Two`], with a backlog as it is in memory. Equal queues may differ in that.
+    Packed,
 }
 
 /// First byte of what has parked keys beside the rest of [`Version::Two`].
 const PARKING: u8 = 3;
+/// In the stead of a [`Place`]: a block of fresh messages follows.
+const BLOCK: u8 = 3;
 
 /// The bytes are not a snapshot of a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -45,32 +51,27 @@ impl Machine {
         self.encode_draining(version, out, |_| {});
     }
 
-    /// As [`Self::encode`]. `drain` is shown `out` after each ready message and may empty it: a backlog takes many times
-    /// more bytes here than in memory.
+    /// As [`Self::encode`]. `drain` is shown `out` between ready messages and may empty it: a backlog that is not packed
+    /// takes many times more bytes here than in memory.
     pub fn encode_draining(
         &self,
         version: Version,
         out: &mut Vec<u8>,
-        mut drain: impl FnMut(&mut Vec<u8>),
+        drain: impl FnMut(&mut Vec<u8>),
     ) {
         let parks = version >= Version::Two && !self.parking.is_empty();
-        out.push(if parks { PARKING } else { version as u8 });
+        out.push(match version {
+            Version::One => 1,
+            _ if parks => PARKING,
+            Version::Two | Version::Packed => 2,
+        });
         put(out, self.deliveries);
         put_signed(out, self.disuse.used_at_ms);
         out.push(u8::from(self.disuse.had_consumer));
         if version >= Version::Two {
             put_signed(out, self.looked_at_ms);
         }
-        put(out, self.ready.len());
-        for (place, message) in self.ready.messages() {
-            out.push(match place {
-                Place::Front => 0,
-                Place::Returned => 1,
-                Place::Fresh => 2,
-            });
-            put_message(out, version, &message);
-            drain(out);
-        }
+        put_ready(out, version, &self.ready, drain);
         // Members that were restored have counted fewer attachments: only who was first matters.
         let mut orders: Vec<u64> = self.consumers.iter().map(|(c, _)| c.order).collect();
         orders.sort_unstable();
@@ -126,16 +127,7 @@ impl Machine {
         if version >= Version::Two {
             machine.looked_at_ms = take_signed(bytes)?;
         }
-        for _ in 0..take(bytes)? {
-            let place = byte(bytes)?;
-            let message = take_message(version, bytes)?;
-            match place {
-                0 => machine.ready.put_first(message),
-                1 => machine.ready.put_back(message),
-                2 => machine.ready.push(message),
-                _ => return Err(Corrupt),
-            }
-        }
+        take_ready(version, bytes, &mut machine.ready)?;
         for _ in 0..take(bytes)? {
             let (consumer, active) = take_consumer(version, bytes)?;
             machine.consumers.restore(consumer, active);
@@ -176,6 +168,58 @@ impl Machine {
         }
         Ok(machine)
     }
+}
+
+fn put_ready(
+    out: &mut Vec<u8>,
+    version: Version,
+    ready: &Ready,
+    mut drain: impl FnMut(&mut Vec<u8>),
+) {
+    put(out, ready.len());
+    for (place, stored) in ready.stored() {
+        match stored {
+            Stored::Full(message) => put_placed(out, version, place, message),
+            Stored::Packed(block) if version >= Version::Packed => {
+                out.push(BLOCK);
+                block.encode(out);
+            }
+            Stored::Packed(block) => {
+                for message in block.unpack() {
+                    put_placed(out, version, place, &message);
+                }
+            }
+        }
+        drain(out);
+    }
+}
+
+fn put_placed(out: &mut Vec<u8>, version: Version, place: Place, message: &Message) {
+    out.push(match place {
+        Place::Front => 0,
+        Place::Returned => 1,
+        Place::Fresh => 2,
+    });
+    put_message(out, version, message);
+}
+
+/// Into `ready`, which is empty.
+fn take_ready(version: Version, bytes: &mut &[u8], ready: &mut Ready) -> Result<(), Corrupt> {
+    let len = take(bytes)?;
+    while ready.len() < len {
+        match byte(bytes)? {
+            0 => ready.put_first(take_message(version, bytes)?),
+            1 => ready.put_back(take_message(version, bytes)?),
+            2 => ready.push(take_message(version, bytes)?),
+            BLOCK => {
+                for message in Block::decode(bytes)? {
+                    ready.push(message);
+                }
+            }
+            _ => return Err(Corrupt),
+        }
+    }
+    (ready.len() == len).then_some(()).ok_or(Corrupt)
 }
 
 fn put_messages(out: &mut Vec<u8>, version: Version, messages: &VecDeque<Message>) {
@@ -290,7 +334,7 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
             delivery: take(bytes)?,
             at_ms: match version {
                 Version::One => 0,
-                Version::Two => take_signed(bytes)?,
+                Version::Two | Version::Packed => take_signed(bytes)?,
             },
             message: take_message(version, bytes)?,
         };

@@ -308,7 +308,7 @@ impl Hosted {
                 },
             );
         }
-        context.metrics.forget(&self.labels);
+        context.metrics.deleted(&self.labels);
         if let Err(error) = self.store.delete() {
             tracing::error!(queue = %self.queue.name, %error, "files of a deleted queue remain");
         }

@@ -15,6 +15,7 @@ use model::batch;
 use parking_lot::{Mutex, RwLock};
 
 use crate::queue::message::Message;
+use crate::queue::protocol::codec::message::Address;
 use crate::queue::store::record::{Batches, Entry, Unwritten};
 use crate::queue::store::{offset, position};
 
@@ -154,14 +155,14 @@ impl BodyLog {
     pub(super) fn read(&self, from: u64) -> io::Result<BTreeMap<u64, Arc<Message>>> {
         let reader = self.reader.read().clone();
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
-        let mut messages = BTreeMap::new();
+        let (mut messages, mut last) = (BTreeMap::new(), Address::default());
         for run in reader.read(offset(from), READ_BYTES).map_err(failed)? {
             let whole = run.len();
             for batch in batch::split(run).map_err(io::Error::other)? {
                 for record in batch.records() {
                     let record = record.map_err(io::Error::other)?;
                     let at = position(record.offset);
-                    let entry = Entry::parse(&record).map_err(io::Error::other)?;
+                    let entry = Entry::parse(&record, &mut last).map_err(io::Error::other)?;
                     if at >= from
                         && let Entry::Message(mut message) = entry
                     {

@@ -57,6 +57,8 @@ impl Shard {
                 let machine = &mut hosted.machine;
                 for consumers in machine.consumers_of(broker.0).chunks(together) {
                     machine.leave(now_ms, consumers, counted, &mut effects);
+                    // Its figures change also where nobody is there to take the messages.
+                    self.touched.insert(id);
                 }
             }
             if !effects.is_empty() {

@@ -101,7 +101,7 @@ impl Shard {
         for consumer in hosted.machine.consumers() {
             self.push_cancelled(consumer, false);
         }
-        self.metrics.forget(&hosted.labels);
+        self.metrics.deleted(&hosted.labels);
         self.touched.remove(&id);
     }
 

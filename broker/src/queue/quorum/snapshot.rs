@@ -35,6 +35,8 @@ use crate::queue::metrics::Labels;
 use crate::queue::protocol::codec::{self, Malformed};
 use crate::queue::traffic::Counts;
 
+/// The level from which on backlogs are written as they are in memory.
+const PACKED_FROM: i16 = 6;
 const WITH_BODIES: u64 = 0;
 const BODIES_BESIDE: u64 = 1;
 /// Gathered before it is written out.
@@ -87,13 +89,12 @@ impl Captured {
             return write_2(&self.state, &self.shelving.bodies, to);
         }
         self.log.append(&self.shelving)?;
-        write_state(&self.state, to)?;
+        write_state(&self.state, layout(&self.state), to)?;
         let mut out = BytesMut::new();
         codec::put_uint(&mut out, BODIES_BESIDE);
         codec::put_uint(&mut out, self.shelving.reach);
         to.write_all(&out)?;
-        let needed_from = positions(&self.state).min();
-        let needed_from = needed_from.unwrap_or(self.shelving.reach);
+        let needed_from = least_position(&self.state).unwrap_or(self.shelving.reach);
         self.log.needs_from(self.shelving.generation, needed_from);
         Ok(())
     }
@@ -113,7 +114,7 @@ pub(super) fn complete(
         return io::copy(from, to).map(drop);
     }
     let (state, bodies) = read_3(shard, Input::new(from))?;
-    write_state(&state, to)?;
+    write_state(&state, layout(&state), to)?;
     let mut out = BytesMut::new();
     codec::put_uint(&mut out, WITH_BODIES);
     let mut put = |position: u64, message: &Message| {
@@ -146,7 +147,8 @@ pub(super) fn complete(
 /// SHA-256 of all that is replicated but the bodies, which have checksums of their own where they lie.
 pub(super) fn digest(state: &State) -> io::Result<Bytes> {
     let mut digest = Sha256::new();
-    write_state(state, &mut digest)?;
+    // Members pack the same messages differently.
+    write_state(state, Layout::Two, &mut digest)?;
     Ok(Bytes::copy_from_slice(&digest.finalize()))
 }
 
@@ -154,13 +156,32 @@ pub(super) fn digest(state: &State) -> io::Result<Bytes> {
 fn positions(state: &State) -> impl Iterator<Item = u64> + '_ {
     let queues = state.queues.values();
     let queued = queues.flat_map(|hosted| hosted.machine.positions());
+    queued.chain(outgoing(state))
+}
+
+fn least_position(state: &State) -> Option<u64> {
+    let queues = state.queues.values();
+    let queued = queues.filter_map(|hosted| hosted.machine.least_position());
+    queued.chain(outgoing(state)).min()
+}
+
+/// What has left its queue and is not safe elsewhere yet.
+fn outgoing(state: &State) -> impl Iterator<Item = u64> + '_ {
     let acknowledged = state.retention.acknowledged.keys();
-    queued.chain(state.letters.keys().chain(acknowledged).copied())
+    state.letters.keys().chain(acknowledged).copied()
 }
 
 // === writing ===
 
-fn write_state(state: &State, to: &mut dyn Write) -> io::Result<()> {
+fn layout(state: &State) -> Layout {
+    if state.level >= PACKED_FROM {
+        Layout::Packed
+    } else {
+        Layout::Two
+    }
+}
+
+fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<()> {
     let mut out = BytesMut::new();
     put_head(&mut out, state);
     out.put_i16(state.level);
@@ -188,20 +209,20 @@ fn write_state(state: &State, to: &mut dyn Write) -> io::Result<()> {
         codec::put_bytes(&mut out, &description);
         to.write_all(&out)?;
         out.clear();
-        write_machine(&hosted.machine, to)?;
+        write_machine(&hosted.machine, layout, to)?;
     }
     to.write_all(&out)
 }
 
 /// Its length comes first, so one with a backlog is encoded twice rather than held whole.
-fn write_machine(machine: &Machine, to: &mut dyn Write) -> io::Result<()> {
+fn write_machine(machine: &Machine, layout: Layout, to: &mut dyn Write) -> io::Result<()> {
     let mut chunked_bytes = 0;
-    let rest = in_chunks(machine, |chunk| chunked_bytes += chunk.len());
+    let rest = in_chunks(machine, layout, |chunk| chunked_bytes += chunk.len());
     let mut len = BytesMut::new();
     codec::put_uint(&mut len, (chunked_bytes + rest.len()) as u64);
     let mut written = to.write_all(&len);
     if chunked_bytes > 0 {
-        in_chunks(machine, |chunk| {
+        in_chunks(machine, layout, |chunk| {
             if written.is_ok() {
                 written = to.write_all(chunk);
             }
@@ -212,9 +233,9 @@ fn write_machine(machine: &Machine, to: &mut dyn Write) -> io::Result<()> {
 }
 
 /// Gives `each` the encoded machine chunk by chunk, and returns what is left over.
-fn in_chunks(machine: &Machine, mut each: impl FnMut(&[u8])) -> Vec<u8> {
+fn in_chunks(machine: &Machine, layout: Layout, mut each: impl FnMut(&[u8])) -> Vec<u8> {
     let mut rest = Vec::new();
-    machine.encode_draining(Layout::Two, &mut rest, |out| {
+    machine.encode_draining(layout, &mut rest, |out| {
         if out.len() > CHUNK_BYTES {
             each(out);
             out.clear();

@@ -1,6 +1,7 @@
 //! Quorum queues through sessions, over groups of one that live in memory.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod backlog;
 mod members;
 mod retained;
 
@@ -283,6 +284,24 @@ async fn a_batch_of_a_life_that_is_over_has_no_effect() {
     apply(&mut shard, &entry(4, vec![drawn]));
     apply(&mut shard, &entry(5, vec![batch(3, 1, vec![publish(3)])]));
     assert_eq!(counts(&shard), (3, 0));
+}
+
+#[tokio::test]
+async fn figures_show_that_the_last_consumer_went_with_its_broker() {
+    let broker = Broker::new();
+    let mut shard = shard(&broker);
+    let mut lead = |index, commands| {
+        let entry = Entry {
+            leading: true,
+            ..entry(index, commands)
+        };
+        apply(&mut shard, &entry);
+        let stats = shard.metrics.figures_of("/", "q").unwrap().stats;
+        (stats.ready, stats.unacked, stats.consumers)
+    };
+    let taken = batch(1, 1, vec![publish(1), consume(1, 1)]);
+    assert_eq!(lead(1, vec![declare(), taken]), (0, 1, 1));
+    assert_eq!(lead(2, vec![batch(2, 1, Vec::new())]), (1, 0, 0));
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use machine::metadata::feature::Level;
+use machine::metadata::feature::{Level, Levels};
 use machine::metadata::image::{Image, Queue, Vhost};
 use machine::metadata::shard::Shard;
 use machine::value::{Table, Value};
@@ -101,7 +101,12 @@ impl World {
         let network = Network::new(run.clone(), plan.brokers.clone(), delay_max_us);
         let ledger = Ledger::new(run.clone());
         let log = Log::new(run.clone(), network.clone(), ledger.clone(), mutation);
-        log.begin_with(Command::Adopt { level: 5 }.encode());
+        log.begin_with(
+            Command::Adopt {
+                level: Levels::BUILD.max,
+            }
+            .encode(),
+        );
         let queues: Rc<[_]> = (1..=2).map(|id| queue(id, &run)).collect();
         Self {
             config: Config::default(),
@@ -358,7 +363,7 @@ fn queue(id: u64, run: &Run) -> Arc<Queue> {
 
 fn image(brokers: &[BrokerId], queues: &[Arc<Queue>]) -> Image {
     let mut image = Image::genesis();
-    image.level = Level(5);
+    image.level = Level(Levels::BUILD.max);
     image.next_queue_id = queues.len() as u64 + 1;
     let shard = Shard::new(SHARD, brokers[..MEMBERS].to_vec(), brokers[0]);
     image.shards.insert(SHARD, Arc::new(shard));

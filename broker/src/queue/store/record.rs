@@ -9,6 +9,7 @@ use model::batch::{Builder, Record};
 
 use super::offset;
 use crate::queue::message::Message;
+use crate::queue::protocol::codec::message::Address;
 use crate::queue::protocol::codec::{self, Malformed};
 
 /// A batch is closed beyond this, so that reading one message back does not read much more.
@@ -37,11 +38,11 @@ pub(in crate::queue) enum Entry {
 }
 
 impl Entry {
-    pub(in crate::queue) fn parse(record: &Record) -> Result<Self, Malformed> {
+    pub(in crate::queue) fn parse(record: &Record, last: &mut Address) -> Result<Self, Malformed> {
         let mut key = record.key.clone().unwrap_or_default();
         match key.try_get_u8() {
             Ok(MESSAGE) => {
-                let mut message = codec::message::envelope(&mut key)?;
+                let mut message = codec::message::envelope(&mut key, last)?;
                 message.body = record.value.clone().unwrap_or_default();
                 Ok(Self::Message(message))
             }

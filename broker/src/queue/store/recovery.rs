@@ -21,6 +21,7 @@ use roaring::RoaringTreemap;
 use super::record::{Entry, Unwritten};
 use super::{Error, READ_BYTES, Store, offset, position};
 use crate::queue::message::Message;
+use crate::queue::protocol::codec::message::Address;
 
 /// A message, and when it is due if it was published for later.
 type Restored = (machine::queue::Message, Option<i64>);
@@ -149,7 +150,7 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
                 last = batch.header.next_offset();
                 for record in batch.records() {
                     let record = record?;
-                    each(&record, Entry::parse(&record)?);
+                    each(&record, Entry::parse(&record, &mut Address::default())?);
                 }
             }
         }

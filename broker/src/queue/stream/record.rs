@@ -17,6 +17,7 @@ use super::start::STREAM_OFFSET;
 use crate::amqp::values;
 use crate::queue::message::Message;
 use crate::queue::protocol::codec;
+use crate::queue::protocol::codec::message::Address;
 
 /// Header of a record with everything of a message but its body; the first byte is the version.
 pub(super) const ENVELOPE: &str = "millrace-amqp";
@@ -140,7 +141,7 @@ fn envelope(mut bytes: Bytes) -> Option<(Message, Properties)> {
     if codec::byte(&mut bytes).ok()? != VERSION {
         return None;
     }
-    let mut message = codec::message::envelope(&mut bytes).ok()?;
+    let mut message = codec::message::envelope(&mut bytes, &mut Address::default()).ok()?;
     if message.properties.len() > PROPERTIES_BYTES_MAX {
         return None;
     }

@@ -1,9 +1,11 @@
 //! Some messages in few bytes: field by field, each as its difference to that of the message before.
 //!
-//! A difference is a zig-zag varint; a 0 is followed by how many more of them there are. The bytes never leave memory.
+//! A difference is a zig-zag varint; a 0 is followed by how many more of them there are. Snapshots hold these bytes
+//! as they are: another layout needs another [`Version`](crate::queue::Version).
 
-use crate::queue::varint::{put, put_signed, take, take_signed};
-use crate::queue::{Message, NEVER};
+use super::BLOCK_MESSAGES;
+use crate::queue::varint::{put, put_signed, take, take_signed, take_u32};
+use crate::queue::{Corrupt, Message, NEVER};
 
 const FIELDS: usize = 9;
 
@@ -12,7 +14,7 @@ type Row = [i64; FIELDS];
 
 /// Never empty.
 #[derive(Clone, Debug)]
-pub(super) struct Block {
+pub(in crate::queue) struct Block {
     /// The least and the greatest position.
     span: (u64, u64),
     len: usize,
@@ -43,21 +45,30 @@ impl Block {
         })
     }
 
-    pub(super) fn unpack(&self) -> Vec<Message> {
-        let mut differences = Differences {
-            bytes: &self.bytes,
-            zeros: 0,
-        };
-        let mut rows = vec![Row::default(); self.len];
-        for field in 0..FIELDS {
-            let mut value = 0_i64;
-            let column = rows.iter_mut().filter_map(|row| row.get_mut(field));
-            for (cell, difference) in column.zip(&mut differences) {
-                value = value.wrapping_add(difference);
-                *cell = value;
-            }
+    pub(in crate::queue) fn unpack(&self) -> Vec<Message> {
+        Differences::of(&self.bytes).messages(self.len)
+    }
+
+    pub(in crate::queue) fn encode(&self, out: &mut Vec<u8>) {
+        put(out, self.len as u64);
+        put(out, self.bytes.len() as u64);
+        out.extend_from_slice(&self.bytes);
+    }
+
+    /// Takes the messages of one block off the front of `bytes`.
+    pub(in crate::queue) fn decode(bytes: &mut &[u8]) -> Result<Vec<Message>, Corrupt> {
+        let (len, size) = (take_u32(bytes)? as usize, take_u32(bytes)? as usize);
+        let packed = bytes.split_off(..size).ok_or(Corrupt)?;
+        if !(1..=BLOCK_MESSAGES).contains(&len)
+            || Differences::of(packed).take(len * FIELDS + 1).count() != len * FIELDS
+        {
+            return Err(Corrupt);
         }
-        rows.iter().zip(0..).map(message).collect()
+        Ok(Differences::of(packed).messages(len))
+    }
+
+    pub(in crate::queue) fn least_position(&self) -> u64 {
+        self.span.0
     }
 
     /// Whether that message may be here.
@@ -111,6 +122,25 @@ struct Differences<'a> {
     bytes: &'a [u8],
     /// That come before the next byte is read.
     zeros: u64,
+}
+
+impl<'a> Differences<'a> {
+    fn of(bytes: &'a [u8]) -> Self {
+        Self { bytes, zeros: 0 }
+    }
+
+    fn messages(mut self, len: usize) -> Vec<Message> {
+        let mut rows = vec![Row::default(); len];
+        for field in 0..FIELDS {
+            let mut value = 0_i64;
+            let column = rows.iter_mut().filter_map(|row| row.get_mut(field));
+            for (cell, difference) in column.zip(&mut self) {
+                value = value.wrapping_add(difference);
+                *cell = value;
+            }
+        }
+        rows.iter().zip(0..).map(message).collect()
+    }
 }
 
 impl Iterator for Differences<'_> {

@@ -49,6 +49,22 @@ proptest! {
     }
 
     #[test]
+    fn a_block_is_read_back_whole_or_not_at_all(messages in vec(any_message(), 1..4)) {
+        let mut bytes = Vec::new();
+        if let Some(block) = Block::pack(&messages) {
+            block.encode(&mut bytes);
+        }
+        prop_assert_eq!(Block::decode(&mut &*bytes), Ok(messages));
+        let (_, rest) = bytes.split_at(1);
+        for len in [&[0][..], &[4], &[0xff, 0xff, 0xff, 0x7f]] {
+            prop_assert!(Block::decode(&mut &*[len, rest].concat()).is_err());
+        }
+        while bytes.pop().is_some() {
+            prop_assert!(Block::decode(&mut &*bytes).is_err());
+        }
+    }
+
+    #[test]
     fn it_is_a_plain_queue_that_knows_its_oldest(
         rounds in vec((0..900_usize, 0..50_i64, 0..700_usize), 1..12),
     ) {

@@ -68,3 +68,10 @@ fn one_that_waits_for_others_of_its_key_is_ready_and_one_that_waits_for_its_time
     scene.cancel(1).tick(NOW + 80);
     check(&scene, Some(20), None);
 }
+
+#[test]
+fn the_least_position_is_found_amid_a_backlog() {
+    let mut scene = Scene::quorum();
+    scene.put((10..700).chain([3]).chain(700..2_000));
+    assert_eq!(scene.machine.least_position(), Some(3));
+}

@@ -6,14 +6,15 @@ use prometheus_client::registry::Registry;
 use machine::queue::Kind;
 
 use super::*;
+use crate::queue::metrics::Name;
 use crate::queue::protocol::Stats;
 use crate::queue::time_in_queue::TimeInQueue;
 use crate::queue::traffic::Counts;
 
 fn labels(queue: &str) -> Labels {
     Labels {
-        vhost: "/".to_owned(),
-        queue: queue.to_owned(),
+        vhost: Name("/".into()),
+        queue: Name(queue.into()),
     }
 }
 

@@ -70,11 +70,28 @@ pub(crate) fn put_message(out: &mut BytesMut, message: &Message) {
 
 // === reading ===
 
-pub(crate) fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
+/// Exchange and routing key of the message that was read last. Neighbours mostly have the same, and share them.
+#[derive(Default)]
+pub(crate) struct Address {
+    exchange: Arc<str>,
+    routing_key: Arc<str>,
+}
+
+fn shared_text(input: &mut Bytes, last: &mut Arc<str>) -> Result<Arc<str>, Malformed> {
+    let len = count(input)?;
+    let text = input.get(..len).ok_or(Malformed)?;
+    if text != last.as_bytes() {
+        *last = str::from_utf8(text).map_err(|_| Malformed)?.into();
+    }
+    input.advance(len);
+    Ok(last.clone())
+}
+
+pub(crate) fn envelope(input: &mut Bytes, last: &mut Address) -> Result<Message, Malformed> {
     let flags = byte(input)?;
     Ok(Message {
-        exchange: text(input)?,
-        routing_key: text(input)?,
+        exchange: shared_text(input, &mut last.exchange)?,
+        routing_key: shared_text(input, &mut last.routing_key)?,
         properties: bytes(input)?,
         expiration: optional(input)?,
         priority: match optional(input)? {
@@ -133,7 +150,12 @@ fn deaths(input: &mut Bytes) -> Result<Deaths, Malformed> {
 }
 
 pub(crate) fn message(input: &mut Bytes) -> Result<Message, Malformed> {
-    let mut message = envelope(input)?;
+    next_message(input, &mut Address::default())
+}
+
+/// One of many.
+pub(super) fn next_message(input: &mut Bytes, last: &mut Address) -> Result<Message, Malformed> {
+    let mut message = envelope(input, last)?;
     message.body = bytes(input)?;
     Ok(message)
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use super::message::{message, put_message};
+use super::message::{Address, next_message, put_message};
 use super::{Malformed, byte, count, positions, put_positions, put_uint, uint, uint32};
 use crate::queue::protocol::{Op, Outcome, Request, Resume};
 
@@ -114,21 +114,21 @@ fn put_resume(out: &mut BytesMut, attach: &Resume) {
 // === reading ===
 
 pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
-    let mut requests = Vec::new();
+    let (mut requests, mut last) = (Vec::new(), Address::default());
     for _ in 0..count(input)? {
         requests.push(Request {
             queue: uint(input)?,
-            op: op(input)?,
+            op: op(input, &mut last)?,
         });
     }
     Ok(requests)
 }
 
-fn op(input: &mut Bytes) -> Result<Op, Malformed> {
+fn op(input: &mut Bytes, last: &mut Address) -> Result<Op, Malformed> {
     Ok(match byte(input)? {
         1 => Op::Publish {
             publish: uint(input)?,
-            message: Arc::new(message(input)?),
+            message: Arc::new(next_message(input, last)?),
         },
         2 => Op::Consume(resume(input)?, uint(input)?),
         3 => Op::Resume(resume(input)?, positions(input)?),

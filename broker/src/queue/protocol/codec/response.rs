@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::message::{message, put_message};
+use super::message::{Address, next_message, put_message};
 use super::{Malformed, byte, count, positions, put_positions, put_uint, uint, uint32};
 use crate::queue::protocol::{Delivered, Reply, Response, Stats};
 
@@ -131,9 +131,10 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
             },
             3 => {
                 let consumer = uint32(input)?;
+                let mut last = Address::default();
                 let mut deliveries = Vec::new();
                 for _ in 0..count(input)? {
-                    deliveries.push(delivered(input)?);
+                    deliveries.push(delivered(input, &mut last)?);
                 }
                 Response::Deliver {
                     consumer,
@@ -162,7 +163,7 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
     Ok(responses)
 }
 
-fn delivered(input: &mut Bytes) -> Result<Delivered, Malformed> {
+fn delivered(input: &mut Bytes, last: &mut Address) -> Result<Delivered, Malformed> {
     let position = uint(input)?;
     let flags = byte(input)?;
     Ok(Delivered {
@@ -173,7 +174,7 @@ fn delivered(input: &mut Bytes) -> Result<Delivered, Malformed> {
             0 => 0,
             _ => uint32(input)?,
         },
-        message: Arc::new(message(input)?),
+        message: Arc::new(next_message(input, last)?),
     })
 }
 
@@ -184,7 +185,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         3 => Reply::SingleActiveConsumer,
         4 => Reply::Got(None),
         5 => {
-            let delivered = delivered(input)?;
+            let delivered = delivered(input, &mut Address::default())?;
             Reply::Got(Some((delivered, uint(input)?)))
         }
         6 => Reply::Purged(uint(input)?),
@@ -211,7 +212,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         9 => Reply::Unavailable,
         10 => Reply::Crashed,
         13 => {
-            let page = (0..count(input)?).map(|_| delivered(input));
+            let page = (0..count(input)?).map(|_| delivered(input, &mut Address::default()));
             Reply::Browsed(page.collect::<Result<_, _>>()?)
         }
         _ => return Err(Malformed),

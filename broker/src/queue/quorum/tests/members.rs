@@ -164,7 +164,7 @@ impl<'a> History<'a> {
         let queue = self.dice.below(QUEUES);
         let command = match self.dice.below(24) {
             0 => Command::Adopt {
-                level: 4 + i16::from(self.dice.some(2)),
+                level: 4 + i16::from(self.dice.some(2)) + i16::from(self.dice.some(2)),
             },
             1 => Command::Remove { queue },
             2 | 3 => declare(queue, &mut self.dice),
