@@ -47,6 +47,7 @@ GOALS = {
     ("Memory, classic", "B each"): (AT_MOST, 1, OWN),
     ("Memory, quorum", "B each"): (AT_MOST, 16, OWN),
     ("Memory, connections:", "KiB each"): (AT_MOST, 16, OWN),
+    ("X1 quorum queue, a broker cut off", "s without confirm"): (AT_MOST, 1.5, OWN),
     ("X1 quorum queue, a broker killed", "s without confirm"): (AT_MOST, 0.3, OWN),
 }
 

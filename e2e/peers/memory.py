@@ -7,7 +7,7 @@ import time
 from functools import partial
 
 from meter import resident_mb
-from queues import abench
+from queues import abench, drain
 from servers import HERE
 
 # Buffers that are not used are given back by then.
@@ -20,7 +20,8 @@ def own_bytes(server) -> float:
 
 
 def held(kind: str, server, scale: float) -> dict:
-    """Growth from the first fifth of a backlog, which fills the caches, to all of it; and the peak of a start over it."""
+    """Growth from the first fifth of a backlog, which fills the caches, to all of it; the peak of a start over it; and
+    how fast it drains, beside a short queue."""
     records = int(10_000_000 * scale)
     first = records // 5
     queue = ("-type", kind, "-queue", "held", "-size", 100, "-window", 5000, "-purge=false")
@@ -33,7 +34,10 @@ def held(kind: str, server, scale: float) -> dict:
     # Confirmed once the queue is back.
     abench(server, "publish", *queue, "-records", 1)
     found["peak MB of a start after kill -9"] = resident_mb(server.pid(0), "VmHWM")
-    return {f"Memory, {kind} backlog of {records:,}": found}
+    long = drain(server, *queue)
+    abench(server, "publish", *queue, "-records", records // 100)
+    return {f"Memory, {kind} backlog of {records:,}": found,
+            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / drain(server, *queue)}}
 
 
 def connections(server, scale: float) -> dict:

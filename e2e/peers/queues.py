@@ -2,8 +2,6 @@
 
 A run that does not get back what it put in does not count: it raises."""
 
-import signal
-
 from meter import Meter, resident_mb
 from servers import last_json, script
 
@@ -48,17 +46,24 @@ def routes(server, scale: float) -> dict:
     return {"A4 topic exchange, 10,000 bindings": {"msg/s": r["routes_s"]}}
 
 
+def drain(server, *queue: object) -> float:
+    """Messages a second."""
+    return abench(server, "consume", *queue, "-prefetch", 1000, "-multiple", 100, timeout=1800)["msgs_s"]
+
+
 def backlog(server, scale: float) -> dict:
-    """What is rejected goes to another queue; a backlog is drained as fast as messages that have just come."""
+    """What is rejected goes to another queue, or back; a backlog is drained as fast as messages that have just come."""
     found = {}
     for kind in ("classic", "quorum"):
         r = abench(server, "reject", "-type", kind, "-queue", f"rejected-{kind}", "-size", 100, "-records", int(100_000 * scale))
         found[f"A5 {kind}, rejected and dead-lettered"] = {"msg/s": r["msgs_s"]}
+        r = abench(server, "both", "-type", kind, "-queue", f"requeued-{kind}", "-size", 100, "-records", int(100_000 * scale), "-requeue", 10)
+        found[f"A5 {kind}, a tenth requeued"] = {"msg/s": r["msgs_s"]}
         rates = []
         for records in (int(50_000 * scale), int(1_000_000 * scale)):
             queue = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100)
             abench(server, "publish", *queue, "-records", records, "-window", 5000)
-            rates.append(abench(server, "consume", *queue, "-prefetch", 1000, "-multiple", 100)["msgs_s"])
+            rates.append(drain(server, *queue))
         found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": rates[1], "of a short queue's rate": rates[1] / rates[0]}
     return found
 
@@ -71,15 +76,24 @@ def many(server, scale: float) -> dict:
     return {f"A7 {queues} queues": {"declared/s": r["declared_s"], "resident MB": after, "KiB each": (after - before) * 1024 / queues}}
 
 
-def killed(server, scale: float) -> dict:
-    """One broker is killed: the longest time in which one of eight quorum queues confirmed or delivered nothing."""
-    victim = server.pids()[0]
+def outage(server, hook: str, *more: object) -> dict:
+    """The longest time in which one of eight quorum queues confirmed nothing. The first broker leads some of them."""
     r = abench(server, "failover", "-type", "quorum", "-queue", "hurt", "-queues", 8, "-rate", 50, "-hook-after", "3s", "-duration", "12s",
-               "-hook", f"kill -{signal.SIGKILL.value} {victim}")
+               "-hook", hook, *more)
     lost = sum(row["confirmed_but_not_delivered"] for row in r["rows"])
     if lost or min(row["confirm_gap_s"] for row in r["rows"]) < 0:
         raise RuntimeError(f"{server.name}: {lost} lost, or a queue was not served again: {r}")
-    return {"X1 quorum queue, a broker killed": {"s without confirm": max(row["confirm_gap_s"] for row in r["rows"])}}
+    return {"s without confirm": max(row["confirm_gap_s"] for row in r["rows"])}
+
+
+def killed(server, scale: float) -> dict:
+    return {"X1 quorum queue, a broker killed": outage(server, server.kill_for_good(0))}
+
+
+def cut_off(server, scale: float) -> dict:
+    """Clients are with the other brokers: those of the first would wait for their own heartbeats."""
+    _, others = server.urls.split(",", 1)
+    return {"X1 quorum queue, a broker cut off": outage(server, server.cut_off(0), "-urls", others)}
 
 
 # By the brokers that they need.

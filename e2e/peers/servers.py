@@ -147,6 +147,8 @@ class Kafka(Server):
 
 
 class Rabbit:
+    """Version 4, unless RABBIT_VERSION=3 asks for that of the system."""
+
     name = "RabbitMQ"
 
     def __init__(self, work: str, nodes: int):
@@ -155,12 +157,18 @@ class Rabbit:
     def start(self) -> float:
         shutil.rmtree(self.dir, ignore_errors=True)
         began = time.monotonic()
-        self.urls = script("rabbit-up", str(self.nodes), self.dir).split()[-1]
+        version = {"RABBIT_VERSION": os.environ.get("RABBIT_VERSION", "4")}
+        # The first start installs it.
+        self.urls = script("rabbit-up", str(self.nodes), self.dir, timeout=900, env=version).split()[-1]
         return time.monotonic() - began
 
     def pids(self) -> list[int]:
         found = subprocess.run(["pgrep", "-f", f"beam.*{self.dir}"], capture_output=True, text=True)
         return [int(p) for p in found.stdout.split()]
+
+    def kill_for_good(self, broker: int) -> str:
+        """The shell command that does it."""
+        return f"kill -KILL {script('rabbit-node', self.dir, str(broker + 1), 'pid').strip()}"
 
     def stop(self) -> None:
         script("rabbit-down", self.dir, "--wipe")
@@ -205,6 +213,10 @@ class Millrace(Server):
     def revive(self, broker: int) -> None:
         """Local mode starts it again by itself."""
 
+    def kill_for_good(self, broker: int) -> str:
+        """The shell command that does it. Local mode stands still from then on."""
+        return f"kill -STOP {self.process.pid}; kill -KILL {self.pid(broker)}"
+
     def kill_and_start(self) -> float:
         """Seconds from the kill, after which local mode starts the broker again, to an acknowledged produce."""
         pid = self.pid(0)
@@ -219,6 +231,7 @@ class Millrace(Server):
         self.signal(signal.SIGCONT)
         if self.process and self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
+            self.process.send_signal(signal.SIGCONT)
             self.process.wait(60)
         shutil.rmtree(self.dir, ignore_errors=True)
 
@@ -237,6 +250,7 @@ class Apart(Server):
         os.makedirs(self.dir)
         self.brokers = Brokers(binary(), pathlib.Path(self.dir), self.nodes)
         self.bootstrap = self.brokers.bootstrap()
+        self.urls = ",".join(self.brokers.amqp(broker).split("?")[0] for broker in range(self.nodes))
         self.brokers.network.up()
         self.brokers.configure()
         self.brokers.start()

@@ -45,16 +45,21 @@ func (w *wire) subscribe(queues ...string) *wire {
 	return w
 }
 
-// settleAll takes n deliveries, answers each by basicAck or basicReject (or with -multiple some for all), and closes.
+// settleAll takes n deliveries, answers each by basicAck or basicReject (or with -multiple some for all), and closes. Those that
+// -requeue gives back do not count.
 func (w *wire) settleAll(n int64, answer uint32) {
 	var arguments [9]byte
 	every := int64(1)
 	if answer == basicAck && *multiple > 1 {
 		every, arguments[8] = int64(*multiple), 1
 	}
-	for k := int64(1); k <= n; k++ {
+	for k, fresh := int64(0), int64(0); k < n; {
 		deliver := w.await(basicDeliver)
 		copy(arguments[:8], deliver[1+int(deliver[0]):])
+		isFresh := deliver[1+int(deliver[0])+8]&1 == 0
+		if isFresh {
+			fresh++
+		}
 		left := int(be.Uint64(w.frame(headerFrame)[4:]))
 		if left != *size {
 			die(fmt.Errorf("a body of %d bytes came, not of %d", left, *size))
@@ -62,6 +67,14 @@ func (w *wire) settleAll(n int64, answer uint32) {
 		for left > 0 {
 			left -= len(w.frame(bodyFrame))
 		}
+		// Once at most: quorum queues have a delivery limit.
+		if isFresh && *requeue > 0 && fresh%*requeue == 0 {
+			back := arguments
+			back[8] = 1
+			w.say(1, basicReject, back[:])
+			continue
+		}
+		k++
 		if k%every == 0 || k == n {
 			w.say(1, answer, arguments[:])
 		}
