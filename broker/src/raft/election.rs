@@ -34,7 +34,7 @@ mod tests;
 /// How much later each further voter campaigns.
 const STEP: Duration = Duration::from_millis(150);
 /// The same in a shard, which is busy as a rule: its voters refuse everybody until the lease of the old leader is over, and
-/// one that came just before that would have to wait for its turn once more.
+/// one that came just before that would have to wait for its turn once more. The rest is for the first one to be elected.
 const SHARD_STEP: Duration = Duration::from_millis(VOTE_TIMEOUT_MS + 45);
 /// A campaign that was refused (the old leader's lease, a tie) is repeated after this.
 /// Doubled each time up to [`CAMPAIGN`], since answers may take longer than that.
@@ -63,6 +63,7 @@ pub(super) enum Step {
 /// What one voter knows.
 #[derive(Clone, Debug)]
 pub(super) struct View<'a> {
+    pub(super) group: GroupId,
     pub(super) this: BrokerId,
     pub(super) voters: &'a [BrokerId],
     /// May vote, for itself too; see [`super::rejoin`].
@@ -81,8 +82,6 @@ pub(super) struct View<'a> {
     pub(super) passed: usize,
     /// How often this leadership was offered to others in vain.
     pub(super) offers: usize,
-    /// How much later each further voter campaigns.
-    pub(super) step: Duration,
     pub(super) alive: &'a Alive,
 }
 
@@ -127,7 +126,12 @@ pub(super) fn decide(view: &View<'_>) -> Step {
             .position(|id| id == view.this)
             .unwrap_or(0),
     };
-    let after = view.step * u32::try_from(turn).unwrap_or(u32::MAX);
+    let step = if view.group == GroupId::METADATA {
+        STEP
+    } else {
+        SHARD_STEP
+    };
+    let after = step * u32::try_from(turn).unwrap_or(u32::MAX);
     Step::Campaign(match view.voted_for {
         Some(id) if id == view.this => STANDING + after,
         // A campaign of its own would take that vote back.
@@ -229,11 +233,7 @@ pub(super) async fn supervise(
                 unfit: full || leaves,
                 passed,
                 offers,
-                step: if group == GroupId::METADATA {
-                    STEP
-                } else {
-                    SHARD_STEP
-                },
+                group,
                 alive: &alive,
             })
         };

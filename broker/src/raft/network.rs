@@ -6,6 +6,7 @@
 
 use std::io;
 use std::io::Read;
+use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
@@ -19,6 +20,7 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{EmptyNode, OptionalSend};
+use tokio::time::{Instant, sleep};
 
 use super::GroupId;
 use super::codec::{self, Malformed};
@@ -27,6 +29,9 @@ use super::snapshot::Stored;
 use super::types::{TypeConfig, Vote, broker_id, log_id};
 use crate::peer::{self, Mesh, Service};
 use model::BrokerId;
+
+#[cfg(test)]
+mod tests;
 
 /// Appends under way to one follower. More would only grow what is lost when it fails.
 const APPENDS_IN_FLIGHT: usize = 16;
@@ -44,6 +49,10 @@ pub(super) const PRE_VOTE: u8 = 6;
 pub(super) const LEADERLESS: u8 = 7;
 /// Asks for the members of the group; see [`super::membership`].
 pub(super) const MEMBERS: u8 = 8;
+
+/// After a snapshot was made whole in vain (some disk is full), the next try waits so many times as long as that took.
+const REST_FACTOR: u32 = 4;
+const REST_MAX: Duration = Duration::from_secs(60);
 
 /// Makes a client of one group on one peer.
 pub(super) struct Factory {
@@ -153,17 +162,28 @@ impl Client {
     ) -> Result<SnapshotResponse<TypeConfig>, Failure> {
         let mut meta = BytesMut::new();
         codec::put_snapshot_meta(&mut meta, &snapshot.meta);
-        let whole = tokio::task::spawn_blocking(move || snapshot.snapshot.whole()).await;
-        let (stored, is_temporary) = whole
-            .unwrap_or_else(|error| Err(io::Error::other(error)))
-            .map_err(|error| Failure::Incomplete(error.to_string()))?;
-        if is_temporary {
-            // What is open can be read until it is sent, whatever becomes of this broker.
-            if let Err(error) = std::fs::remove_file(&stored.path) {
-                tracing::debug!(path = %stored.path.display(), %error, "temporary snapshot not removed");
-            }
+        let stored = snapshot.snapshot;
+        if stored.is_whole() {
+            return self.send_file(vote, &meta, stored.file).await;
         }
-        let mut file = stored.file;
+        // Making it whole copies every body of a shard, and openraft tries ten times a second.
+        self.call(request(PROBE, self.group)).await?;
+        let began = Instant::now();
+        let file = completed(stored).await;
+        let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
+        let sent = async { self.send_file(vote, &meta, file?).await }.await;
+        if sent.is_err() {
+            sleep(rest).await;
+        }
+        sent
+    }
+
+    async fn send_file(
+        &self,
+        vote: Vote,
+        meta: &[u8],
+        mut file: std::fs::File,
+    ) -> Result<SnapshotResponse<TypeConfig>, Failure> {
         let mut offset = 0_u64;
         rewind(&mut file).map_err(|_| Failure::Absent)?;
         loop {
@@ -178,7 +198,7 @@ impl Client {
             codec::put_vote(&mut out, &vote);
             out.put_u64(offset);
             out.put_u8(u8::from(last));
-            out.put_slice(&meta);
+            out.put_slice(meta);
             out.put_slice(&chunk);
             let mut reply = self.call(out).await?;
             let vote_there = codec::vote(&mut reply)?;
@@ -188,6 +208,12 @@ impl Client {
             offset += chunk.len() as u64;
         }
     }
+}
+
+async fn completed(stored: Stored) -> Result<std::fs::File, Failure> {
+    let whole = tokio::task::spawn_blocking(move || stored.whole()).await;
+    let whole = whole.unwrap_or_else(|error| Err(io::Error::other(error)));
+    whole.map_err(|error| Failure::Incomplete(error.to_string()))
 }
 
 fn rewind(file: &mut std::fs::File) -> io::Result<()> {

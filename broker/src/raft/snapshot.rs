@@ -123,11 +123,16 @@ impl Shelf {
 }
 
 impl Stored {
-    /// The snapshot as another broker can restore it: itself, or a temporary to be discarded once it is sent.
+    /// Whether another broker can restore it as it is.
+    pub(super) fn is_whole(&self) -> bool {
+        self.completion.is_none()
+    }
+
+    /// The snapshot as another broker can restore it: its own file, or one without a name, of which nothing stays behind.
     /// Writes files.
-    pub(super) fn whole(self) -> io::Result<(Self, bool)> {
+    pub(super) fn whole(self) -> io::Result<File> {
         let Some(Completion(complete)) = self.completion.clone() else {
-            return Ok((self, false));
+            return Ok(self.file);
         };
         let path = self
             .path
@@ -138,6 +143,7 @@ impl Stored {
             .write(true)
             .create_new(true)
             .open(&path)?;
+        std::fs::remove_file(&path)?;
         let mut whole = Self {
             path,
             file,
@@ -145,14 +151,8 @@ impl Stored {
         };
         let (preamble, reader) = self.read()?;
         let reader = Mutex::new(reader);
-        let written = whole.write(&preamble, |out| complete(&mut *reader.lock(), out));
-        match written {
-            Ok(()) => Ok((whole, true)),
-            Err(error) => {
-                whole.discard();
-                Err(error)
-            }
-        }
+        whole.write(&preamble, |out| complete(&mut *reader.lock(), out))?;
+        Ok(whole.file)
     }
 
     /// Removes a temporary that came to nothing.

@@ -5,6 +5,8 @@ use model::BrokerId;
 
 use super::{CAMPAIGN, HAND_OVER_AFTER, OFFER_AGAIN, STANDING, STEP, Step, View, decide};
 use crate::peer::Alive;
+use crate::raft::GroupId;
+use crate::raft::config::openraft_config;
 
 const VOTERS: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 
@@ -24,7 +26,7 @@ const AT_EASE: View<'static> = View {
     unfit: false,
     passed: 0,
     offers: 0,
-    step: STEP,
+    group: GroupId::METADATA,
     alive: &NOBODY,
 };
 
@@ -166,4 +168,23 @@ fn a_voter_whose_disk_is_full_campaigns_after_the_others() {
         ..AT_EASE
     });
     assert_eq!(step, Step::Campaign(STEP * 3));
+}
+
+#[test]
+fn the_second_voter_of_a_shard_campaigns_when_the_lease_is_over() -> std::io::Result<()> {
+    let group = GroupId::shard(model::ShardId(0));
+    let lease = Duration::from_millis(openraft_config(group)?.election_timeout_max);
+    let peers = BTreeMap::from([(BrokerId(0), false), (BrokerId(1), true)]);
+    let step = decide(&View {
+        group,
+        this: BrokerId(2),
+        leader: Some(BrokerId(0)),
+        alive: &Alive { peers },
+        ..AT_EASE
+    });
+    assert!(
+        matches!(step, Step::Campaign(after) if after > lease),
+        "{step:?}"
+    );
+    Ok(())
 }
