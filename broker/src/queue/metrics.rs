@@ -260,6 +260,10 @@ impl Metrics {
     /// The queue is deleted. Its counters go too, or temporary queues would leave ever more series.
     pub(crate) fn deleted(&self, labels: &Labels) {
         self.forget(labels);
+        self.forget_deaths(labels);
+    }
+
+    pub(crate) fn forget_deaths(&self, labels: &Labels) {
         for reason in [
             Reason::Rejected,
             Reason::Expired,

@@ -301,6 +301,11 @@ impl StateMachine for Shard {
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let (state, bodies) = snapshot::read(self.id, from)?;
+        for (id, hosted) in &self.state.queues {
+            if !state.queues.contains_key(id) {
+                self.metrics.forget_deaths(&hosted.labels);
+            }
+        }
         self.state = state;
         self.ahead.clear();
         self.retainer = None;

@@ -10,7 +10,8 @@ use std::collections::VecDeque;
 pub(super) use self::block::Block;
 use super::Message;
 
-/// Messages that are packed together, and kept in full at either end.
+/// Messages that are packed together, and kept in full at either end. Snapshots with larger blocks are refused, so
+/// this is part of their format.
 const BLOCK_MESSAGES: usize = 256;
 
 /// First in, first out. Two are equal when they hold the same messages, however these are packed.

@@ -113,6 +113,7 @@ impl Task {
             Fate::Dropped(why) => {
                 let labels = Labels::of(&dead.queue);
                 self.metrics.dropped(&labels, dead.reason, why);
+                self.uncount_if_deleted(&dead.queue);
                 self.done.push((dead.queue.id, dead.position));
             }
         }
@@ -154,6 +155,17 @@ impl Task {
         for ((_, reason), (queue, count)) in published {
             let labels = Labels::of(&queue);
             self.metrics.dead_lettered(&labels, reason, count);
+            self.uncount_if_deleted(&queue);
+        }
+    }
+
+    /// A letter may be counted after its queue's counters were removed.
+    fn uncount_if_deleted(&self, queue: &Queue) {
+        let image = self.links.image();
+        let vhost = image.vhosts.get(&queue.vhost);
+        let is_there = vhost.is_some_and(|vhost| vhost.queues.contains_key(&queue.name));
+        if image.has_declared(queue.id) && !is_there {
+            self.metrics.forget_deaths(&Labels::of(queue));
         }
     }
 }

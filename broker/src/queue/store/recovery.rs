@@ -143,6 +143,7 @@ impl Store {
 /// Every entry from `from` on, in order.
 fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result<(), Error> {
     let mut from = from.max(log.start_offset());
+    let mut address = Address::default();
     while from < log.end_offset() {
         let mut last = from;
         for run in log.read(from, READ_BYTES)? {
@@ -150,7 +151,7 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
                 last = batch.header.next_offset();
                 for record in batch.records() {
                     let record = record?;
-                    each(&record, Entry::parse(&record, &mut Address::default())?);
+                    each(&record, Entry::parse(&record, &mut address)?);
                 }
             }
         }

@@ -114,3 +114,22 @@ fn a_message_costs_what_tells_it_from_the_one_before() {
     assert!(bytes_each(|_| 100, |n| n / 20) < 1.0);
     assert!(bytes_each(|n| n * 7_919 % 4_000, |n| n * 10) < 4.0);
 }
+
+#[test]
+fn the_bytes_of_a_block_are_those_that_snapshots_have() {
+    let message = |position| Message {
+        priority: 4,
+        delivery_count: 5,
+        acquired_count: 6,
+        redelivered: true,
+        group: 7,
+        ..plain(position, 2, 3)
+    };
+    let bytes = [
+        2, 24, 20, 0, 0, 4, 0, 0, 6, 0, 2, 8, 0, 0, 10, 0, 0, 12, 0, 0, 2, 0, 0, 14, 0, 0,
+    ];
+    assert_eq!(
+        Block::decode(&mut &bytes[..]),
+        Ok(vec![message(10), message(11)])
+    );
+}
