@@ -69,6 +69,7 @@ class Checker:
         self.taken_as_new = collections.defaultdict(set)
         # By queue and message: the counts that its deliveries had, its nacks, and the faults that were over before it.
         self.counts, self.returns, self.healed_before = collections.defaultdict(list), collections.Counter(), {}
+        self.retained: dict[str, set] = {}
         self.events = collections.Counter()
 
     def take(self, line: str) -> None:
@@ -161,6 +162,12 @@ class Checker:
     def on_settle(self, queue, n):
         self.settled[queue].add(int(n))
 
+    def on_retains(self, queue):
+        self.retained[queue] = set()
+
+    def on_retained(self, queue, n):
+        self.retained[queue].add(int(n))
+
     def may_come(self, queue: str, n: int) -> None:
         if n > self.published.get(queue, -1):
             self.found.add("a message that nobody sent", f"{queue}: {n}")
@@ -184,6 +191,10 @@ class Checker:
         for queue, numbers in self.confirmed.items():
             for n in sorted(numbers - self.delivered[queue] - self.finished[queue]):
                 self.found.add("a confirmed message was lost", f"{queue}: {n}")
+        for queue, retained in self.retained.items():
+            # What is left in the end is acknowledged as it is delivered.
+            for n in sorted(retained ^ (self.finished[queue] | self.delivered[queue])):
+                self.found.add("what is retained is not what was acknowledged", f"{queue}: {n}")
         for (worker, queue), numbers in self.taken.items():
             # One that was not confirmed may have come into the queue later than the next.
             numbers = [n for n in numbers if n in self.confirmed[queue]]

@@ -14,6 +14,7 @@
     finish QUEUE N                       it is about to be acknowledged
     settle QUEUE N                       the broker has answered behind its acknowledgement: it is gone for good
     unsettle QUEUE                       power was lost, and a classic queue does not wait for the disk with acknowledgements
+    retains QUEUE / retained QUEUE N     the queue has x-retain; what it has retained in the end
     fault NAME / heal                    a fault begins; everything serves again
 
 An event is written after what it tells has happened, but for `send`, `publish`, `return` and `finish`, which are

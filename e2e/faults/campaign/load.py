@@ -22,6 +22,8 @@ READERS = 2
 QUEUES = {"quorum": "quorum", "classic": "classic"}
 WORKED = {"worked-quorum": "quorum", "worked-classic": "classic"}
 WORKERS = 2
+# The queue that may be asked to retain what was acknowledged.
+RETAINING = "worked-quorum"
 # Deliveries after which a worker makes sure that its acknowledgements have arrived.
 SURE_AFTER = 20
 # A record that is neither acknowledged nor refused by then is no longer waited for.
@@ -295,3 +297,16 @@ def drain(brokers: Brokers, history: History, queue: str) -> int:
         channel.basic_ack(0, multiple=True)
     connection.close()
     return taken
+
+
+def read_retained(brokers: Brokers, history: History) -> None:
+    """Writes down what the topic of the queue that retains holds, until nothing more comes."""
+    reader = consumer(brokers)
+    topics = [name for name in reader.list_topics(timeout=20).topics if name.startswith("retained-")]
+    reader.assign([confluent_kafka.TopicPartition(topic, 0, 0) for topic in topics])
+    while records := reader.consume(10000, 10):
+        for m in records:
+            if m.error():
+                raise Failure(f"reading {m.topic()}: {m.error()}")
+            history.add("retained", RETAINING, int(m.value()))
+    reader.close()

@@ -18,6 +18,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import statistics
 import sys
 import tempfile
@@ -31,24 +32,25 @@ import faults
 import replicas
 from brokers import Brokers, Failure, wait_for
 from history import History
-from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, SEGMENT_S, TOPIC, WORKED, WORKERS, Observing,
-                  Producing, Publishing, Reading, Working, drain, read_to_the_end)
+from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, WORKED, WORKERS,
+                  Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
 
 
-def prepare(brokers: Brokers) -> None:
+def prepare(brokers: Brokers, retain: bool) -> None:
     admin = AdminClient({"bootstrap.servers": brokers.bootstrap()})
     config = {"min.insync.replicas": "2", "segment.ms": str(SEGMENT_S * 1000)}
     new = NewTopic(TOPIC, PARTITIONS, brokers.count, config=config)
     admin.create_topics([new])[TOPIC].result(20)
     connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(0)))
     for queue, kind in {**QUEUES, **WORKED}.items():
-        connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": kind})
+        more = {"x-retain": "7D"} if retain and queue == RETAINING else {}
+        connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **more})
     connection.close()
 
 
 def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list[str]:
     brokers.start()
-    prepare(brokers)
+    prepare(brokers, a.retain)
     producing = [Producing(brokers, history, i, a.rate / PRODUCERS) for i in range(PRODUCERS)]
     publishing = [Publishing(brokers, history, q) for q in (*QUEUES, *WORKED)]
     working = [Working(brokers, history, f"worker-{i}", q, random.Random(dice.random())) for q in WORKED for i in range(WORKERS)]
@@ -72,12 +74,15 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
             client.join(DELIVERY_TIMEOUT_S + 10)
     wait_for("all replicas are in sync at the end", a.heal, brokers.whole)
     for broker in range(brokers.count):
-        brokers.signal(broker, faults.signal.SIGKILL)
+        brokers.signal(broker, signal.SIGKILL)
     deaths = brokers.deaths
     wait_for("all brokers are dead", 5, lambda: brokers.deaths >= deaths + brokers.count)
     wait_for("everything serves again after the last death", a.heal, brokers.whole)
     found = read_to_the_end(brokers, history)
     delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED)}
+    if a.retain:
+        history.add("retains", RETAINING)
+        read_retained(brokers, history)
     wait_for("all replicas are in sync after the last death", a.heal, brokers.whole)
     brokers.stop()
     history.close()
@@ -112,6 +117,7 @@ def arguments() -> argparse.Namespace:
                    help="of " + ", ".join(faults.EVERY))
     p.add_argument("--rate", type=float, default=1500, help="records a second")
     p.add_argument("--heal", type=float, default=30, help="seconds within which everything must serve again")
+    p.add_argument("--retain", action="store_true", help="a quorum queue retains what is acknowledged, and must have all of it")
     a = p.parse_args()
     if unknown := set(a.faults) - set(faults.EVERY):
         p.error(f"no fault is called {', '.join(sorted(unknown))}")
@@ -120,6 +126,8 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     a = arguments()
+    # So that networks and mounts are taken down.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     print(f"seed {a.seed}, {a.seconds:.0f} s", flush=True)
     directory = pathlib.Path(tempfile.mkdtemp(prefix="crash-"))
     brokers = Brokers(os.environ["MILLRACE"], directory, 3)

@@ -42,6 +42,7 @@ def history(dice: random.Random) -> list[str]:
         events += [f"take one w {n} 0", f"count w {n} 0 0"]
         events += [f"return w {n}", f"take two w {n} 1", f"count w {n} 1 0"] if dice.random() < 0.2 else []
         events += [f"finish w {n}", f"settle w {n}"]
+    events += ["retains w", *(f"retained w {n}" for n in range(1, 30))]
     for partition, log in logs.items():
         events += [f"final {partition} {o} {producer} {n}" for o, (producer, n) in enumerate(log)]
     return events
@@ -195,6 +196,13 @@ class Planted(unittest.TestCase):
             i = pick(events, dice, "settle")
             return events + [f"take two w {events[i].split()[2]} 1"]
         self.each(spoil, "a message came again after its acknowledgement")
+
+    def test_too_little_or_too_much_is_retained(self):
+        def spoil(events, dice):
+            del events[pick(events, dice, "retained")]
+            return events
+        self.each(spoil, "what is retained is not what was acknowledged")
+        self.each(lambda events, dice: events + ["retained w 99"], "what is retained is not what was acknowledged")
 
     def test_a_delivery_is_not_counted(self):
         self.each(lambda events, dice: events + [events[pick(events, dice, "count")]], "a delivery was not counted")
