@@ -2,6 +2,7 @@
 its own: what another row has freed would be used again."""
 
 import os
+import statistics
 import subprocess
 import time
 from functools import partial
@@ -19,6 +20,16 @@ def own_bytes(server) -> float:
     return resident_mb(server.pids()[0], "RssAnon") * 2**20
 
 
+def short_rate(kind: str, server, records: int) -> float:
+    """Messages a second out of a new queue that memory holds, once the broker has come to rest."""
+    time.sleep(SETTLE_S)
+    queue, rates = ("-type", kind, "-queue", "short", "-size", 100), []
+    for _ in range(5):
+        abench(server, "publish", *queue, "-records", records)
+        rates.append(drain(server, records, *queue))
+    return statistics.median(rates)
+
+
 def held(kind: str, server, scale: float) -> dict:
     """Growth from the first fifth of a backlog, which fills the caches, to all of it; the peak of a start over it; and
     how fast it drains, beside a short queue."""
@@ -34,10 +45,9 @@ def held(kind: str, server, scale: float) -> dict:
     # Confirmed once the queue is back.
     abench(server, "publish", *queue, "-records", 1)
     found["peak MB of a start after kill -9"] = resident_mb(server.pid(0), "VmHWM")
-    long = drain(server, *queue)
-    abench(server, "publish", *queue, "-records", records // 100)
+    long = drain(server, records + 1, *queue)
     return {f"Memory, {kind} backlog of {records:,}": found,
-            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / drain(server, *queue)}}
+            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / short_rate(kind, server, records // 100)}}
 
 
 def connections(server, scale: float) -> dict:

@@ -3,7 +3,7 @@
 A run that does not get back what it put in does not count: it raises."""
 
 from meter import Meter, resident_mb
-from servers import last_json, script
+from servers import last_json, script, wait_for
 
 
 def abench(server, mode: str, *args: object, timeout: float = 300) -> dict:
@@ -46,9 +46,12 @@ def routes(server, scale: float) -> dict:
     return {"A4 topic exchange, 10,000 bindings": {"msg/s": r["routes_s"]}}
 
 
-def drain(server, *queue: object) -> float:
+def drain(server, records: int, *queue: object) -> float:
     """Messages a second."""
-    return abench(server, "consume", *queue, "-prefetch", 1000, "-multiple", 100, timeout=1800)["msgs_s"]
+    r = abench(server, "consume", *queue, "-prefetch", 1000, "-multiple", 100, timeout=1800)
+    if r["records"] != records:
+        raise RuntimeError(f"{server.name}: {r['records']} of {records} were in the queue")
+    return r["msgs_s"]
 
 
 def backlog(server, scale: float) -> dict:
@@ -63,7 +66,7 @@ def backlog(server, scale: float) -> dict:
         for records in (int(50_000 * scale), int(1_000_000 * scale)):
             queue = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100)
             abench(server, "publish", *queue, "-records", records, "-window", 5000)
-            rates.append(drain(server, *queue))
+            rates.append(drain(server, records, *queue))
         found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": rates[1], "of a short queue's rate": rates[1] / rates[0]}
     return found
 
@@ -92,6 +95,8 @@ def killed(server, scale: float) -> dict:
 
 def cut_off(server, scale: float) -> dict:
     """Clients are with the other brokers: those of the first would wait for their own heartbeats."""
+    wait_for("the first broker leads a shard, if there are any", 30,
+             lambda: (shards := server.brokers.asked("shards")) == [] or any(shard["leader"] == 0 for shard in shards or []))
     _, others = server.urls.split(",", 1)
     return {"X1 quorum queue, a broker cut off": outage(server, server.cut_off(0), "-urls", others)}
 

@@ -17,7 +17,7 @@ from meter import thread_seconds
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "e2e/faults/campaign"))
-from brokers import Brokers
+from brokers import Brokers, wait_for
 
 
 def binary() -> str:

@@ -51,7 +51,12 @@ func qn(i int) string {
 }
 
 func declare(ch *amqp.Channel, name string) error {
-	_, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": *qtype})
+	arguments := amqp.Table{"x-queue-type": *qtype}
+	if *qtype == "quorum" && *queues > 1 {
+		// RabbitMQ would have one node lead them all.
+		arguments["x-queue-leader-locator"] = "balanced"
+	}
+	_, err := ch.QueueDeclare(name, true, false, false, false, arguments)
 	return err
 }
 

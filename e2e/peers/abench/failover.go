@@ -12,6 +12,7 @@ import (
 // most -rate per s) and one consumer; both reconnect to the next URL. Reports the longest silence after the hook.
 func doFailover(ctx context.Context) {
 	setup(true)
+	until := now() + int64(*duration)
 	rctx, cn := context.WithTimeout(ctx, *duration)
 	defer cn()
 	type st struct {
@@ -130,7 +131,7 @@ func doFailover(ctx context.Context) {
 		if prev < hookAt+int64(time.Second) { // never came back
 			return -1
 		}
-		return r3(float64(g) / 1e9)
+		return r3(float64(max(g, until-prev)) / 1e9)
 	}
 	var rows []map[string]any
 	for i, s := range sts {
