@@ -183,8 +183,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             show(format, &page, |page| browse::table(page))
         }
         Verb::Rewind { name, from } => {
+            let outcome = match from {
+                RewindFrom::Next => "goes on with what comes next",
+                _ => "is fed from there on",
+            };
             admin.rewind_queue(&vhost, &name, &Rewind { from }).await?;
-            print(&format!("queue '{name}' is fed from there on\n"))
+            print(&format!("queue '{name}' {outcome}\n"))
         }
         Verb::Parked { name } => {
             let parked = admin.parked(&vhost, &name).await?;
@@ -266,7 +270,13 @@ fn place(text: &str) -> Result<RewindFrom, String> {
     if let Ok(offset) = text.parse() {
         return Ok(RewindFrom::Offset(offset));
     }
-    let units = [('s', 1), ('m', 60), ('h', 3_600), ('d', 86_400)];
+    let units = [
+        ('s', 1),
+        ('m', 60),
+        ('h', 3_600),
+        ('d', 86_400),
+        ('D', 86_400),
+    ];
     let ago = units.iter().find_map(|(unit, seconds)| {
         let number: u64 = text.strip_suffix(*unit)?.parse().ok()?;
         number.checked_mul(*seconds)
