@@ -7,12 +7,16 @@ const MESSAGES: usize = 20_000;
 /// A consumer holds some, so that a member that is restored packs the others differently.
 fn filled(broker: &Broker, level: i16) -> Shard {
     let mut shard = shard(broker);
-    let publishes = (1..).take(MESSAGES).map(publish);
-    let ops = publishes.chain([consume(1, 7)]).collect();
+    let publishes = (1..).take(MESSAGES).map(publish).collect();
     let adopt = Command::Adopt { level }.encode();
     apply(
         &mut shard,
-        &entry(1, vec![adopt, declare(), batch(1, 1, ops)]),
+        &entry(1, vec![adopt, declare(), batch(1, 1, publishes)]),
+    );
+    // In a batch of its own: a snapshot has the last reply, which would be all the confirms.
+    apply(
+        &mut shard,
+        &entry(2, vec![batch(1, 2, vec![consume(1, 7)])]),
     );
     shard
 }
