@@ -32,3 +32,24 @@ impl Disk {
         })
     }
 }
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[ignore = "uses up the inodes of the file system of TMPDIR: mount one with a thousand there"]
+    fn a_disk_is_full_before_its_last_inode_is_used() {
+        let directory = tempfile::tempdir().unwrap();
+        let free_bytes = || Disk::holding(directory.path()).unwrap().free_bytes;
+        let mut files = Vec::new();
+        while free_bytes() > 0 {
+            files.push(tempfile::tempfile_in(&directory).unwrap());
+        }
+        let mut spare = tempfile::tempfile_in(&directory).unwrap();
+        io::Write::write_all(&mut spare, b"there are blocks").unwrap();
+        files.clear();
+        assert!(free_bytes() > 0);
+    }
+}

@@ -21,6 +21,7 @@ GOALS = {
     ("W7", "resident MB"): (AT_MOST, 150, OWN),
     ("W7", "MB/s, of 12 partitions"): (AT_LEAST, 0.75, OWN),
     ("W7", "s"): (AT_MOST, 5, OWN),
+    ("W7", "s until another has chosen leaders"): (AT_MOST, 1, OWN),
     ("W7", "s until all are served"): (AT_MOST, 2, OWN),
     ("W10", "p50 ms"): (AT_MOST, 0.125, RATIO),
     ("W10", "p99 ms"): (AT_MOST, 0.125, RATIO),

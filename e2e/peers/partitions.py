@@ -12,7 +12,7 @@ IDLE_S = 10
 
 def partitions(server, scale: float) -> dict:
     """W7, on servers just started: creation, 1 KB records with acks=all into 12 and into 10,000 partitions, what a
-    broker costs when nothing happens, before and after that load, and the loss of a broker that leads a third."""
+    broker costs when nothing happens, before and after that load, and the loss of the controller, which leads a third."""
     count, records = int(10_000 * min(1.0, scale)), int(200_000 * scale)
     rf = server.replicas
 
@@ -50,7 +50,11 @@ def partitions(server, scale: float) -> dict:
                                  "CPU, of 12 partitions": wide_cpu / narrow_cpu},
     }
     if server.nodes > 1:
-        victim = int(kbench(server, "leaders", "-topic", "wide-0")["leaders"]["0"])
+        state = kbench(server, "leaders", "-topic", "wide-0")
+        victim = state["quorum_leader"]
+        if victim not in state["leaders"].values():
+            raise RuntimeError(f"{server.name}: the controller leads no partition")
         led = kbench(server, "led", "-topic", "wide-0", "-not", str(victim), "-hook", fault(server, "killed", victim))
-        found[f"{row}, leader killed"] = {"s until all are served": led["usable_s"]}
+        found[f"{row}, controller killed"] = {"s until another has chosen leaders": led["led_s"],
+                                              "s until all are served": led["usable_s"]}
     return found

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import pathlib
+import resource
 import shlex
 import shutil
 import signal
@@ -22,6 +23,12 @@ from brokers import Brokers, wait_for
 
 def binary() -> str:
     return os.environ.get("MILLRACE") or os.path.join(ROOT, "target/release/millrace")
+
+
+def limit_descriptors() -> None:
+    """To what 10,000 partitions are to do with."""
+    limit = min(20_000, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
 
 
 def script(name: str, *args: str, timeout: float | None = 180, env: dict | None = None) -> str:
@@ -192,7 +199,7 @@ class Millrace(Server):
             self.process = subprocess.Popen(
                 [binary(), "local", "--brokers", str(self.nodes), "--data", os.path.join(self.dir, "data"),
                  "--port-offset", str(self.offset)],
-                stdout=log, stderr=log, stdin=subprocess.DEVNULL,
+                stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors,
             )
         # The client tries from the beginning on: what it takes to start is not the broker's time.
         try:

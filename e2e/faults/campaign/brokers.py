@@ -100,6 +100,8 @@ class Brokers:
         self.disks: dict[int, Disk] = {}
         self.deaths = 0
         self.downtime_s = lambda: 0.0
+        # Who is dead stays so while somebody holds it.
+        self.no_start = threading.Lock()
         self.guarding = threading.Event()
         # Who starts a broker must outlive it, and children are told of the end of a thread, too.
         self.guard = threading.Thread(target=self.keep_alive, daemon=True)
@@ -158,7 +160,7 @@ class Brokers:
                 if broker not in due:
                     self.deaths += 1
                     due[broker] = time.monotonic() + self.downtime_s()
-                elif time.monotonic() >= due[broker]:
+                elif time.monotonic() >= due[broker] and not self.no_start.locked():
                     del due[broker]
                     self.launch(broker)
         # Here, since the brokers end with the thread that started them.

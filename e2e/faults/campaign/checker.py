@@ -6,6 +6,8 @@ import array
 import collections
 import sys
 
+from counts import Counts, Moment
+
 # A record is its producer and number in one integer; 0 is an offset of which nothing was heard.
 NUMBER_BITS = 40
 SHOWN = 3
@@ -67,8 +69,7 @@ class Checker:
         # What each worker got for the first time, in order.
         self.taken = collections.defaultdict(list)
         self.taken_as_new = collections.defaultdict(set)
-        # By queue and message: the counts that its deliveries had, its nacks, and the faults that were over before it.
-        self.counts, self.returns, self.healed_before = collections.defaultdict(list), collections.Counter(), {}
+        self.counts = Counts()
         self.retained: dict[str, set] = {}
         self.events = collections.Counter()
 
@@ -123,7 +124,7 @@ class Checker:
 
     def on_publish(self, queue, n):
         self.published[queue] = int(n)
-        self.healed_before[queue, n] = self.events["heal"]
+        self.counts.published(queue, n, self.moment())
 
     def on_confirm(self, queue, n):
         self.confirmed[queue].add(int(n))
@@ -140,18 +141,14 @@ class Checker:
             self.taken_as_new[queue].add(int(n))
             self.taken[worker, queue].append(int(n))
 
-    def on_count(self, queue, n, acquired, failed):
-        if acquired in self.counts[queue, n]:
-            self.found.add("a delivery was not counted", f"{queue}: {n} came twice with the count {acquired}")
-        self.counts[queue, n].append(acquired)
-        # Without failing it comes back by a nack, or from a broker that is taken for gone: once a fault at most.
-        faults = self.events["fault"] - self.healed_before.get((queue, n), 0)
-        if not 0 <= int(acquired) - int(failed) <= self.returns[queue, n] + faults:
-            self.found.add("a return was counted that never was",
-                           f"{queue}: {n}, {acquired} and {failed} after {self.returns[queue, n]} nacks and {faults} faults")
+    def on_count(self, queue, n, acquired, failed, answer):
+        self.counts.delivered(queue, n, int(acquired), int(failed), answer, self.moment())
 
-    def on_return(self, queue, n):
-        self.returns[queue, n] += 1
+    def on_leave(self, queue):
+        self.counts.left(queue, self.moment())
+
+    def moment(self) -> Moment:
+        return Moment(self.events["fault"], self.events["heal"])
 
     def on_unsettle(self, queue):
         self.settled[queue].clear()
@@ -201,6 +198,8 @@ class Checker:
             for before, n in zip(numbers, numbers[1:]):
                 if n < before:
                     self.found.add("messages out of order", f"{queue}: {worker} got {n} behind {before}")
+        for rule, what in self.counts.wrong():
+            self.found.add(rule, what)
         if not self.events["ack"] or not self.events["final"]:
             self.found.add("nothing to judge", f"{self.events['ack']} acknowledged, {self.events['final']} in the end")
         return self.found.lines()
@@ -231,12 +230,12 @@ class Checker:
 
 
 def check(path) -> tuple[list[str], collections.Counter]:
-    """What is wrong, and how many events of each kind there were."""
+    """What is wrong, and how many events of each kind there were, with how the counts of deliveries were judged."""
     checker = Checker()
     with open(path) as lines:
         for line in lines:
             checker.take(line)
-    return checker.finish(), checker.events
+    return checker.finish(), checker.events + checker.counts.judged
 
 
 if __name__ == "__main__":

@@ -110,15 +110,13 @@ class Faults:
 
     def disk_loses_power(self):
         """The broker dies, and with it what it had not synced."""
-        broker, deaths = self.anybody(), self.brokers.deaths
+        broker = self.anybody()
         self.brokers.signal(broker, signal.SIGSTOP)
-        self.brokers.disks[broker].cut_power()
-        # Time for what it has answered to be written down.
-        time.sleep(1)
-        for queue in (queue for queue, kind in WORKED.items() if kind == "classic"):
-            self.history.add("unsettle", queue)
-        self.brokers.signal(broker, signal.SIGKILL)
-        wait_for(f"broker {broker} is dead", self.heal_s, lambda: self.brokers.deaths > deaths)
+        self.lose_disk(broker, lambda: self.brokers.signal(broker, signal.SIGKILL))
+
+    def disk_fails(self):
+        """Every call to it fails under a broker that runs, which has to stop by itself."""
+        self.lose_disk(self.anybody(), lambda: None)
 
     def member_leaves(self):
         """The shards of the quorum queues lose a member, which then joins them anew."""
@@ -148,6 +146,17 @@ class Faults:
             self.shards.begin(change, broker)
             meanwhile()
             self.shards.await_members(members)
+
+    def lose_disk(self, broker: int, then) -> None:
+        deaths = self.brokers.deaths
+        with self.brokers.no_start:
+            self.brokers.disks[broker].cut_power()
+            then()
+            wait_for(f"broker {broker} has stopped without its disk", self.LASTS_S, lambda: self.brokers.deaths > deaths)
+            # Time for what it has answered to be written down.
+            time.sleep(1)
+            for queue in (queue for queue, kind in WORKED.items() if kind == "classic"):
+                self.history.add("unsettle", queue)
 
     def fill(self, brokers) -> None:
         """Producers may be refused meanwhile, and publishers blocked."""

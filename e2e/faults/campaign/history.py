@@ -9,15 +9,16 @@
     final PARTITION OFFSET PRODUCER N    what the partition holds in the end, from its start
     publish QUEUE N / confirm QUEUE N / deliver QUEUE N
     take WORKER QUEUE N AGAIN            a message was given to a worker, for the first time (0) or again (1)
-    count QUEUE N ACQUIRED FAILED        what that delivery of a quorum queue says of earlier ones: all, and the failed
-    return QUEUE N                       it is about to be given back by a nack, which is no failure
+    count QUEUE N ACQUIRED FAILED ANSWER what that delivery of a quorum queue says of earlier ones (all, and the failed), and
+                                         what the worker is about to say: ack, nack, or reject, which is a failure
+    leave QUEUE                          the channel of a worker ends, with whatever it holds
     finish QUEUE N                       it is about to be acknowledged
     settle QUEUE N                       the broker has answered behind its acknowledgement: it is gone for good
     unsettle QUEUE                       power was lost, and a classic queue does not wait for the disk with acknowledgements
     retains QUEUE / retained QUEUE N     the queue has x-retain; what it has retained in the end
     fault NAME / heal                    a fault begins; everything serves again
 
-An event is written after what it tells has happened, but for `send`, `publish`, `return` and `finish`, which are
+An event is written after what it tells has happened, but for `send`, `publish`, `leave` and `finish`, which are
 written before."""
 
 import collections

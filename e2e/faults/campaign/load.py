@@ -24,6 +24,8 @@ WORKED = {"worked-quorum": "quorum", "worked-classic": "classic"}
 WORKERS = 2
 # The queue that may be asked to retain what was acknowledged.
 RETAINING = "worked-quorum"
+# What a worker says to how many of a hundred deliveries. All but the first give the message back.
+ANSWERS = {"ack": 94, "nack": 3, "reject": 3}
 # Deliveries after which a worker makes sure that its acknowledgements have arrived.
 SURE_AFTER = 20
 # A record that is neither acknowledged nor refused by then is no longer waited for.
@@ -232,12 +234,12 @@ class Working(Client):
                 if method is not None:
                     n = int(body)
                     self.history.add("take", worker, self.queue, n, int(method.redelivered))
+                    answer, = self.dice.choices(list(ANSWERS), ANSWERS.values())
                     if WORKED[self.queue] == "quorum":
                         counts = ((properties.headers or {}).get(f"x-{of}-count", 0) for of in ("acquired", "delivery"))
-                        self.history.add("count", self.queue, n, *map(int, counts))
-                    if self.dice.random() < 0.05:
-                        self.history.add("return", self.queue, n)
-                        channel.basic_nack(method.delivery_tag)
+                        self.history.add("count", self.queue, n, *map(int, counts), answer)
+                    if answer != "ack":
+                        (channel.basic_nack if answer == "nack" else channel.basic_reject)(method.delivery_tag)
                         continue
                     self.history.add("finish", self.queue, n)
                     channel.basic_ack(method.delivery_tag)
@@ -253,6 +255,7 @@ class Working(Client):
                 if self.ended.is_set():
                     return
         finally:
+            self.history.add("leave", self.queue)
             if connection.is_open:
                 connection.close()
 

@@ -2,7 +2,7 @@
 
 Runs three brokers, each in a network of its own; idempotent producers, readers, publishers with confirms on quorum and
 classic queues, and workers on half of those, which write down what they do and see. Meanwhile brokers are killed (SIGKILL), stopped (SIGSTOP) and cut off
-from each other in one direction or both, their disks change bits, fill up and lose power, and they leave and join the shards
+from each other in one direction or both, their disks change bits, fill up, fail and lose power, and they leave and join the shards
 of the quorum queues. In the end everything is killed once more, started,
 and read back. Fails when
 
@@ -63,7 +63,7 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     try:
         wait_for("every partition acknowledges", a.heal, lambda: all(p.acknowledged > PARTITIONS for p in producing))
         turn: list[str] = []
-        while time.monotonic() < until:
+        while time.monotonic() < until or set(inflicted.gaps) != set(a.faults):
             # Every fault once before any comes again, in an order of its own each time.
             turn = turn or dice.sample(a.faults, len(a.faults))
             inflicted.inject(turn.pop())
@@ -88,7 +88,7 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     history.close()
     tell(producing, publishing, working, found, delivered, inflicted, brokers)
     wrong, events = checker.check(history.path)
-    print(f"judged {sum(events.values())} events: {dict(sorted(events.items()))}")
+    print(f"judged: {dict(sorted(events.items()))}")
     differing, compared = replicas.differences(brokers.directory / "data")
     print(f"{compared} partitions compared byte by byte over {brokers.count} brokers, "
           f"members of shards found equal {inflicted.shards.compared} times")
@@ -111,7 +111,7 @@ def tell(producing, publishing, working, found, delivered, inflicted, brokers) -
 
 def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(prog="crash", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--seconds", type=float, default=120, help="no new fault after this time")
+    p.add_argument("--seconds", type=float, default=120, help="no new fault after this time, once each has come")
     p.add_argument("--seed", type=int, default=int(time.time()))
     p.add_argument("--faults", default=faults.EVERY, type=lambda names: names.split(","),
                    help="of " + ", ".join(faults.EVERY))

@@ -39,8 +39,9 @@ def history(dice: random.Random) -> list[str]:
     events += [f"deliver q {n}" for n in dice.sample(range(1, 20), 19)]
     events += [f"{event} w {n}" for n in range(1, 30) for event in ("publish", "confirm")]
     for n in range(1, 30):
-        events += [f"take one w {n} 0", f"count w {n} 0 0"]
-        events += [f"return w {n}", f"take two w {n} 1", f"count w {n} 1 0"] if dice.random() < 0.2 else []
+        answer = ("nack", "reject", "ack", "ack")[n % 4]
+        events += [f"take one w {n} 0", f"count w {n} 0 0 {answer}"]
+        events += [f"take two w {n} 1", f"count w {n} 1 {int(answer == 'reject')} ack"] if answer != "ack" else []
         events += [f"finish w {n}", f"settle w {n}"]
     events += ["retains w", *(f"retained w {n}" for n in range(1, 30))]
     for partition, log in logs.items():
@@ -63,6 +64,15 @@ def acknowledged_in_the_end(events, dice):
     """Where in the history the last word on some acknowledged record is."""
     ack = events[pick(events, dice, "ack")].split()
     return next(i for i, e in enumerate(events) if e.split()[:3] == ["final", ack[2], ack[4]])
+
+
+def recounted(events, dice, acquired: int, failed: int, keep=lambda fields: True):
+    """Some delivery counts so many more."""
+    i = pick(events, dice, "count", keep)
+    fields = events[i].split()
+    fields[3:5] = str(int(fields[3]) + acquired), str(int(fields[4]) + failed)
+    events[i] = " ".join(fields)
+    return events
 
 
 class Planted(unittest.TestCase):
@@ -208,12 +218,21 @@ class Planted(unittest.TestCase):
         self.each(lambda events, dice: events + [events[pick(events, dice, "count")]], "a delivery was not counted")
 
     def test_a_return_is_counted_twice(self):
-        def spoil(events, dice):
-            i = pick(events, dice, "count")
-            _, queue, n, acquired, failed = events[i].split()
-            events[i] = f"count {queue} {n} {int(acquired) + 1} {failed}"
-            return events
-        self.each(spoil, "a return was counted that never was")
+        for failed in (0, 1):
+            self.each(lambda events, dice: recounted(events, dice, 1, failed), "a return was counted that never was")
+
+    def test_a_reject_is_no_failure_or_a_nack_is_one(self):
+        for was, by in (("1", -1), ("0", 1)):
+            self.each(lambda events, dice: recounted(events, dice, 0, by, lambda f: f[3:5] == ["1", was]),
+                      "a return was counted that never was")
+
+    def test_a_channel_that_ends_and_a_fault_explain_one_return_each(self):
+        def judged(meanwhile: list[str], acquired: int, failed: int) -> set[str]:
+            return rules([*history(random.Random(0)), "publish x 1", *meanwhile, f"count x 1 {acquired} {failed} ack"])
+        self.assertEqual(judged(["leave x"], 1, 1), set())
+        self.assertEqual(judged(["fault pause", "heal"], 1, 0), set())
+        for meanwhile, *counts in ((["leave x"], 2, 2), (["leave x"], 1, 0), (["fault pause"], 2, 0), (["fault pause"], 1, 1)):
+            self.assertEqual(judged(meanwhile, *counts), {"a return was counted that never was"})
 
     def test_a_message_comes_twice_as_new(self):
         def spoil(events, dice):

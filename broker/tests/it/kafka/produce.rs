@@ -4,7 +4,7 @@ use bytes::Bytes;
 use kafka_wire::ErrorCode;
 use kafka_wire::messages::produce::{Request, TopicProduceData};
 use model::Offset;
-use model::batch::Builder;
+use model::batch::{Batch, Builder, set_payload};
 use uuid::Uuid;
 
 use super::client::{Client, produce};
@@ -46,6 +46,45 @@ async fn batches_get_consecutive_offsets_and_bad_ones_their_codes() {
     }
     let last = client.produce("t", batch(&["d"])).await;
     assert_eq!((last.error_code, last.base_offset), (0, 3));
+}
+
+#[tokio::test]
+async fn a_record_without_a_key_is_named_by_a_compacted_topic() {
+    let cluster = Cluster::start(1).await;
+    create(&cluster, "t", 1, 1, &[("cleanup.policy", "compact")]).await;
+    let mut client = Client::connect(&cluster, 0).await;
+    let mut records = Builder::new(Offset(0));
+    for key in [Some(&b"a"[..]), None, Some(b"c")] {
+        records.push(1, key, Some(b"value"));
+    }
+    let refused = client.produce("t", records.build().unwrap()).await;
+    assert_eq!(refused.error_code, ErrorCode::InvalidRecord.code());
+    let [named] = &refused.record_errors[..] else {
+        panic!("expected one record, got {:?}", refused.record_errors);
+    };
+    assert_eq!(named.batch_index, 1);
+    let message = named.batch_index_error_message.as_deref().unwrap();
+    assert!(message.contains("key"), "{message}");
+}
+
+#[tokio::test]
+async fn a_bomb_is_refused_and_costs_others_nothing() {
+    const ZSTD: u8 = 4;
+    let cluster = Cluster::start(1).await;
+    create(&cluster, "t", 1, 1, &[]).await;
+    // A right batch in all but its size.
+    let plain = Batch::parse(&batch(&[&"0".repeat(100 << 20)])).unwrap();
+    let deflated = zstd::bulk::compress(&plain.payload(), 1).unwrap();
+    let bomb = set_payload(&plain, ZSTD, &deflated);
+    let mut hostile = Client::connect(&cluster, 0).await;
+    let mut other = Client::connect(&cluster, 0).await;
+    let (refused, taken) = tokio::join!(
+        hostile.produce("t", bomb),
+        other.produce("t", batch(&["a"]))
+    );
+    assert_eq!(refused.error_code, ErrorCode::InvalidRecord.code());
+    assert_eq!((taken.error_code, taken.base_offset), (0, 0));
+    assert_eq!(other.produce("t", batch(&["b"])).await.base_offset, 1);
 }
 
 #[tokio::test]
