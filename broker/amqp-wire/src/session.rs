@@ -19,7 +19,7 @@ mod heartbeat;
 mod output;
 mod sasl;
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use bytes::{Bytes, BytesMut};
 
@@ -139,7 +139,8 @@ pub struct Session {
     /// Bytes of the largest frame, once negotiated.
     frame_max: u32,
     channel_max: u16,
-    channels: HashMap<u16, Channel>,
+    /// Boxed, for most connections have few and a tree has room for a dozen.
+    channels: BTreeMap<u16, Box<Channel>>,
     heartbeat: Heartbeat,
     client_properties: Table,
     mechanism: ShortStr,
@@ -155,7 +156,7 @@ impl Session {
             frame_max: config.handshake_frame_max,
             channel_max: config.channel_max,
             phase: Phase::Header,
-            channels: HashMap::new(),
+            channels: BTreeMap::new(),
             heartbeat: Heartbeat::new(now_ms),
             client_properties: Table::default(),
             mechanism: ShortStr::default(),
@@ -225,7 +226,11 @@ impl Session {
     /// May something be sent on this channel?
     #[must_use]
     pub fn is_open(&self, channel: u16) -> bool {
-        self.is_running() && self.channels.get(&channel).is_some_and(Channel::is_open)
+        self.is_running() && self.channel(channel).is_some_and(Channel::is_open)
+    }
+
+    fn channel(&self, number: u16) -> Option<&Channel> {
+        self.channels.get(&number).map(AsRef::as_ref)
     }
 
     // --- input ---
@@ -282,7 +287,7 @@ impl Session {
     /// afterwards but to those bytes.
     pub fn unfinished_bytes(&mut self) -> usize {
         let channels = self.channels.values_mut();
-        channels.map(Channel::unfinished_bytes).sum()
+        channels.map(|channel| channel.unfinished_bytes()).sum()
     }
 
     // --- time ---

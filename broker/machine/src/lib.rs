@@ -12,5 +12,6 @@ pub mod policy;
 pub mod queue;
 pub mod quota;
 pub mod replica;
+pub mod ring;
 pub mod routing;
 pub mod value;

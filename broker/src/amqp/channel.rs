@@ -1,6 +1,6 @@
 //! What one channel remembers between methods.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use machine::metadata::image::Queue;
@@ -23,7 +23,7 @@ pub(super) struct Channel {
     /// `basic.qos` with `global`: deliveries that the whole channel may hold; 0 = no limit.
     pub(super) window: u16,
     pub(super) mode: Mode,
-    pub(super) consumers: HashMap<Consumer, Tag>,
+    pub(super) consumers: BTreeMap<Consumer, Tag>,
     /// A consumer whose host has not answered yet, and whether its client wants consume-ok.
     pub(super) attaching: Option<(Consumer, Tag, Answer)>,
     /// Its consumer of direct replies.
@@ -89,7 +89,7 @@ impl Channel {
             prefetch: 0,
             window: 0,
             mode: Mode::Plain,
-            consumers: HashMap::new(),
+            consumers: BTreeMap::new(),
             attaching: None,
             replies: None,
             auto_delete: Vec::new(),

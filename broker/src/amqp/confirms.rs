@@ -1,9 +1,8 @@
 //! Publisher confirms of one channel: numbers publishes, and says the outcomes in as few methods as
 //! the protocol allows.
 
-use std::collections::BTreeSet;
-
 use amqp_wire::method::basic;
+use machine::ring::Ring;
 
 use crate::queue::Confirm;
 
@@ -11,7 +10,7 @@ use crate::queue::Confirm;
 #[derive(Debug)]
 pub(super) struct Confirms {
     next: u64,
-    open: BTreeSet<u64>,
+    open: Ring<()>,
 }
 
 /// What to tell the client, in this order.
@@ -25,7 +24,7 @@ impl Default for Confirms {
     fn default() -> Self {
         Self {
             next: 1,
-            open: BTreeSet::new(),
+            open: Ring::default(),
         }
     }
 }
@@ -35,7 +34,7 @@ impl Confirms {
     pub(super) fn number(&mut self) -> u64 {
         let seq = self.next;
         self.next += 1;
-        self.open.insert(seq);
+        self.open.insert(seq, ());
         seq
     }
 
@@ -50,14 +49,14 @@ impl Confirms {
         let mut acks: Vec<u64> = Vec::with_capacity(confirms.len());
         let mut nacks: Vec<u64> = Vec::new();
         for confirm in confirms {
-            if self.open.remove(&confirm.seq) {
+            if self.open.remove(confirm.seq).is_some() {
                 let outcomes = if confirm.ack { &mut acks } else { &mut nacks };
                 outcomes.push(confirm.seq);
             }
         }
         acks.sort_unstable();
-        let lowest = [self.open.first(), nacks.iter().min()];
-        let bound = lowest.into_iter().flatten().min().copied();
+        let lowest = [self.open.first(), nacks.iter().copied().min()];
+        let bound = lowest.into_iter().flatten().min();
         let bound = bound.unwrap_or(u64::MAX);
         let together = acks.partition_point(|seq| *seq < bound);
         let (below, above) = acks.split_at(together);

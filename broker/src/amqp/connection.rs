@@ -21,7 +21,7 @@ mod socket;
 mod topology;
 mod tracked;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -113,8 +113,8 @@ async fn open(
         client: Arc::new(opened.client),
         session,
         routes: routing::Cache::default(),
-        channels: HashMap::new(),
-        numbers: HashMap::new(),
+        channels: BTreeMap::new(),
+        numbers: BTreeMap::new(),
         pending: VecDeque::new(),
         replies: None,
         operations: FuturesUnordered::new(),
@@ -142,9 +142,9 @@ struct Connection {
     client: Arc<Client>,
     session: Session,
     routes: routing::Cache,
-    channels: HashMap<u16, Box<Channel>>,
+    channels: BTreeMap<u16, Box<Channel>>,
     /// Numbers of open channels, by the id under which queues know them.
-    numbers: HashMap<ChannelId, u16>,
+    numbers: BTreeMap<ChannelId, u16>,
     /// What queues have said and is not in the output yet.
     pending: VecDeque<Pending>,
     /// Where direct replies wait; made with the first consumer of them.

@@ -15,6 +15,7 @@ use super::metrics::Metrics;
 use super::outage::Outage;
 use super::topology::Client;
 use super::transaction::Transaction;
+use super::unacked::Unacked;
 use super::{reply_code, topology, values};
 use crate::queue::{ConsumeError, ConsumeRequest, Consumer, Delivery, Outcome, Receipt, Session};
 
@@ -148,7 +149,7 @@ pub(super) fn deliver(
     delivery: Delivery,
     metrics: &Metrics,
 ) -> Result<(), Error> {
-    let Some(known) = channel.consumers.get(&consumer).cloned() else {
+    let Some(known) = channel.consumers.get(&consumer) else {
         return Ok(());
     };
     let room = channel.held.is_empty() && channel.has_room();
@@ -159,7 +160,14 @@ pub(super) fn deliver(
         channel.held.push_back((consumer, delivery));
         return Ok(());
     }
-    send(wire, number, channel, &known, &delivery, metrics);
+    send(
+        wire,
+        number,
+        &mut channel.unacked,
+        known,
+        &delivery,
+        metrics,
+    );
     Ok(())
 }
 
@@ -169,8 +177,15 @@ pub(super) fn deliver_held(wire: &mut Wire, number: u16, channel: &mut Channel, 
         let Some((consumer, delivery)) = channel.held.pop_front() else {
             return;
         };
-        if let Some(known) = channel.consumers.get(&consumer).cloned() {
-            send(wire, number, channel, &known, &delivery, metrics);
+        if let Some(known) = channel.consumers.get(&consumer) {
+            send(
+                wire,
+                number,
+                &mut channel.unacked,
+                known,
+                &delivery,
+                metrics,
+            );
         }
     }
 }
@@ -187,15 +202,15 @@ pub(super) fn give_back_held(session: &mut Session, channel: &mut Channel, consu
 fn send(
     wire: &mut Wire,
     number: u16,
-    channel: &mut Channel,
+    unacked: &mut Unacked,
     known: &Tag,
     delivery: &Delivery,
     metrics: &Metrics,
 ) {
     let delivery_tag = if known.no_ack {
-        channel.unacked.next_tag()
+        unacked.next_tag()
     } else {
-        channel.unacked.wait(delivery.receipt)
+        unacked.wait(delivery.receipt)
     };
     let message = &*delivery.message;
     let method = content::Deliver {

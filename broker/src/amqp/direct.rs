@@ -181,14 +181,14 @@ impl Direct {
         let routed = publish::route(&self.client, &mut routes, &mut channel, &publish, content);
         let routed = routed.map_err(|error| Error::from(error).exception())?;
         front.metrics.messages_published.inc();
-        if routed.is_unroutable && routed.queues.is_empty() {
+        if routed.is_unroutable && routed.to.queues.is_empty() {
             return Ok(false);
         }
         for token in routed.replies {
             let replies = &front.replies;
             replies.publish(&self.client.vhost, token, &routed.message);
         }
-        let (queues, later) = (&routed.queues, routed.later.as_ref());
+        let (queues, later) = (&routed.to.queues, routed.to.later.as_ref());
         self.session
             .publish_also_later(channel.id, Some(1), queues, later, routed.message);
         self.session.flush();

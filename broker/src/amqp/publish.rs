@@ -7,8 +7,7 @@ use amqp_wire::method::basic;
 use amqp_wire::{Content, Properties, ReplyCode, Table, Value};
 use machine::access::Action;
 use machine::metadata::feature::Level;
-use machine::metadata::image::Queue;
-use machine::routing::{self, Later};
+use machine::routing;
 use uuid::Uuid;
 
 use super::access::{Denied, Resource};
@@ -44,10 +43,10 @@ pub(super) enum Error {
 }
 
 /// A message with the queues it goes to.
+#[derive(Debug)]
 pub(super) struct Routed {
-    /// Streams of exchanges that remember it among them.
-    pub(super) queues: Vec<Arc<Queue>>,
-    pub(super) later: Option<Later>,
+    /// Streams of exchanges that remember it are among its queues.
+    pub(super) to: Arc<routing::Routed>,
     /// It reaches nobody.
     pub(super) is_unroutable: bool,
     /// Requesters that it is a direct reply to.
@@ -96,7 +95,9 @@ pub(super) fn route(
     let headers = properties.headers.as_ref();
     let mut keys = vec![publish.routing_key.as_str()];
     keys.extend(sender_selected(headers, CC)?);
-    keys.extend(sender_selected(headers, BCC)?);
+    let blind = sender_selected(headers, BCC)?;
+    let blind_copies = blind_copies(client, &blind);
+    keys.extend(blind);
     if let Some(found) = found {
         for key in &keys {
             client.may_by_topic(&vhost, Action::Write, found, key)?;
@@ -108,7 +109,7 @@ pub(super) fn route(
         Vec::new()
     };
     let all_headers = || headers.map(values::from_wire).unwrap_or_default();
-    let routed = if keys.is_empty() {
+    let mut routed = if keys.is_empty() {
         Arc::default()
     } else {
         let publish = routing::Publish {
@@ -126,7 +127,6 @@ pub(super) fn route(
     };
     let persistent = properties.is_persistent();
     let priority = properties.priority;
-    let blind_copies = blind_copies(client, headers)?;
     let stripped = properties.headers.as_mut().and_then(|h| h.remove(BCC));
     let encoded = if stripped.is_some() || is_request {
         properties.to_bytes()
@@ -154,13 +154,12 @@ pub(super) fn route(
         blind_copies,
         deaths: None,
     };
-    let mut queues = routed.queues.clone();
     if !routed.histories.is_empty() && message.is_remembered() {
-        queues.extend(routed.histories.iter().cloned());
+        let routed = Arc::make_mut(&mut routed);
+        routed.queues.append(&mut routed.histories);
     }
     Ok(Routed {
-        queues,
-        later: routed.later.clone(),
+        to: routed,
         is_unroutable,
         replies,
         message,
@@ -169,15 +168,11 @@ pub(super) fn route(
 }
 
 /// For dead letters, which queues of older builds would not understand.
-fn blind_copies(
-    client: &Client,
-    headers: Option<&Table>,
-) -> Result<Option<Arc<[Arc<str>]>>, Error> {
-    let keys = sender_selected(headers, BCC)?;
+fn blind_copies(client: &Client, keys: &[&str]) -> Option<Arc<[Arc<str>]>> {
     if keys.is_empty() || client.front.metadata.image().level < Level(4) {
-        return Ok(None);
+        return None;
     }
-    Ok(Some(keys.into_iter().map(Arc::from).collect()))
+    Some(keys.iter().copied().map(Arc::from).collect())
 }
 
 /// Puts the channel's own token for the pseudo queue in a request's `reply_to`.

@@ -1,15 +1,9 @@
 //! A channel in tx mode: what is to happen at commit.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
-use amqp_wire::Content;
-use amqp_wire::method::basic;
-use machine::metadata::image::Queue;
-use machine::routing::Later;
-
-use super::direct_reply::Token;
-use crate::queue::{Message, Outcome, Receipt};
+use super::publish::Routed;
+use crate::queue::{Outcome, Receipt};
 
 /// Why a transaction cannot go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -28,20 +22,10 @@ pub(super) enum Error {
     TooLarge { bytes: usize, max: usize },
 }
 
-/// A publish that was routed when it came: a missing exchange is an error at once, not at commit.
-#[derive(Debug)]
-pub(super) struct Publish {
-    pub(super) routed: Vec<Arc<Queue>>,
-    pub(super) later: Option<Later>,
-    pub(super) replies: Vec<Token>,
-    pub(super) message: Message,
-    /// Kept whole for the return that a mandatory message may need at commit.
-    pub(super) returned: Option<(basic::Return, Content)>,
-}
-
 #[derive(Debug, Default)]
 pub(super) struct Transaction {
-    pub(super) publishes: Vec<Publish>,
+    /// Routed when they came: a missing exchange is an error at once, not at commit.
+    pub(super) publishes: Vec<Routed>,
     pub(super) settles: Vec<(Vec<(u64, Receipt)>, Outcome)>,
     bytes: usize,
     /// Sequence numbers given to publishes so far; they go on over commits.
@@ -66,7 +50,7 @@ impl Transaction {
     }
 
     /// Adds a publish unless the transaction would hold more than `max` bytes.
-    pub(super) fn publish(&mut self, publish: Publish, max: usize) -> Result<(), Error> {
+    pub(super) fn publish(&mut self, publish: Routed, max: usize) -> Result<(), Error> {
         let bytes = self.bytes + publish.message.size();
         if bytes > max {
             return Err(Error::TooLarge { bytes, max });
@@ -77,7 +61,7 @@ impl Transaction {
     }
 
     /// Takes the publishes out for a commit.
-    pub(super) fn begin_commit(&mut self) -> Vec<Publish> {
+    pub(super) fn begin_commit(&mut self) -> Vec<Routed> {
         self.bytes = 0;
         self.committing = true;
         self.refused = false;

@@ -1,6 +1,6 @@
 //! Deliveries of one channel that wait for the client's word, by delivery tag.
 
-use std::collections::BTreeMap;
+use machine::ring::Ring;
 
 use crate::queue::Receipt;
 
@@ -13,7 +13,7 @@ pub(super) struct UnknownTag(pub(super) u64);
 pub(super) struct Unacked {
     /// Tags of a channel start at 1 and are never used again.
     last_tag: u64,
-    waiting: BTreeMap<u64, Receipt>,
+    waiting: Ring<Receipt>,
 }
 
 impl Unacked {
@@ -44,21 +44,27 @@ impl Unacked {
         if tag == 0 && multiple {
             return Ok(self.take_all());
         }
-        let Some(&receipt) = self.waiting.get(&tag) else {
-            return Err(UnknownTag(tag));
-        };
+        let receipt = self.waiting.remove(tag).ok_or(UnknownTag(tag))?;
         if !multiple {
-            self.waiting.remove(&tag);
             return Ok(vec![(tag, receipt)]);
         }
-        let later = self.waiting.split_off(&(tag + 1));
-        let taken = std::mem::replace(&mut self.waiting, later);
-        Ok(taken.into_iter().collect())
+        let mut taken = self.take_below(tag);
+        taken.push((tag, receipt));
+        Ok(taken)
     }
 
     /// Everything, in the order of delivery.
     pub(super) fn take_all(&mut self) -> Vec<(u64, Receipt)> {
-        std::mem::take(&mut self.waiting).into_iter().collect()
+        self.take_below(u64::MAX)
+    }
+
+    fn take_below(&mut self, end: u64) -> Vec<(u64, Receipt)> {
+        let below = self.waiting.iter().take_while(|(tag, _)| *tag < end);
+        let taken: Vec<_> = below.map(|(tag, receipt)| (tag, *receipt)).collect();
+        for (tag, _) in &taken {
+            self.waiting.remove(*tag);
+        }
+        taken
     }
 
     /// Puts back what a rolled back transaction had taken.

@@ -9,7 +9,7 @@ mod outage;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -86,8 +86,8 @@ pub(crate) fn start(
 struct Driver {
     context: Context,
     image: Arc<Image>,
-    /// Boxed, for up to half of a table is empty.
-    queues: HashMap<QueueId, Box<Hosted>>,
+    /// Boxed, for up to half of a tree is empty.
+    queues: BTreeMap<QueueId, Box<Hosted>>,
     /// Next look at a queue's clock.
     timers: BTreeSet<(i64, QueueId)>,
     touched: BTreeSet<QueueId>,
@@ -111,7 +111,7 @@ impl Driver {
         Self {
             letters: Publisher::start(&context.links, metrics, settled),
             image: Arc::default(),
-            queues: HashMap::new(),
+            queues: BTreeMap::new(),
             timers: BTreeSet::new(),
             touched: BTreeSet::new(),
             shrinking: Vec::new(),
@@ -166,21 +166,27 @@ impl Driver {
 
     fn take(&mut self, batch: Batch, now_ms: i64) {
         let session = batch.session;
-        for request in batch.requests {
-            if !self.queues.contains_key(&request.queue) {
+        let mut requests = batch.requests.into_iter().peekable();
+        while let Some(id) = requests.peek().map(|request| request.queue) {
+            if !self.queues.contains_key(&id) {
                 // Declared a moment ago: the newest image has it, but for requests of a broker whose
                 // image is further than the one here.
                 let image = self.context.links.image();
                 self.follow(&image);
             }
-            let Some(queue) = self.queues.get_mut(&request.queue) else {
-                let deleted = self.image.has_declared(request.queue);
-                host::missing(session, &request.op, deleted, &mut self.outbox);
+            let run = std::iter::from_fn(|| requests.next_if(|request| request.queue == id));
+            let Some(queue) = self.queues.get_mut(&id) else {
+                let deleted = self.image.has_declared(id);
+                for request in run {
+                    host::missing(session, &request.op, deleted, &mut self.outbox);
+                }
                 continue;
             };
-            queue.take(session, request.op, now_ms, &self.context, &mut self.outbox);
-            queue.settle_effects(now_ms, &self.context, &mut self.outbox);
-            self.touched.insert(request.queue);
+            for request in run {
+                queue.take(session, request.op, now_ms, &self.context, &mut self.outbox);
+                queue.settle_effects(now_ms, &self.context, &mut self.outbox);
+            }
+            self.touched.insert(id);
         }
         drop(batch.permit);
     }
@@ -369,10 +375,9 @@ impl Driver {
     }
 
     fn close(&mut self) -> bool {
-        let queues: BTreeMap<QueueId, _> = self.queues.drain().collect();
         // Every one is closed, also after one that failed.
         let mut cleanly = true;
-        for queue in queues.into_values() {
+        for queue in std::mem::take(&mut self.queues).into_values() {
             cleanly &= queue.close(host::now_ms());
         }
         cleanly

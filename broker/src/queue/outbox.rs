@@ -1,6 +1,6 @@
 //! What a host has to say to sessions after one wake-up, gathered so that each session hears it at once.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use machine::queue::ConsumerKey;
 
@@ -10,7 +10,7 @@ use super::protocol::{Delivered, Reply, Response, SessionKey};
 /// Responses of one wake-up, by session, neighbours merged.
 #[derive(Default)]
 pub(crate) struct Outbox {
-    by_session: HashMap<SessionKey, Vec<Response>>,
+    by_session: BTreeMap<SessionKey, Vec<Response>>,
 }
 
 impl Outbox {
@@ -56,7 +56,10 @@ impl Outbox {
         self.push(session, Response::Called { call, reply });
     }
 
-    pub(crate) fn drain(&mut self) -> impl Iterator<Item = (SessionKey, Vec<Response>)> + '_ {
-        self.by_session.drain()
+    /// In the order of the sessions' keys, so that members of a shard answer alike.
+    pub(crate) fn drain(
+        &mut self,
+    ) -> impl ExactSizeIterator<Item = (SessionKey, Vec<Response>)> + use<> {
+        std::mem::take(&mut self.by_session).into_iter()
     }
 }

@@ -312,16 +312,13 @@ impl Session {
 
     /// Settles deliveries, in this order. A receipt that is no longer open is ignored.
     pub fn settle(&mut self, receipts: impl IntoIterator<Item = Receipt>, outcome: Outcome) {
-        let mut runs: Vec<(u32, Vec<u64>)> = Vec::new();
-        for receipt in receipts {
-            match runs.last_mut() {
-                Some((consumer, run)) if *consumer == receipt.consumer.0 => {
-                    run.push(receipt.position);
-                }
-                _ => runs.push((receipt.consumer.0, vec![receipt.position])),
+        let mut receipts = receipts.into_iter().peekable();
+        while let Some(first) = receipts.next() {
+            let mut positions = vec![first.position];
+            while let Some(next) = receipts.next_if(|next| next.consumer == first.consumer) {
+                positions.push(next.position);
             }
-        }
-        for (consumer, positions) in runs {
+            let consumer = first.consumer.0;
             let Some(queue) = self.shared.settled(consumer, &positions) else {
                 continue;
             };
@@ -506,7 +503,7 @@ impl Shared {
                 is_new |= from.is_some_and(|from| attached.is_served_by_another(from));
                 let admitted = from.is_none_or(|from| attached.admits(from));
                 if admitted {
-                    attached.held.extend(deliveries.iter().map(|d| d.position));
+                    attached.hold(deliveries.iter().map(|d| d.position));
                 }
                 admitted
             }
@@ -527,7 +524,7 @@ impl Shared {
                     && let Some(getter) = self.mailbox.getter(*call)
                     && let Some(attached) = consumers.get_mut(&getter)
                 {
-                    attached.held.insert(delivered.position);
+                    attached.hold([delivered.position]);
                 }
                 true
             }

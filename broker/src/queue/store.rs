@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use commitlog::{Log, Shutdown, SyncTask};
+use machine::ring::Ring;
 use model::Offset;
 use model::batch;
 
@@ -69,12 +70,12 @@ pub(crate) struct Store {
     next: u64,
     /// No message from here on has been handed out, in this life or an earlier one.
     delivered_to: u64,
-    memory: BTreeMap<u64, Kept>,
+    memory: Ring<Kept>,
     /// Bytes of those bodies, and what they take with all that is around them.
     cached_bytes: usize,
     memory_bytes: usize,
     /// Read back and not asked for yet, by place in the log.
-    ahead: BTreeMap<u64, Arc<Message>>,
+    ahead: Ring<Arc<Message>>,
     ahead_bytes: usize,
     /// Where in the log those are that were in memory only and had to leave it.
     moved: BTreeMap<u64, u64>,
@@ -100,10 +101,10 @@ impl Store {
             closed: true,
             next: 0,
             delivered_to: 0,
-            memory: BTreeMap::new(),
+            memory: Ring::default(),
             cached_bytes: 0,
             memory_bytes: 0,
-            ahead: BTreeMap::new(),
+            ahead: Ring::default(),
             ahead_bytes: 0,
             moved: BTreeMap::new(),
             unwritten: Vec::new(),
@@ -168,7 +169,7 @@ impl Store {
 
     /// The message at a position that is not settled. None: its body is lost.
     pub(crate) fn get(&mut self, position: u64) -> Result<Option<Arc<Message>>, Error> {
-        if let Some(kept) = self.memory.get(&position) {
+        if let Some(kept) = self.memory.get(position) {
             return Ok(Some(kept.message.clone()));
         }
         let at = self.place(position);
@@ -195,7 +196,7 @@ impl Store {
     }
 
     fn take_ahead(&mut self, at: u64) -> Option<Arc<Message>> {
-        let message = self.ahead.remove(&at)?;
+        let message = self.ahead.remove(at)?;
         self.ahead_bytes = self.ahead_bytes.saturating_sub(message.memory_bytes());
         Some(message)
     }
@@ -206,7 +207,7 @@ impl Store {
     }
 
     fn forget_ahead(&mut self) {
-        self.ahead.clear();
+        self.ahead = Ring::default();
         self.ahead_bytes = 0;
     }
 
@@ -227,7 +228,7 @@ impl Store {
                 for record in batch.records() {
                     let record = record?;
                     let at = position(record.offset);
-                    if at < from || self.memory.contains_key(&at) {
+                    if at < from || self.memory.get(at).is_some() {
                         continue;
                     }
                     if let Entry::Message(mut message) = Entry::parse(&record, &mut last)? {
@@ -243,7 +244,7 @@ impl Store {
 
     /// The message at `position` is done with.
     pub(crate) fn settle(&mut self, position: u64) {
-        if let Some(kept) = self.memory.remove(&position) {
+        if let Some(kept) = self.memory.remove(position) {
             self.uncount(&kept.message);
             if !kept.logged {
                 return;
@@ -272,10 +273,10 @@ impl Store {
     pub(crate) fn evict(&mut self, bytes: usize) -> usize {
         let before = self.held_bytes();
         self.forget_ahead();
-        while before - self.held_bytes() < bytes {
-            let Some((position, kept)) = self.memory.pop_last() else {
-                break;
-            };
+        while before - self.held_bytes() < bytes
+            && let Some(position) = self.memory.last()
+            && let Some(kept) = self.memory.remove(position)
+        {
             self.uncount(&kept.message);
             if !kept.logged {
                 let at = self.next;

@@ -16,7 +16,7 @@ pub struct Config {
     pub wal_waiting_bytes_max: usize,
     /// `millrace.raft.snapshot.log.bytes`: log of one group after which it is snapshotted.
     pub snapshot_log_bytes: usize,
-    /// `millrace.raft.pace.ms`: least time between two proposals of a busy group.
+    /// `millrace.raft.pace.ms`: how long a busy shard rests after an entry that is next to empty.
     pub pace: Duration,
     /// `millrace.raft.entry.commands`: commands gathered into one entry.
     pub entry_commands_max: usize,

@@ -1,7 +1,7 @@
 //! Turns waiting commands into entries: one entry in flight per group, the next gathers meanwhile.
 //!
-//! An idle group proposes at once. A busy one proposes no earlier than the pace after the last
-//! proposal, which halves the cost of a command for a little of its delay.
+//! An idle group proposes at once. A busy shard rests after a small entry ([`rest`]), which halves the cost of a
+//! command for a little of its delay.
 //!
 //! Nothing is proposed that the disk here has no room for, nor while too much waits to be written: the
 //! other members would commit it, and what this one still has to write would grow without bound.
@@ -29,6 +29,9 @@ const NEW_LEADER_PATIENCE: Duration = Duration::from_millis(500);
 /// Voters that did not answer in this time are asked again, the first time and at most.
 const ASK_AGAIN: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(160));
 
+/// An entry of this size is worth its syncs and round trips.
+const WORTH_BYTES: u32 = 16 << 10;
+
 type Reply = oneshot::Sender<Result<Bytes, ProposeError>>;
 
 /// What a proposer stands on.
@@ -48,7 +51,7 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         wal,
         config,
     } = parts;
-    let mut last: Option<Instant> = None;
+    let mut next_at = Instant::now();
     let mut clock_ms = 0;
     // A command that did not fit into the last entry.
     let mut held: Option<Proposal> = None;
@@ -59,11 +62,13 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         }) else {
             return;
         };
-        if let Some(last) = last {
-            sleep_until(last + config.pace).await;
+        // A timer would end with the next millisecond at the earliest.
+        if Instant::now() < next_at {
+            sleep_until(next_at).await;
         }
-        last = Some(Instant::now());
         let (commands, replies) = gather(first, &mut waiting, &mut held, &config);
+        let bytes = commands.iter().map(Bytes::len).sum();
+        next_at = Instant::now() + rest(group, bytes, config.pace);
         if !wal.admits(group).await {
             answer(Err(ProposeError::NoRoom), replies);
             continue;
@@ -73,6 +78,16 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         let outcome = write(&raft, payload).await;
         answer(outcome, replies);
     }
+}
+
+/// How long after an entry of so many bytes the next is proposed. Whoever changes the metadata waits for one change
+/// before it asks for the next: resting would gather nothing.
+fn rest(group: GroupId, bytes: usize, pace: Duration) -> Duration {
+    if group == GroupId::METADATA {
+        return Duration::ZERO;
+    }
+    let lacking = WORTH_BYTES.saturating_sub(u32::try_from(bytes).unwrap_or(u32::MAX));
+    pace * lacking / WORTH_BYTES
 }
 
 fn gather(
@@ -162,5 +177,18 @@ fn answer(outcome: Result<Replies, ProposeError>, replies: Vec<Reply>) {
                 let _gone = reply.send(Err(error.clone()));
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shard_rests_the_less_the_more_it_has_carried_and_the_metadata_never() {
+        let pace = Duration::from_millis(2);
+        let rests = [0, 8 << 10, 16 << 10, usize::MAX].map(|bytes| rest(GroupId(1), bytes, pace));
+        assert_eq!(rests, [pace, pace / 2, Duration::ZERO, Duration::ZERO]);
+        assert_eq!(rest(GroupId::METADATA, 0, pace), Duration::ZERO);
     }
 }

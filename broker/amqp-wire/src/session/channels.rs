@@ -12,7 +12,7 @@ impl Session {
         let number = frame.channel;
         match frame.kind {
             Kind::Method => {
-                let channel = self.channels.get(&number);
+                let channel = self.channel(number);
                 let closing = channel.is_some_and(|channel| !channel.hears());
                 channel.map_or(Ok(()), Channel::expect_method)?;
                 let method = match Method::parse(frame.payload) {
@@ -135,7 +135,7 @@ impl Session {
             );
             return Err(Exception::new(ReplyCode::NotAllowed, text));
         }
-        self.channels.insert(number, Channel::default());
+        self.channels.insert(number, Box::default());
         method::write(
             &mut self.output,
             number,

@@ -44,7 +44,7 @@ impl Session {
 
     /// Answers [`Event::ChannelClose`]: the number is free again.
     pub fn close_channel_ok(&mut self, channel: u16) {
-        if self.channels.get(&channel).is_some_and(Channel::is_leaving) {
+        if self.channel(channel).is_some_and(Channel::is_leaving) {
             self.send(channel, &method::channel::CloseOk {});
             self.channels.remove(&channel);
         }

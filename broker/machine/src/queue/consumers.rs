@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::ready::{Message, NEVER};
 use super::{Attach, ConsumerKey};
+use crate::ring::Ring;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Consumers {
@@ -31,7 +32,7 @@ pub(super) struct Consumer {
     pub(super) state: State,
     pub(super) order: u64,
     /// Deliveries not settled, by position.
-    pub(super) taken: BTreeMap<u64, Taken>,
+    pub(super) taken: Ring<Taken>,
     pub(super) unwritten: u32,
     /// Sizes of those, in order, where a window in bytes is set beside one in deliveries.
     unwritten_sizes: VecDeque<u32>,
@@ -65,7 +66,7 @@ impl Consumer {
             attach,
             state: State::Consuming,
             order: 0,
-            taken: BTreeMap::new(),
+            taken: Ring::default(),
             unwritten: 0,
             unwritten_sizes: VecDeque::new(),
             window_used: 0,
@@ -150,7 +151,7 @@ impl Consumers {
 
     pub(super) fn positions(&self) -> impl Iterator<Item = u64> + '_ {
         let consumers = self.by_key.values();
-        consumers.flat_map(|consumer| consumer.taken.keys().copied())
+        consumers.flat_map(|consumer| consumer.taken.numbers())
     }
 
     /// When the oldest message that is held came in. Positions ascend with time.
@@ -159,8 +160,8 @@ impl Consumers {
             return None;
         }
         let consumers = self.by_key.values();
-        let oldest = consumers.filter_map(|consumer| consumer.taken.first_key_value());
-        oldest.map(|(_, taken)| taken.message.enqueued_ms).min()
+        let oldest = consumers.filter_map(|consumer| consumer.taken.values().next());
+        oldest.map(|taken| taken.message.enqueued_ms).min()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&Consumer, bool)> {
@@ -237,7 +238,7 @@ impl Consumers {
             return (was_active, Vec::new());
         };
         self.taken -= consumer.taken.len() as u64;
-        (was_active, consumer.taken.into_values().collect())
+        (was_active, consumer.taken.values().copied().collect())
     }
 
     /// Whose turn it is; taking a message for it is the caller's next step.
@@ -271,7 +272,7 @@ impl Consumers {
 
     pub(super) fn release(&mut self, key: ConsumerKey, position: u64) -> Option<Message> {
         let consumer = self.by_key.get_mut(&key)?;
-        let taken = consumer.taken.remove(&position)?;
+        let taken = consumer.taken.remove(position)?;
         consumer.count_released(taken.message.size);
         self.taken -= 1;
         Some(taken.message)
@@ -296,17 +297,16 @@ impl Consumers {
             return Vec::new();
         };
         let held: BTreeSet<u64> = held.iter().copied().collect();
-        let (kept, lost) = std::mem::take(&mut consumer.taken)
-            .into_iter()
-            .partition(|(position, _)| held.contains(position));
-        consumer.taken = kept;
-        let lost: BTreeMap<u64, Taken> = lost;
-        for taken in lost.values() {
+        let lost = consumer.taken.values().copied();
+        let lost = lost.filter(|taken| !held.contains(&taken.message.position));
+        let lost: Vec<Taken> = lost.collect();
+        for taken in &lost {
+            consumer.taken.remove(taken.message.position);
             consumer.count_released(taken.message.size);
         }
         consumer.forget_unwritten();
         self.taken -= lost.len() as u64;
-        lost.into_values().collect()
+        lost
     }
 
     /// Nobody has asked before how long consumers keep what they hold that say nothing of it themselves.
@@ -337,7 +337,7 @@ impl Consumers {
                 continue;
             }
             for taken in &late {
-                consumer.taken.remove(&taken.message.position);
+                consumer.taken.remove(taken.message.position);
                 consumer.count_released(taken.message.size);
             }
             self.taken -= late.len() as u64;

@@ -259,7 +259,7 @@ impl Connection {
             }
             let seq = transaction.number();
             let (session, id) = (&mut self.session, channel.id);
-            let (queues, later) = (&publish.routed, publish.later.as_ref());
+            let (queues, later) = (&publish.to.queues, publish.to.later.as_ref());
             session.publish_also_later(id, Some(seq), queues, later, publish.message);
         }
         if let Some(committed) = transaction.end_if_done() {
@@ -294,15 +294,8 @@ impl Connection {
             Mode::Plain => None,
             Mode::Confirm(confirms) => Some(confirms.number()),
             Mode::Transaction(transaction) => {
-                let publish = transaction::Publish {
-                    routed: routed.queues,
-                    later: routed.later,
-                    replies: routed.replies,
-                    message: routed.message,
-                    returned: routed.returned,
-                };
                 let max = self.client.front.config.transaction_bytes_max;
-                return Ok(transaction.publish(publish, max)?);
+                return Ok(transaction.publish(routed, max)?);
             }
         };
         if let Some((returned, content)) = routed.returned {
@@ -315,7 +308,7 @@ impl Connection {
             replies.publish(&self.client.vhost, token, &routed.message);
         }
         let (session, id) = (&mut self.session, channel.id);
-        let (queues, later) = (&routed.queues, routed.later.as_ref());
+        let (queues, later) = (&routed.to.queues, routed.to.later.as_ref());
         session.publish_also_later(id, seq, queues, later, routed.message);
         Ok(())
     }

@@ -11,6 +11,9 @@ use crate::amqp::reply_code::Error;
 use crate::amqp::transaction::{self, Committed};
 use crate::queue::{self, ChannelId, Confirm, Consumer, Delivery};
 
+/// About what the frames of a delivery take beside its message.
+const FRAMES_BYTES: usize = 128;
+
 pub(super) enum Pending {
     Confirmed(ChannelId, Vec<Confirm>),
     Delivery(ChannelId, Consumer, Delivery),
@@ -36,6 +39,10 @@ impl Connection {
                     consumer,
                     deliveries,
                 } => {
+                    // Growing step by step, the output would be copied as often.
+                    let framed = |delivery: &Delivery| delivery.message.size() + FRAMES_BYTES;
+                    let bytes: usize = deliveries.iter().map(framed).sum();
+                    self.wire.output().reserve(bytes.min(OUTPUT_BYTES_MAX));
                     let deliveries = deliveries.into_iter();
                     self.pending.extend(
                         deliveries.map(|delivery| Pending::Delivery(channel, consumer, delivery)),

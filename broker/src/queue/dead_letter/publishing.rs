@@ -7,6 +7,7 @@ use std::time::Duration;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::policy::PARKED_FROM;
+use machine::ring::Ring;
 use machine::routing::{self, Routed};
 use machine::value::{Table, Value};
 use tokio::sync::mpsc;
@@ -35,7 +36,7 @@ pub(super) struct Task {
     channel: ChannelId,
     routes: routing::Cache,
     /// Published and not confirmed, by sequence number.
-    open: BTreeMap<u64, Box<Dead>>,
+    open: Ring<Box<Dead>>,
     last: u64,
     /// Refused ones, in the order in which they are due.
     again: VecDeque<(Instant, Box<Dead>)>,
@@ -53,7 +54,7 @@ impl Task {
             session,
             events,
             routes: routing::Cache::default(),
-            open: BTreeMap::new(),
+            open: Ring::default(),
             last: 0,
             again: VecDeque::new(),
             done: Vec::new(),
@@ -75,7 +76,7 @@ impl Task {
                         match input {
                             Input::Dead(dead) => self.publish(dead).await,
                             Input::Forget => {
-                                self.open.clear();
+                                self.open = Ring::default();
                                 self.again.clear();
                                 self.done.clear();
                             }
@@ -139,7 +140,7 @@ impl Task {
                 continue;
             };
             for confirm in confirms {
-                let Some(dead) = self.open.remove(&confirm.seq) else {
+                let Some(dead) = self.open.remove(confirm.seq) else {
                     continue;
                 };
                 if !confirm.ack {

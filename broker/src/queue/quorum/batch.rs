@@ -1,6 +1,5 @@
 //! What the sessions of one broker ask of the queues of a shard.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 
@@ -50,7 +49,7 @@ impl Shard {
             }
         }
         let mut reply = BytesMut::new();
-        let answers: BTreeMap<SessionKey, Vec<Response>> = answers.drain().collect();
+        let answers = answers.drain();
         codec::put_uint(&mut reply, answers.len() as u64);
         for (session, responses) in answers {
             codec::put_session(&mut reply, session);

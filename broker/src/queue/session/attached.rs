@@ -1,9 +1,10 @@
 //! A consumer as its session knows it: what it holds, and from whom it may get more.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use machine::metadata::image::{Queue, QueueKind};
+use machine::ring::Ring;
 use model::BrokerId;
 
 use super::ChannelId;
@@ -16,7 +17,7 @@ pub(super) struct Attached {
     pub(super) resume: Resume,
     pub(super) cancelled: bool,
     /// Positions delivered and not settled.
-    pub(super) held: BTreeSet<u64>,
+    held: Ring<()>,
     /// Settled ones of which the shard does not know yet, in order: it must not take them for lost.
     settling: VecDeque<u64>,
     host: Host,
@@ -45,7 +46,7 @@ impl Attached {
             queue,
             resume,
             cancelled: false,
-            held: BTreeSet::new(),
+            held: Ring::default(),
             settling: VecDeque::new(),
             host: if moves && fenced {
                 Host::First
@@ -60,9 +61,14 @@ impl Attached {
         self.cancelled && self.held.is_empty()
     }
 
+    pub(super) fn hold(&mut self, positions: impl IntoIterator<Item = u64>) {
+        let positions = positions.into_iter();
+        self.held.extend(positions.map(|position| (position, ())));
+    }
+
     pub(super) fn settle(&mut self, positions: &[u64]) {
         for position in positions {
-            self.held.remove(position);
+            self.held.remove(*position);
         }
         // Others are lost with the way to their host, and settled by nobody then.
         if matches!(self.queue.kind, QueueKind::Quorum { .. }) {
@@ -85,8 +91,8 @@ impl Attached {
             self.resume.token = self.resume.token.wrapping_add(1).max(1);
             self.host = Host::Nobody;
         }
-        let held = self.held.iter().chain(&self.settling);
-        Op::Resume(self.resume, held.copied().collect())
+        let held = self.held.numbers().chain(self.settling.iter().copied());
+        Op::Resume(self.resume, held.collect())
     }
 
     pub(super) fn resumed(&mut self, token: u32, by: BrokerId) {
@@ -144,7 +150,7 @@ mod tests {
     #[test]
     fn what_is_acknowledged_and_not_known_to_the_shard_is_not_lost() {
         let mut attached = attached();
-        attached.held.extend([1, 2, 3]);
+        attached.hold([1, 2, 3]);
         attached.settle(&[2, 1]);
         let held = |op| match op {
             Op::Resume(_, held) => held,

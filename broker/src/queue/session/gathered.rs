@@ -11,14 +11,14 @@ pub(super) struct Gathered {
 }
 
 impl Gathered {
-    /// Acknowledgements that a consumer sends one by one become one request: the queue then looks once for what to
-    /// deliver next, and a shard replicates a list of numbers.
+    /// Acknowledgements, or rejections, that a consumer sends one by one become one request: the queue then looks once
+    /// for what to deliver next, and a shard replicates a list of numbers.
     pub(super) fn push(&mut self, mut request: Request, bytes: usize) {
         self.bytes += bytes;
         if let Some(last) = self.requests.last_mut()
-            && let Some((consumer, positions)) = acknowledged(last)
-            && let Some((next, more)) = acknowledged(&mut request)
-            && consumer == next
+            && let Some((how, positions)) = given_up(last)
+            && let Some((next, more)) = given_up(&mut request)
+            && how == next
         {
             positions.append(more);
         } else {
@@ -27,14 +27,15 @@ impl Gathered {
     }
 }
 
-/// By whom, and what. A consumer has one queue.
-fn acknowledged(request: &mut Request) -> Option<(u32, &mut Vec<u64>)> {
+/// By whom and how, and what. A consumer has one queue. What goes back to it is left alone: it may be delivered again
+/// before the next one does.
+fn given_up(request: &mut Request) -> Option<((u32, Outcome), &mut Vec<u64>)> {
     match &mut request.op {
         Op::Settle {
             consumer,
             positions,
-            outcome: Outcome::Ack,
-        } => Some((*consumer, positions)),
+            outcome: outcome @ (Outcome::Ack | Outcome::Reject),
+        } => Some(((*consumer, *outcome), positions)),
         _ => None,
     }
 }
@@ -54,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn only_acknowledgements_of_one_consumer_in_a_row_are_joined() {
+    fn only_what_one_consumer_gives_up_alike_in_a_row_is_joined() {
         let mut gathered = Gathered {
             host: Host::Driver(0),
             requests: vec![settle(1, &[1], Outcome::Ack)],
@@ -63,7 +64,9 @@ mod tests {
         let apart = [
             settle(2, &[3], Outcome::Ack),
             settle(2, &[4], Outcome::Requeue),
-            settle(2, &[5], Outcome::Ack),
+            settle(2, &[5], Outcome::Requeue),
+            settle(2, &[6], Outcome::Ack),
+            settle(2, &[7], Outcome::Reject),
         ];
         gathered.push(settle(1, &[2], Outcome::Ack), 0);
         for request in apart.clone() {

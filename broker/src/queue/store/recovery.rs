@@ -120,7 +120,7 @@ impl Store {
             Entry::Closed { .. } => {}
         })?;
         for at in needed {
-            if let Some(kept) = self.memory.get(&at).filter(|kept| kept.logged) {
+            if let Some(kept) = self.memory.get(at).filter(|kept| kept.logged) {
                 again
                     .entry(at)
                     .or_insert_with(|| (now_ms, kept.message.clone()));
