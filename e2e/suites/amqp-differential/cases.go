@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -18,6 +19,13 @@ type Case struct {
 	// File and title: "codes/unknown tag".
 	Name  string
 	Steps []*Step
+}
+
+func (c *Case) uses(verb string) bool {
+	return slices.ContainsFunc(c.Steps, func(s *Step) bool {
+		d, err := parseStep(s.Text)
+		return err == nil && d.verb == verb
+	})
 }
 
 // line is a step, or something to be written as it was.

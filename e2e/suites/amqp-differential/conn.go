@@ -2,11 +2,13 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 )
 
@@ -89,33 +91,43 @@ func (c *Conn) read() incoming {
 	return f
 }
 
-// login is what an ordinary client says to start and to tune.
-var login = [][]string{
-	{`connection.start-ok mechanism=PLAIN response="\x00guest\x00guest" locale=en_US client-properties={capabilities={` +
-		`publisher_confirms=true exchange_exchange_bindings=true basic.nack=true consumer_cancel_notify=true connection.blocked=true ` +
-		`authentication_failure_close=true}}`},
-	{fmt.Sprintf("connection.tune-ok channel-max=2047 frame-max=%d", frameMax), "connection.open virtual-host=/"},
-	nil,
+// A Login is a user, whose password is its name, and a virtual host. Without them it is guest, and /.
+type Login struct{ user, vhost string }
+
+// steps is what an ordinary client says after each stage.
+func (l Login) steps() [][]string {
+	user := cmp.Or(l.user, "guest")
+	return [][]string{
+		{fmt.Sprintf("connection.start-ok mechanism=PLAIN response=%q locale=en_US ", "\x00"+user+"\x00"+user) +
+			`client-properties={capabilities={publisher_confirms=true exchange_exchange_bindings=true basic.nack=true ` +
+			`consumer_cancel_notify=true connection.blocked=true authentication_failure_close=true}}`},
+		{fmt.Sprintf("connection.tune-ok channel-max=2047 frame-max=%d", frameMax), "connection.open virtual-host=" + cmp.Or(l.vhost, "/")},
+		nil,
+	}
 }
 
 // stages of the handshake, by what has come when each is over.
 var stages = []string{"start", "tune", "open"}
 
 // shakeHands goes through the handshake until a stage is over; nobody else reads meanwhile.
-func (c *Conn) shakeHands(until string) error {
+func (c *Conn) shakeHands(until string, login Login) error {
 	c.SetDeadline(time.Now().Add(20 * time.Second))
 	defer c.SetDeadline(time.Time{})
 	if _, err := c.Write([]byte("AMQP\x00\x00\x09\x01")); err != nil {
 		return err
 	}
 	for i, stage := range stages {
-		if f := c.read(); f.err != nil || f.kind != 1 {
+		f := c.read()
+		if f.err != nil || f.kind != 1 {
 			return fmt.Errorf("no %s in the handshake: %v %q", stage, f.err, f.payload)
+		}
+		if text, _ := showMethod(f.payload, func(s string) string { return s }); strings.HasPrefix(text, "connection.close") {
+			return errors.New(text)
 		}
 		if stage == until {
 			return nil
 		}
-		for _, text := range login[i] {
+		for _, text := range login.steps()[i] {
 			step, err := parseStep(text)
 			if err != nil {
 				return err

@@ -57,6 +57,17 @@ func TestCasesAreWrittenAsTheyWereRead(t *testing.T) {
 	}
 }
 
+func TestACaseThatChangesTheWholeBrokerIsPlayedAloneAndSlowOnesFirst(t *testing.T) {
+	file, err := parseFile("x.txt", "== alarm\nctl status\n== quick\ndrop\n== slow\nb: await 100\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	alarm, quick, slow := file.Cases[0], file.Cases[1], file.Cases[2]
+	if got := rounds(file.Cases); !slices.EqualFunc(got, [][]*Case{{slow, quick}, {alarm}}, slices.Equal) {
+		t.Error(got)
+	}
+}
+
 func TestWhatWasSeenHasOneOrder(t *testing.T) {
 	seen := []sight{
 		{conn: "a", channel: 0, text: "connection.close"},

@@ -17,19 +17,22 @@ import (
 const casesAtOnce = 24
 
 func main() {
-	address := flag.String("address", "", "host:port of the broker")
+	var broker Broker
+	flag.StringVar(&broker.address, "address", "", "host:port of the broker")
+	flag.StringVar(&broker.management, "management", "", "URL of its management API")
+	flag.StringVar(&broker.ctl, "ctl", "", "path of its rabbitmqctl")
 	dir := flag.String("cases", "cases", "folder of the cases")
 	knownFile := flag.String("known", "known", "list of known differences")
 	only := flag.String("only", "", "pattern of the cases to run; without it all of them")
 	learn := flag.Bool("learn", false, "write the broker's answers into the cases")
 	flag.Parse()
-	if err := run(*address, *dir, *knownFile, *only, *learn); err != nil {
+	if err := run(broker, *dir, *knownFile, *only, *learn); err != nil {
 		fmt.Fprintln(os.Stderr, "amqp-differential:", err)
 		os.Exit(1)
 	}
 }
 
-func run(address, dir, knownFile, only string, learn bool) error {
+func run(broker Broker, dir, knownFile, only string, learn bool) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -53,7 +56,10 @@ func run(address, dir, knownFile, only string, learn bool) error {
 	if len(chosen) == 0 {
 		return fmt.Errorf("no case matches %q", only)
 	}
-	found := playAll(chosen, address, learn)
+	var found []Difference
+	for _, round := range rounds(chosen) {
+		found = append(found, playAll(round, broker, learn)...)
+	}
 	if learn {
 		for _, file := range files {
 			if err := os.WriteFile(file.path, []byte(file.String()), 0o644); err != nil {
@@ -90,9 +96,27 @@ func report(found []Difference, chosen []*Case, known KnownList) error {
 	return nil
 }
 
+// rounds says which cases are played together. Those that wait for a timeout begin first, so that the others fill their time;
+// what ctl changes holds for the whole broker, so each of those has it to itself.
+func rounds(cases []*Case) [][]*Case {
+	var slow, quick []*Case
+	var alone [][]*Case
+	for _, c := range cases {
+		switch {
+		case c.uses("ctl"):
+			alone = append(alone, []*Case{c})
+		case c.uses("await"):
+			slow = append(slow, c)
+		default:
+			quick = append(quick, c)
+		}
+	}
+	return append([][]*Case{append(slow, quick...)}, alone...)
+}
+
 // playAll plays the cases side by side and returns where the answers are not those that were known. To learn is to keep
 // what came.
-func playAll(cases []*Case, address string, learn bool) []Difference {
+func playAll(cases []*Case, broker Broker, learn bool) []Difference {
 	var (
 		mutex sync.Mutex
 		found []Difference
@@ -105,7 +129,7 @@ func playAll(cases []*Case, address string, learn bool) []Difference {
 		go func() {
 			defer wait.Done()
 			defer func() { <-slots }()
-			play := newPlay(address, learn)
+			play := newPlay(broker, learn)
 			defer play.end()
 			for _, step := range c.Steps {
 				got := play.do(*step)

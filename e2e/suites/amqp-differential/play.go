@@ -26,21 +26,23 @@ const (
 
 // A Play is one case with one broker.
 type Play struct {
-	address string
-	names   Names
-	conns   map[string]*Conn
+	broker Broker
+	names  Names
+	conns  map[string]*Conn
 	// Connections that the case makes itself are not made anew.
 	byHand map[string]bool
+	// Who a connection logs in as, where that is not guest.
+	logins map[string]Login
 	frames chan incoming
 	seen   []sight
 	// The answers are to be learnt, not compared.
 	learns bool
 }
 
-func newPlay(address string, learns bool) *Play {
+func newPlay(broker Broker, learns bool) *Play {
 	return &Play{
-		address: address, learns: learns, conns: map[string]*Conn{}, byHand: map[string]bool{}, frames: make(chan incoming, 1<<16),
-		names: Names{prefix: fmt.Sprintf("c%06x-", rand.IntN(1<<24))},
+		broker: broker, learns: learns, conns: map[string]*Conn{}, byHand: map[string]bool{}, frames: make(chan incoming, 1<<16),
+		logins: map[string]Login{}, names: Names{prefix: fmt.Sprintf("c%06x-", rand.IntN(1<<24))},
 	}
 }
 
@@ -68,7 +70,7 @@ func (p *Play) once(step Step) []string {
 		err = p.act(d, step.Answers)
 	}
 	if err != nil {
-		p.note(d, "failed: "+err.Error())
+		p.note(d, "failed: "+p.names.inCase(err.Error()))
 	}
 	return p.gather(d, step.Answers)
 }
@@ -128,15 +130,22 @@ func (p *Play) note(d *doing, text string) {
 // === what a client does ===
 
 func (p *Play) act(d *doing, want []string) error {
-	if d.verb == "connect" {
+	switch d.verb {
+	case "connect":
 		p.byHand[d.conn] = true
 		return p.connect(d.conn, d.word(0))
-	}
-	if d.verb == "wait" {
-		for end := time.Now().Add(d.duration()); time.Until(end) > 0; {
+	case "as":
+		p.logins[d.conn] = Login{user: d.word(0), vhost: d.word(1)}
+		return nil
+	case "wait", "await":
+		for end := time.Now().Add(d.duration()); time.Until(end) > 0 && (d.verb == "wait" || len(p.seen) == 0); {
 			p.receive(time.Until(end))
 		}
 		return nil
+	case "api":
+		return p.broker.call(d)
+	case "ctl":
+		return p.broker.control(d)
 	}
 	if p.conns[d.conn] == nil {
 		if p.byHand[d.conn] {
@@ -172,12 +181,12 @@ func (p *Play) act(d *doing, want []string) error {
 
 // connect makes a connection, and goes through the handshake as far as that stage, if any.
 func (p *Play) connect(letter, stage string) error {
-	c, err := dial(p.address, letter)
+	c, err := dial(p.broker.address, letter)
 	if err != nil {
 		return err
 	}
 	if stage != "" {
-		if err := c.shakeHands(stage); err != nil {
+		if err := c.shakeHands(stage, p.logins[letter]); err != nil {
 			c.Close()
 			return err
 		}

@@ -32,7 +32,10 @@ type doing struct {
 var stepForm = regexp.MustCompile(`^(?:([a-z]?)(\d*): )?(?:(\d+) times )?(\S+)(.*)$`)
 
 // words that are no methods, and how many words they need at least.
-var verbs = map[string]int{"connect": 0, "drop": 0, "manual": 0, "wait": 1, "take": 1, "bytes": 1, "frame": 2, "alone": 1, "header": 0}
+var verbs = map[string]int{
+	"connect": 0, "as": 1, "drop": 0, "manual": 0, "wait": 1, "await": 1, "take": 1, "bytes": 1, "frame": 2, "alone": 1, "header": 0,
+	"api": 2, "ctl": 1,
+}
 
 func parseStep(text string) (*doing, error) {
 	m := stepForm.FindStringSubmatch(text)
