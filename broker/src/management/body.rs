@@ -159,12 +159,20 @@ impl Body {
         number.map(Some).ok_or_else(wrong)
     }
 
-    /// Arguments or headers. Some clients write an empty list for none.
+    /// Arguments or headers. Some clients write an empty list for none, and `rabbitmqctl export_definitions` of 4.0 a
+    /// list of pairs for the definition of an operator's policy.
     pub(super) fn table(&self, name: &str) -> Result<Table, Failure> {
         let wrong = || Failure::bad_request(json!(["not_a_table", name]));
         match self.get(name) {
             None | Some(Value::Null) => Ok(Table::new()),
-            Some(Value::Array(items)) if items.is_empty() => Ok(Table::new()),
+            Some(Value::Array(items)) => {
+                let pair = |item: &Value| match item.as_array()?.as_slice() {
+                    [Value::String(name), value] => Some((name.clone(), value.clone())),
+                    _ => None,
+                };
+                let map: Option<Map<String, Value>> = items.iter().map(pair).collect();
+                map.as_ref().and_then(arguments::table).ok_or_else(wrong)
+            }
             Some(Value::Object(map)) => arguments::table(map).ok_or_else(wrong),
             Some(_) => Err(wrong()),
         }
