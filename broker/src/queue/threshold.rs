@@ -10,6 +10,9 @@ use super::budget::available;
 /// scripts expect that of any tiny bound; here only messages count.
 const MEMORY_BYTES_MIN: usize = 1 << 20;
 
+/// So does a part of the memory below this, however many bytes that is on a large machine.
+const MEMORY_PART_MIN: f64 = 0.001;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Threshold {
     Bytes(u64),
@@ -35,7 +38,9 @@ impl Queues {
     /// Takes the place of `millrace.queue.memory.bytes`.
     pub fn set_memory_max(&self, threshold: Threshold) {
         let bytes = usize::try_from(threshold.bytes()).unwrap_or(usize::MAX);
-        let bytes = if bytes < MEMORY_BYTES_MIN { 0 } else { bytes };
+        let tiny = bytes < MEMORY_BYTES_MIN
+            || matches!(threshold, Threshold::OfMemory(part) if part < MEMORY_PART_MIN);
+        let bytes = if tiny { 0 } else { bytes };
         tracing::info!(bytes, "the bound of memory for queues is changed");
         self.links.budget().set_bytes_max(bytes);
     }

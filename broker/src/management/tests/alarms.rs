@@ -10,7 +10,7 @@ async fn a_threshold_blocks_publishers_until_it_is_moved_back() {
     let cases = [
         (
             "memory",
-            json!({ "of_memory": 1e-6 }),
+            json!({ "of_memory": 0.0009 }),
             json!({ "of_memory": 0.4 }),
         ),
         ("disk", json!({ "bytes": i64::MAX }), json!({ "bytes": 1 })),
