@@ -2,8 +2,9 @@
 //!
 //! An argument of a declaration wins over a policy, but where the two bound something the stricter one does;
 //! an operator's policy bounds both (RabbitMQ: `rabbit_policy`, `rabbit_policy_merge_strategy`,
-//! `rabbit_queue_type_util:args_policy_lookup`). A policy that holds for queues of several types may have
-//! arguments that one of them does not know: those mean nothing to it.
+//! `rabbit_queue_type_util:args_policy_lookup`). Of a stream the policies win, stricter or not
+//! (`rabbit_stream_queue`). A policy that holds for queues of several types may have arguments that one of them
+//! does not know: those mean nothing to it.
 
 mod definition;
 #[cfg(test)]

@@ -1,12 +1,13 @@
 //! RabbitMQ's management API on several brokers: each answers for all of them.
 
 use std::io::Write as _;
+use std::time::Duration;
 
 use amqp_wire::method::{Method as AmqpMethod, connection};
 use machine::metadata::image::{Image, Listener};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::timeout;
+use tokio::time::{interval, timeout};
 
 use crate::amqp_client::Client;
 use crate::cluster::{Cluster, LONG};
@@ -126,6 +127,27 @@ async fn any_broker_shows_what_streams_hold_and_who_reads_them() {
         }
         assert_eq!(shown["consumer_details"][0]["consumer_tag"], "c");
     }
+}
+
+#[tokio::test]
+async fn a_policy_has_the_old_messages_of_a_stream_deleted() {
+    let settings = [GUEST, "log.retention.check.interval.ms=50"];
+    let cluster = Cluster::start_with(1, &[], &settings).await;
+    let stream = json!({ "durable": true, "arguments": { "x-queue-type": "stream" } });
+    ask(&cluster, 0, "PUT /queues/%2F/events", stream).await;
+    publish(&cluster, 0, "events").await;
+    let shown = || ask(&cluster, 0, "GET /queues/%2F/events", Value::Null);
+    assert_eq!(shown().await["messages"], 1);
+    let policy = json!({ "pattern": "^events$", "definition": { "max-age": "1s" } });
+    ask(&cluster, 0, "PUT /policies/%2F/brief", policy).await;
+    // Nothing tells of what retention deletes.
+    let mut looks = interval(Duration::from_millis(50));
+    let emptied = async {
+        while shown().await["messages"] != 0 {
+            looks.tick().await;
+        }
+    };
+    timeout(LONG, emptied).await.unwrap();
 }
 
 #[tokio::test]

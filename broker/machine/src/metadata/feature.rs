@@ -13,6 +13,7 @@
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
 //! Level 5 has shards whose members change, and queues that are placed by `x-queue-leader-locator`, are deleted by
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
+//! From level 7 on policies bound streams.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -21,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
-use super::topology::{SOURCE_TOPIC, retention};
+use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
 
 /// What clients call the level (KIP-584).
 pub const NAME: &str = "millrace.version";
@@ -35,7 +36,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 6 };
+    pub const BUILD: Self = Self { min: 1, max: 7 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
@@ -161,6 +162,8 @@ pub(super) fn finalize(
     if image.registrations() != registrations {
         return Err(Refusal::StaleBrokerEpoch);
     }
-    image.level = image.level.max(Level(level));
+    let before = image.level;
+    image.level = before.max(Level(level));
+    stream_bounds::level_raised(image, before);
     Ok(Reply::Done)
 }

@@ -2,7 +2,7 @@
 //! while they are in use. RabbitMQ's rules (`rabbit_policy`, `rabbit_policies`).
 //!
 //! Here they are kept; which one holds for a queue, and what it makes of the queue's own arguments, is for
-//! [`crate::policy`]: no rule of the metadata depends on it.
+//! [`crate::policy`]. The bounds of streams depend on that, so for them it changes only with a level.
 
 use std::sync::Arc;
 
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Refusal, Reply};
 use super::image::{Image, Vhost};
+use super::topology::stream_bounds;
 use crate::value::Table;
 
 /// Policies of one virtual host, by name.
@@ -69,10 +70,10 @@ pub(super) fn set(
     author: Author,
     policy: Policy,
 ) -> Result<Reply, Refusal> {
-    let vhost = vhost_mut(image, vhost)?;
-    let policies = vhost.policies_mut(author);
-    policies.insert(Arc::clone(&policy.name), Arc::new(policy));
-    Ok(Reply::Done)
+    change(image, vhost, author, |policies| {
+        policies.insert(Arc::clone(&policy.name), Arc::new(policy));
+        Ok(())
+    })
 }
 
 /// # Errors
@@ -83,15 +84,22 @@ pub(super) fn clear(
     author: Author,
     name: &str,
 ) -> Result<Reply, Refusal> {
-    let vhost = vhost_mut(image, vhost)?;
-    match vhost.policies_mut(author).remove(name) {
-        Some(_) => Ok(Reply::Done),
-        None => Err(Refusal::NotFound(name.into())),
-    }
+    change(image, vhost, author, |policies| {
+        let removed = policies.remove(name).map(drop);
+        removed.ok_or_else(|| Refusal::NotFound(name.into()))
+    })
 }
 
-fn vhost_mut<'a>(image: &'a mut Image, name: &str) -> Result<&'a mut Vhost, Refusal> {
+fn change(
+    image: &mut Image,
+    name: &str,
+    author: Author,
+    edit: impl FnOnce(&mut Policies) -> Result<(), Refusal>,
+) -> Result<Reply, Refusal> {
     let vhost = image.vhosts.get_mut(name);
     let vhost = vhost.ok_or_else(|| Refusal::NotFound(name.into()))?;
-    Ok(Arc::make_mut(vhost))
+    let before = Arc::clone(vhost);
+    edit(Arc::make_mut(vhost).policies_mut(author))?;
+    stream_bounds::policies_changed(image, name, &before);
+    Ok(Reply::Done)
 }

@@ -14,6 +14,7 @@ mod invariants;
 mod reassignment;
 mod retention;
 mod shards;
+mod stream_bounds;
 mod streams;
 mod submissions;
 mod topics;

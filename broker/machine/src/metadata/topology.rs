@@ -13,6 +13,7 @@ mod history;
 mod locator;
 pub mod retention;
 pub(super) mod stream;
+pub mod stream_bounds;
 mod suitability;
 mod unbinding;
 

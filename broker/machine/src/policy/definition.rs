@@ -1,6 +1,7 @@
 //! What may be in the definition of a policy, and how it meets the arguments of a declaration.
 
 use super::{Held, Subject};
+use crate::age::age_ms;
 use crate::metadata::policy::{Author, Policy};
 use crate::value::{Table, Value};
 
@@ -23,6 +24,8 @@ enum Form {
     Positive,
     Integer,
     Text,
+    /// As `7D`.
+    Age,
     OneOf(&'static [&'static str]),
 }
 
@@ -37,6 +40,9 @@ struct Setting {
 
 const QUEUES: &[Subject] = &[Subject::ClassicQueue, Subject::QuorumQueue];
 const QUORUM: &[Subject] = &[Subject::QuorumQueue];
+const STREAMS: &[Subject] = &[Subject::Stream];
+const QUEUES_AND_STREAMS: &[Subject] =
+    &[Subject::ClassicQueue, Subject::QuorumQueue, Subject::Stream];
 const EXCHANGES: &[Subject] = &[Subject::Exchange];
 /// Read from the definitions of others, and without a meaning here.
 const NOBODY: &[Subject] = &[];
@@ -121,7 +127,7 @@ const SETTINGS: &[Setting] = &[
         true,
     ),
     setting("expires", Form::Positive, Meeting::Smaller, QUEUES, true),
-    setting("max-age", Form::Text, Meeting::First, NOBODY, false),
+    setting("max-age", Form::Age, Meeting::First, STREAMS, false),
     setting(
         "max-in-memory-bytes",
         Form::Number,
@@ -141,7 +147,7 @@ const SETTINGS: &[Setting] = &[
         "max-length-bytes",
         Form::Number,
         Meeting::Smaller,
-        QUEUES,
+        QUEUES_AND_STREAMS,
         true,
     ),
     setting("message-ttl", Form::Number, Meeting::Smaller, QUEUES, true),
@@ -159,7 +165,7 @@ const SETTINGS: &[Setting] = &[
         "stream-max-segment-size-bytes",
         Form::Number,
         Meeting::First,
-        NOBODY,
+        STREAMS,
         false,
     ),
     setting(
@@ -215,11 +221,20 @@ pub fn check(author: Author, definition: &Table) -> Result<(), InvalidDefinition
 
 /// The arguments of a declaration with those of the policies that hold.
 pub(super) fn merged(own: &Table, subject: Subject, held: &Held) -> Table {
-    let mut arguments = own.clone();
+    // The arguments of a stream only fill in what the policies leave open.
+    let mut arguments = match subject {
+        Subject::Stream => Table::new(),
+        _ => own.clone(),
+    };
     // The operator's first: a user's policy may not take its place.
     let policies = [&held.operator, &held.user];
     for policy in policies.into_iter().flatten() {
         add(&mut arguments, subject, policy, own);
+    }
+    for (name, value) in own {
+        if !arguments.contains_key(name) {
+            arguments.insert(name.clone(), value.clone());
+        }
     }
     arguments
 }
@@ -269,6 +284,7 @@ fn fault(form: Form, value: &Value) -> Option<String> {
         (Form::Number, Value::Int(number)) => *number >= 0,
         (Form::Positive, Value::Int(number)) => *number > 0,
         (Form::Integer, Value::Int(_)) | (Form::Text, Value::String(_)) => true,
+        (Form::Age, Value::String(age)) => age_ms(age).is_some(),
         (Form::OneOf(choices), Value::String(choice)) => choices.contains(&choice.as_str()),
         _ => false,
     };
@@ -280,6 +296,7 @@ fn fault(form: Form, value: &Value) -> Option<String> {
         Form::Positive => "must be a whole number greater than 0".to_owned(),
         Form::Integer => "must be a whole number".to_owned(),
         Form::Text => "must be a string".to_owned(),
+        Form::Age => "must be an age such as 90s, 15m, 2h or 7D".to_owned(),
         Form::OneOf(choices) => format!("must be one of {}", choices.join(", ")),
     })
 }

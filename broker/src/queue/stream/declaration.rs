@@ -4,7 +4,7 @@ use machine::age::age_ms;
 use machine::metadata::check_topic_name;
 use machine::metadata::command::{Command, StreamTopic};
 use machine::metadata::image::Image;
-use machine::metadata::topology::{SHOWN_TOPIC, retention};
+use machine::metadata::topology::{SHOWN_TOPIC, retention, stream_bounds};
 use machine::value::{Table, Value};
 use model::TopicId;
 use sha2::{Digest, Sha256};
@@ -45,9 +45,6 @@ const FOREIGN: &[&str] = &[
     retention::BYTES,
 ];
 
-/// Segments that Kafka allows. RabbitMQ's may be larger, and as small as they like.
-const SEGMENT_BYTES: std::ops::RangeInclusive<i64> = (1 << 20)..=(i32::MAX as i64);
-
 /// Of a digest in the name of a topic, and characters before it: Kafka allows 249 together.
 const DIGEST_BYTES: usize = 8;
 const READABLE_MAX: usize = 200;
@@ -81,21 +78,18 @@ pub fn command(
         Some(Value::Int(_)) => Err(refuse(argument, "out of range")),
         Some(_) => Err(refuse(argument, "not an integer")),
     };
-    let age = match arguments.get("x-max-age") {
-        None => None,
-        Some(Value::String(age)) => {
-            let age = age_ms(age);
-            Some(age.ok_or_else(|| refuse("x-max-age", "invalid_max_age"))?)
-        }
+    match arguments.get("x-max-age") {
+        None => {}
+        Some(Value::String(age)) if age_ms(age).is_some() => {}
+        Some(Value::String(_)) => return Err(refuse("x-max-age", "invalid_max_age")),
         Some(_) => return Err(refuse("x-max-age", "not a string")),
-    };
-    // Kafka's default would delete after a week what RabbitMQ keeps.
-    let mut configs = vec![("retention.ms", age.unwrap_or(-1))];
-    configs.extend(number("x-max-length-bytes", 0)?.map(|bytes| ("retention.bytes", bytes)));
-    if let Some(bytes) = number("x-stream-max-segment-size-bytes", 0)? {
-        let (min, max) = SEGMENT_BYTES.into_inner();
-        configs.push(("segment.bytes", bytes.clamp(min, max)));
     }
+    number("x-max-length-bytes", 0)?;
+    number("x-stream-max-segment-size-bytes", 0)?;
+    let bounds = stream_bounds::configs(&arguments).into_iter();
+    let mut configs: Vec<_> = bounds
+        .filter_map(|(key, value)| Some((key, value?)))
+        .collect();
     let message = i32::try_from(defaults.message_bytes_max + RECORD_BYTES).unwrap_or(i32::MAX);
     configs.push(("max.message.bytes", message.into()));
     let shared = match arguments.get(SHOWN_TOPIC) {

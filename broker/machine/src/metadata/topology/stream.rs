@@ -11,7 +11,7 @@ use model::TopicId;
 use super::super::command::{Assignment, Refusal, Reply, StreamTopic};
 use super::super::image::{Destination, Image, Queue, QueueKind};
 use super::super::topic;
-use super::{equivalence, history, retention, unbinding};
+use super::{equivalence, history, retention, stream_bounds, unbinding};
 use crate::value::Table;
 
 pub(super) fn declare(
@@ -66,6 +66,7 @@ pub(super) fn declare(
         };
         topic::create(image, &asked.name, asked.id, assignment, asked.configs)?;
     }
+    stream_bounds::declared(image, &queue);
     image.next_queue_id += 1;
     let queue = Arc::new(queue);
     if let Some(vhost) = image.vhosts.get_mut(vhost) {
