@@ -6,6 +6,7 @@
 
 pub(crate) mod consistent_hash;
 pub(crate) mod delayed_message;
+pub mod filter;
 pub(crate) mod hash;
 mod headers;
 pub(crate) mod local_random;

@@ -6,7 +6,7 @@ use machine::metadata::image::{Queue, QueueKind};
 use super::values;
 use crate::clock::wall_ms;
 use crate::queue::ConsumeRequest;
-use crate::queue::stream::{InvalidStart, STREAM_OFFSET, Start};
+use crate::queue::stream::{Filter, InvalidStart, STREAM_OFFSET, Selection, Start};
 
 /// The queue is named with its virtual host. Texts are RabbitMQ's.
 #[derive(Debug, thiserror::Error)]
@@ -23,8 +23,11 @@ pub(super) enum Error {
     Start(#[from] InvalidStart),
 }
 
-/// Where a consumer begins; `None` when its queue is no stream.
-pub(super) fn start(request: &ConsumeRequest, arguments: &Table) -> Result<Option<Start>, Error> {
+/// What a consumer reads; `None` when its queue is no stream.
+pub(super) fn selection(
+    request: &ConsumeRequest,
+    arguments: &Table,
+) -> Result<Option<Selection>, Error> {
     let queue = &request.queue;
     if request.prefetch == 0 {
         refuse(queue, Error::NoPrefetch)?;
@@ -36,7 +39,10 @@ pub(super) fn start(request: &ConsumeRequest, arguments: &Table) -> Result<Optio
         return Ok(None);
     }
     let arguments = values::from_wire(arguments);
-    Ok(Some(Start::of(&arguments, STREAM_OFFSET, wall_ms())?))
+    Ok(Some(Selection {
+        start: Start::of(&arguments, STREAM_OFFSET, wall_ms())?,
+        filter: Filter::of(&arguments),
+    }))
 }
 
 /// Refuses what a stream queue does not do.

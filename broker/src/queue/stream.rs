@@ -13,6 +13,7 @@
 mod appends;
 mod consumer;
 mod declaration;
+mod filter;
 mod partitioner;
 mod reader;
 mod record;
@@ -36,6 +37,7 @@ use super::protocol::{Op, QueueId, Reply, Response, SessionKey, Stats};
 use crate::leaders::{Gone, Leaders};
 
 pub use declaration::{Defaults, Invalid, command};
+pub use filter::Filter;
 pub(super) use reader::{Reader, first};
 pub(super) use record::{message, published};
 pub use start::{InvalidStart, STREAM_OFFSET, Start};
@@ -58,12 +60,20 @@ struct Attached {
     orders: mpsc::UnboundedSender<Order>,
 }
 
-/// Who consumes, and from where on.
+/// What a consumer reads of a stream.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    pub start: Start,
+    /// `None`: every message.
+    pub filter: Option<Filter>,
+}
+
+/// Who consumes, and what.
 pub(crate) struct Attach {
     pub(crate) session: SessionKey,
     pub(crate) consumer: u32,
     pub(crate) prefetch: u32,
-    pub(crate) start: Start,
+    pub(crate) selection: Selection,
 }
 
 impl Streams {
@@ -154,7 +164,7 @@ impl Streams {
         let partitions = partitions(&image, topic);
         let consumers = self.consumers.clone();
         self.links.spawn(async move {
-            consumer.run(attach.start, partitions, attached).await;
+            consumer.run(attach.selection, partitions, attached).await;
             consumers.lock().remove(&key);
         });
         answer

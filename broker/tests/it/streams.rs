@@ -1,6 +1,7 @@
 //! One log, two doors: AMQP clients and Kafka clients on the same partitions.
 
 mod elsewhere;
+mod filtered;
 mod remembered;
 mod retained;
 mod worked;

@@ -13,7 +13,7 @@
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
 //! Level 5 has shards whose members change, and queues that are placed by `x-queue-leader-locator`, are deleted by
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
-//! From level 7 on policies bound streams.
+//! From level 7 on policies bound streams, and queues filter the topic that they are fed from.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
 use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
+use crate::routing::filter;
 
 /// What clients call the level (KIP-584).
 pub const NAME: &str = "millrace.version";
@@ -72,6 +73,7 @@ impl Default for Level {
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
+        Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {
             retention::LEVEL.0

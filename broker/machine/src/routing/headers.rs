@@ -5,6 +5,17 @@ use crate::value::{Table, Value};
 
 const MATCH: &str = "x-match";
 
+/// Whether `x-match` is missing, or one of the four.
+pub(super) fn has_known_mode(arguments: &Table) -> bool {
+    match arguments.get(MATCH) {
+        None => true,
+        Some(Value::String(mode)) => {
+            matches!(mode.as_str(), "all" | "any" | "all-with-x" | "any-with-x")
+        }
+        Some(_) => false,
+    }
+}
+
 pub(super) fn matches(arguments: &Table, headers: &Table) -> bool {
     let mode = match arguments.get(MATCH) {
         Some(Value::String(mode)) => mode.as_str(),

@@ -53,6 +53,14 @@ where
     found
 }
 
+/// Whether one pattern matches `key`.
+pub(super) fn matches(pattern: &str, key: &str) -> bool {
+    if pattern.is_empty() {
+        return key.is_empty();
+    }
+    takes_all(pattern, &words(key).collect::<Vec<_>>(), &[0])
+}
+
 /// The words that can follow in a pattern, and how many of the key's are taken then: in rising order.
 fn steps<'a>(words: &[&'a str], taken: &[usize]) -> BTreeMap<&'a str, Vec<usize>> {
     let mut steps: BTreeMap<&str, Vec<usize>> = BTreeMap::new();

@@ -132,8 +132,8 @@ impl Connection {
         let (tag, request) = consume::request(&self.client, channel, &name, consume)?;
         let queue = request.queue.clone();
         channel.remember(&queue, &self.client);
-        let attaching = match stream::start(&request, &consume.arguments)? {
-            Some(start) => self.session.read(request, start),
+        let attaching = match stream::selection(&request, &consume.arguments)? {
+            Some(selection) => self.session.read(request, selection),
             None => self.session.attach(request),
         };
         let answer = if consume.no_wait {

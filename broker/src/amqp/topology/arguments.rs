@@ -5,6 +5,7 @@ use machine::metadata::image::{Exchange, ExchangeKind};
 use machine::metadata::topology::equivalence::{text_of, type_name};
 use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::queue::{Config, Kind, MAX_PARKED};
+use machine::routing::filter::{self, Filter};
 use machine::value::{Table, Value};
 
 use super::Error;
@@ -94,6 +95,8 @@ const QUORUM_ONLY: &[&str] = &[
     MAX_PARKED,
     SOURCE_TOPIC,
     SOURCE_OFFSET,
+    filter::KEY,
+    filter::HEADERS,
     retention::AGE,
     retention::BYTES,
 ];
@@ -144,6 +147,9 @@ pub(super) fn check_queue(
     }
     if let Err(invalid) = Start::of(arguments, SOURCE_OFFSET, 0) {
         return Err(Error::InvalidArgument(format!("{invalid} ({subject})")));
+    }
+    if let Err(invalid) = Filter::of(arguments) {
+        return refuse(invalid.name, invalid.reason);
     }
     if let Err(invalid) = retention::Bounds::of(arguments) {
         return refuse(invalid.name, invalid.reason);

@@ -1,5 +1,5 @@
 //! Feeds queues from their topics, on the leader of their shard: reads on where each queue has come to, and
-//! proposes what it has room for.
+//! proposes what it has room for. Records that a queue's filter keeps out only move its cursor.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use machine::metadata::image::{Image, Queue};
 use machine::metadata::topology::retention;
+use machine::routing::filter::Filter;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -109,11 +110,13 @@ impl Feeder {
         let budget = self.links.budget();
         let mut reader = Reader::new(leaders, budget, topic, &offsets);
         let mut images = self.links.images().ok_or(Changed)?;
+        // It was checked when the queue was declared.
+        let filter = Filter::of(&level.queue.arguments).unwrap_or_default();
         // What found no room, and comes first when there is some.
         let mut next: Option<Read> = None;
         loop {
             let room = self.room().await?;
-            let parts = gather(&mut reader, &mut next, &mut cursors, room);
+            let parts = gather(&mut reader, &filter, &mut next, &mut cursors, room);
             if !parts.is_empty() {
                 self.propose(topic, parts).await?;
                 continue;
@@ -256,19 +259,24 @@ fn read(reader: &mut Reader) -> Option<Read> {
 }
 
 /// What is read and has room, by partition. Begins with `next`, and leaves there the first that has none.
+/// A part may be without messages: then all that was read is kept out, and no later leader has to read it again.
 fn gather(
     reader: &mut Reader,
+    filter: &Filter,
     next: &mut Option<Read>,
     cursors: &mut [i64],
     mut room: Room,
 ) -> Vec<Part> {
     let mut parts: BTreeMap<i32, Part> = BTreeMap::new();
     while let Some(read) = next.take().or_else(|| read(reader)) {
-        let Some(left) = room.after(read.message.size()) else {
-            *next = Some(read);
-            break;
-        };
-        room = left;
+        let is_admitted = filter.admits(&read.message.routing_key, || read.message.headers());
+        if is_admitted {
+            let Some(left) = room.after(read.message.size()) else {
+                *next = Some(read);
+                break;
+            };
+            room = left;
+        }
         let partition = read.partition;
         let Some(cursor) = usize::try_from(partition)
             .ok()
@@ -281,7 +289,9 @@ fn gather(
             from: Some(*cursor),
             ..Part::default()
         });
-        part.messages.push((read.offset, read.message));
+        if is_admitted {
+            part.messages.push((read.offset, read.message));
+        }
         part.to = read.offset + 1;
         *cursor = part.to;
     }

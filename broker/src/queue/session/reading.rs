@@ -4,12 +4,12 @@ use super::calls::{Attaching, Entered};
 use super::{ConsumeRequest, Session};
 use crate::queue::Error;
 use crate::queue::protocol::Resume;
-use crate::queue::stream::{Attach, Start};
+use crate::queue::stream::{Attach, Selection};
 
 impl Session {
-    /// As [`Self::attach`], for a stream queue: the consumer begins at `start`, and settling a delivery lets
+    /// As [`Self::attach`], for a stream queue: the consumer reads its `selection`, and settling a delivery lets
     /// it have another, however it is settled.
-    pub fn read(&mut self, request: ConsumeRequest, start: Start) -> Attaching {
+    pub fn read(&mut self, request: ConsumeRequest, selection: Selection) -> Attaching {
         let resume = Resume {
             consumer: self.next_consumer + 1,
             holding: false,
@@ -26,7 +26,7 @@ impl Session {
             session: self.shared.key,
             consumer: resume.consumer,
             prefetch: resume.prefetch,
-            start,
+            selection,
         };
         let queue = request.queue;
         let streams = self.links.streams();

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use futures::future::try_join_all;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::yield_now;
 
 use super::reader::{Reader, first};
-use super::record;
 use super::start::Start;
 use super::window::Window;
+use super::{Filter, Selection, record};
 use crate::leaders::{Gone, Leaders};
 use crate::queue::links::Links;
 use crate::queue::protocol::{Delivered, Response, SessionKey};
@@ -73,16 +74,16 @@ impl Consumer {
     /// Until it is cancelled, its channel is closed or its queue deleted. `attached` hears when it begins.
     pub(super) async fn run(
         mut self,
-        start: Start,
+        selection: Selection,
         partitions: i32,
         attached: oneshot::Sender<()>,
     ) {
-        let Some(begins) = self.begin(start, partitions).await else {
+        let Some(begins) = self.begin(selection.start, partitions).await else {
             return;
         };
         // Who asked may have gone: then the last order has come.
         let _left = attached.send(());
-        if let End::Cancelled { by_client } = self.serve(&begins).await {
+        if let End::Cancelled { by_client } = self.serve(&begins, selection.filter.as_ref()).await {
             let (session, consumer) = self.key;
             let cancelled = Response::Cancelled {
                 consumer,
@@ -109,12 +110,16 @@ impl Consumer {
         }
     }
 
-    async fn serve(&mut self, begins: &[Offset]) -> End {
+    async fn serve(&mut self, begins: &[Offset], filter: Option<&Filter>) -> End {
         let leaders = self.leaders.clone();
         let mut reader = Reader::new(leaders, self.links.budget(), self.topic, begins);
         loop {
             reader.grow(self.partitions);
-            self.deliver(&mut reader);
+            self.deliver(&mut reader, filter);
+            if filter.is_some() {
+                // No window stops it in a long run of messages that it passes over.
+                yield_now().await;
+            }
             tokio::select! {
                 order = self.orders.recv() => if let Some(end) = self.heed(order) {
                     return end;
@@ -139,13 +144,16 @@ impl Consumer {
     }
 
     /// Gives what the window has room for.
-    fn deliver(&mut self, reader: &mut Reader) {
+    fn deliver(&mut self, reader: &mut Reader, filter: Option<&Filter>) {
         let mut deliveries = Vec::new();
         while self.window.has_room()
             && let Some((partition, record)) = reader.next()
         {
             let place = reader.place(partition, &record);
             let message = Arc::new(record::message(record, place));
+            if filter.is_some_and(|filter| !filter.admits(&message.headers())) {
+                continue;
+            }
             self.window.give(message.memory_bytes());
             self.last += 1;
             deliveries.push(Delivered {

@@ -7,7 +7,7 @@ use amqp_wire::method::exchange;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
+pub(super) fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
     let arguments = [
         ("x-queue-type", "quorum"),
         ("x-source-topic", topic),
@@ -24,7 +24,7 @@ fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
 }
 
 /// A consumer that holds so many messages at a time.
-async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) -> Client {
+pub(super) async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) -> Client {
     let mut client = connect(cluster, broker).await;
     let qos = basic::Qos {
         prefetch_count: prefetch,
@@ -39,7 +39,7 @@ async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) ->
     client
 }
 
-async fn taken(client: &mut Client) -> (u64, bool, String) {
+pub(super) async fn taken(client: &mut Client) -> (u64, bool, String) {
     let (deliver, content) = timeout(LONG, client.delivery()).await.unwrap();
     let body = String::from_utf8(content.body.to_vec()).unwrap();
     (deliver.delivery_tag, deliver.redelivered, body)
@@ -61,7 +61,7 @@ fn ack(delivery_tag: u64) -> basic::Ack {
 }
 
 /// Asks the admin API; the answer is its status line.
-async fn post(cluster: &Cluster, path: &str, body: &str) -> String {
+pub(super) async fn post(cluster: &Cluster, path: &str, body: &str) -> String {
     let address = cluster.address(0, Listener::Admin);
     let mut stream = TcpStream::connect(&address).await.unwrap();
     let length = body.len();

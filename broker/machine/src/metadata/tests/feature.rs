@@ -3,6 +3,7 @@
 use super::*;
 use crate::metadata::feature::Level;
 use crate::metadata::image::ConfigResource;
+use crate::value::Value;
 
 const BOTH: Levels = Levels { min: 1, max: 2 };
 const OLD: Levels = Levels { min: 1, max: 1 };
@@ -140,4 +141,26 @@ fn an_image_and_a_registration_of_a_build_without_levels_are_at_the_first() {
         panic!("another command");
     };
     assert_eq!(levels, OLD);
+}
+
+#[test]
+fn a_queue_filters_its_topic_from_level_7_on() {
+    let mut cluster = Cluster::with_racks(&["a"]);
+    let arguments = [("x-source-topic", "orders"), ("x-source-key", "eu.#")];
+    let declare = Command::DeclareQueue {
+        vhost: "/".to_owned(),
+        name: "work".to_owned(),
+        quorum: true,
+        home: BrokerId(0),
+        durable: true,
+        auto_delete: false,
+        exclusive: None,
+        arguments: arguments
+            .map(|(name, text)| (name.to_owned(), Value::String(text.to_owned())))
+            .into(),
+    };
+    cluster.image.level = Level(6);
+    assert!(cluster.image.admits(&declare).is_err());
+    cluster.image.level = Level(7);
+    assert!(cluster.image.admits(&declare).is_ok());
 }

@@ -4,7 +4,7 @@ use super::super::command::Refusal;
 use super::super::image::{Exchange, ExchangeKind, Queue, QueueKind};
 use super::{SHOWN_TOPIC, SOURCE_TOPIC, retention};
 use crate::queue::MAX_PARKED;
-use crate::routing::delayed_message;
+use crate::routing::{delayed_message, filter};
 use crate::value::{Table, Value};
 
 /// Arguments that are compared; unknown ones never matter.
@@ -21,12 +21,14 @@ const QUEUE_ARGUMENTS: [&str; 10] = [
     "x-queue-type",
 ];
 const CLASSIC_ARGUMENTS: [&str; 1] = ["x-max-priority"];
-const QUORUM_ARGUMENTS: [&str; 8] = [
+const QUORUM_ARGUMENTS: [&str; 10] = [
     retention::AGE,
     retention::BYTES,
     MAX_PARKED,
     SOURCE_TOPIC,
     "x-source-offset",
+    filter::KEY,
+    filter::HEADERS,
     "x-delivery-limit",
     "x-quorum-initial-group-size",
     "x-dead-letter-strategy",
