@@ -23,6 +23,7 @@ mod budget;
 mod classic;
 mod dead_letter;
 mod deletion;
+pub(crate) mod group_size;
 mod history;
 mod host;
 mod inflight;

@@ -19,7 +19,7 @@ use super::error::{Body, Failure, Params};
 use super::{Api, arguments};
 use crate::amqp;
 use crate::queue::stream::Start;
-use crate::queue::{RewindError, Stats};
+use crate::queue::{RewindError, Stats, group_size};
 
 const QUEUE_TYPE: &str = "x-queue-type";
 /// Time for a queue's host to say what is in it; a queue whose host is silent is shown without.
@@ -84,8 +84,10 @@ pub(super) async fn put(
             arguments,
         }
     };
-    let outcome = declared(&api.submit(command).await?);
+    let reply = api.submit(command).await?;
+    let outcome = declared(&reply);
     let (image, queue) = find(&api, &vhost, &name)?;
+    group_size::report(&image, &queue, &reply);
     let object = shown(&api, &image, &queue).await;
     Ok(Json(Put { outcome, object }))
 }

@@ -13,7 +13,8 @@
 //! `x-delayed-message` and `x-recent-history`. Shards take their level from there, see `queue::quorum` in the broker.
 //! Level 5 has shards whose members change, and queues that are placed by `x-queue-leader-locator`, are deleted by
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
-//! From level 7 on policies bound streams, and queues filter the topic that they are fed from.
+//! From level 7 on policies bound streams, queues filter the topic that they are fed from, and are placed by a
+//! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

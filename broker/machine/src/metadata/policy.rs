@@ -2,7 +2,8 @@
 //! while they are in use. RabbitMQ's rules (`rabbit_policy`, `rabbit_policies`).
 //!
 //! Here they are kept; which one holds for a queue, and what it makes of the queue's own arguments, is for
-//! [`crate::policy`]. The bounds of streams depend on that, so for them it changes only with a level.
+//! [`crate::policy`]. The bounds of streams and the places of new queues depend on that, so for them it changes
+//! only with a level.
 
 use std::sync::Arc;
 

@@ -10,7 +10,7 @@ use crate::value::Table;
 pub mod deletion;
 pub mod equivalence;
 mod history;
-mod locator;
+pub mod locator;
 pub mod retention;
 pub(super) mod stream;
 pub mod stream_bounds;

@@ -152,6 +152,7 @@ const SETTINGS: &[Setting] = &[
     ),
     setting("message-ttl", Form::Number, Meeting::Smaller, QUEUES, true),
     setting("overflow", OVERFLOW, Meeting::First, QUEUES, true),
+    // No argument of a queue that is there: the metadata look it up for a new one.
     setting(
         "queue-leader-locator",
         LOCATOR,

@@ -18,7 +18,7 @@ use crate::amqp::access::Resource;
 use crate::amqp::direct_reply::{self, Token};
 use crate::amqp::outage::Outage;
 use crate::amqp::values;
-use crate::queue::{Caller, Stats};
+use crate::queue::{Caller, Stats, group_size};
 
 /// How long a method waits for counts that it can do without.
 const COUNTS_TIMEOUT: Duration = Duration::from_secs(5);
@@ -176,8 +176,10 @@ async fn declare_active(
         stranded::delete(client, existing, &asked).await?;
     }
     // Compared again where it is applied: someone else may be first, with other properties.
-    client.submit(command).await?;
-    client.queue(&name)
+    let reply = client.submit(command).await?;
+    let queue = client.queue(&name)?;
+    group_size::report(&client.front.metadata.image(), &queue, &reply);
+    Ok(queue)
 }
 
 fn same(

@@ -5,9 +5,11 @@ use model::{BrokerId, ShardId};
 use super::{Cluster, brokers};
 use crate::metadata::command::Command;
 use crate::metadata::feature::Level;
-use crate::metadata::image::QueueKind;
+use crate::metadata::image::{Queue, QueueKind};
+use crate::metadata::policy::{ApplyTo, Author, Policy};
 use crate::metadata::shard::Change::{self, Add, Remove};
 use crate::metadata::shard::Shard;
+use crate::metadata::topology::locator::unmet_group_size;
 use crate::value::Value;
 
 const FIRST: ShardId = ShardId(0);
@@ -25,11 +27,12 @@ fn cluster() -> Cluster {
 
 /// Where one more queue goes that broker 1 declares.
 fn locate(cluster: &mut Cluster, quorum: bool, locator: &str) -> QueueKind {
+    let locator = ("x-queue-leader-locator", Value::String(locator.into()));
+    declare(cluster, quorum, locator).kind
+}
+
+fn declare(cluster: &mut Cluster, quorum: bool, argument: (&str, Value)) -> Queue {
     let name = cluster.image.index.to_string();
-    let locator = (
-        "x-queue-leader-locator".into(),
-        Value::String(locator.into()),
-    );
     cluster.apply(Command::DeclareQueue {
         vhost: "/".to_owned(),
         name: name.clone(),
@@ -38,9 +41,9 @@ fn locate(cluster: &mut Cluster, quorum: bool, locator: &str) -> QueueKind {
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: [locator].into(),
+        arguments: [(argument.0.to_owned(), argument.1)].into(),
     });
-    cluster.image.vhosts["/"].queues[name.as_str()].kind
+    Queue::clone(&cluster.image.vhosts["/"].queues[name.as_str()])
 }
 
 fn ask(change: Change) -> Command {
@@ -150,4 +153,57 @@ fn queues_go_where_their_locator_says_from_level_5_on() {
     assert_eq!(locate(&mut cluster, false, "balanced"), on(3));
     cluster.image.level = Level(4);
     assert_eq!(locate(&mut cluster, false, "balanced"), on(1));
+}
+
+#[test]
+fn the_locator_of_a_policy_wins_from_level_7_on() {
+    let mut cluster = cluster();
+    let set = |cluster: &mut Cluster, apply_to, locator: &str| {
+        let locator = Value::String(locator.to_owned());
+        cluster.done(Command::SetPolicy {
+            vhost: "/".to_owned(),
+            author: Author::User,
+            policy: Policy {
+                name: "p".into(),
+                pattern: "".into(),
+                apply_to,
+                priority: 0,
+                definition: [("queue-leader-locator".to_owned(), locator)].into(),
+            },
+        });
+    };
+    let on = |id| QueueKind::Classic { home: BrokerId(id) };
+    set(&mut cluster, ApplyTo::ClassicQueues, "balanced");
+    cluster.image.level = Level(6);
+    assert_eq!(locate(&mut cluster, false, "client-local"), on(1));
+    cluster.image.level = Level(7);
+    assert_eq!(locate(&mut cluster, false, "client-local"), on(0));
+    set(&mut cluster, ApplyTo::QuorumQueues, "client-local");
+    assert_eq!(locate(&mut cluster, false, "balanced"), on(2));
+    for _ in 0..8 {
+        let QueueKind::Quorum { shard } = locate(&mut cluster, true, "balanced") else {
+            panic!("no quorum queue");
+        };
+        assert_eq!(cluster.image.shards[&shard].preferred, BrokerId(1));
+    }
+}
+
+#[test]
+fn a_queue_goes_to_a_shard_of_its_group_size_from_level_7_on() {
+    let mut cluster = cluster();
+    // It has a queue already, and the others none.
+    carry_out(&mut cluster, FIRST, Add(NEW));
+    for (level, size, is_in_first, unmet) in [
+        (6, 4, false, None),
+        (7, 4, true, None),
+        (7, 3, false, None),
+        (7, 5, false, Some(5)),
+    ] {
+        cluster.image.level = Level(level);
+        let asked = ("x-quorum-initial-group-size", Value::Int(size));
+        let queue = declare(&mut cluster, true, asked);
+        let first = QueueKind::Quorum { shard: FIRST };
+        assert_eq!(queue.kind == first, is_in_first, "{level} {size}");
+        assert_eq!(unmet_group_size(&cluster.image, &queue), unmet);
+    }
 }
