@@ -176,6 +176,16 @@ impl Client {
         self.may_in(&self.vhost(), action, what)
     }
 
+    /// Whether the user may learn that something is there: any one permission will do (RabbitMQ 4.3.1).
+    ///
+    /// # Errors
+    /// [`Denied`], in the words of a declare that is not passive.
+    pub(super) fn may_see(&self, what: Resource<'_>) -> Result<(), Denied> {
+        self.may(Action::Read, what)
+            .or_else(|_| self.may(Action::Write, what))
+            .or_else(|_| self.may(Action::Configure, what))
+    }
+
     /// As [`Self::may`], in the virtual host as it is now.
     pub(super) fn may_in(
         &self,

@@ -19,6 +19,8 @@ const TTL_MS_MAX: i64 = 315_360_000_000;
 enum Rule {
     /// Both ends included, and what a greater one is refused with.
     Integer(i64, i64, &'static str),
+    /// Of classic queues. There is one here, whichever of RabbitMQ's two is asked for.
+    Version,
     Boolean,
     /// Any of these, or else a reason.
     Word(&'static [&'static str], fn(&str) -> String),
@@ -61,6 +63,7 @@ const RULES: &[(&str, Rule)] = &[
             format!("\"unsupported queue mode '{mode}'\"")
         }),
     ),
+    ("x-queue-version", Rule::Version),
     ("x-single-active-consumer", Rule::Boolean),
     (
         "x-queue-type",
@@ -173,6 +176,14 @@ impl Rule {
             (Self::Integer(..), _) => {
                 let kind = type_name(value);
                 Err(format!("\"expected integer, got {kind}\""))
+            }
+            (Self::Version, Value::Int(1 | 2)) => Ok(()),
+            (Self::Version, _) => {
+                NATURAL.check(value)?;
+                Err(format!(
+                    "\"unsupported queue version '{}'\"",
+                    text_of(value)
+                ))
             }
             (Self::Word(known, why), Value::String(word)) => {
                 if known.contains(&word.as_str()) {

@@ -23,6 +23,7 @@ pub(in crate::amqp) async fn declare(
     }
     let existing = client.vhost().exchanges.get(name.as_str()).cloned();
     if declare.passive {
+        client.may_see(Resource::Exchange(&name))?;
         return match existing {
             Some(_) => Ok(()),
             None => Err(client.no_exchange(&name)),

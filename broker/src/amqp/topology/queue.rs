@@ -44,6 +44,7 @@ pub(in crate::amqp) async fn declare(
         return declare_pseudo(client, name).await;
     }
     let queue = if declare.passive {
+        client.may_see(Resource::Queue(&name))?;
         client.queue(&name)?
     } else {
         declare_active(client, name, declare).await?

@@ -90,8 +90,28 @@ async fn methods_beyond_a_users_permissions_are_refused_in_rabbitmqs_words() {
         kind: "direct".into(),
         ..exchange::Declare::default()
     };
+    let see_queue = |name: &str| queue::Declare {
+        queue: name.into(),
+        passive: true,
+        ..queue::Declare::default()
+    };
+    let see_exchange = |name: &str| exchange::Declare {
+        exchange: name.into(),
+        passive: true,
+        ..exchange::Declare::default()
+    };
     let cases: Vec<(AmqpMethod, &str)> = vec![
         (declare("cq", None), "ok"),
+        (see_queue("cq").into(), "ok"),
+        (see_queue("rq").into(), "ok"),
+        (see_queue("wq").into(), "ok"),
+        (see_queue("x").into(), "configure access to queue 'x'"),
+        (see_exchange("rt").into(), "ok"),
+        (see_exchange("wt").into(), "ok"),
+        (
+            see_exchange("amq.topic").into(),
+            "configure access to exchange 'amq.topic'",
+        ),
         (declare("x", None), "configure access to queue 'x'"),
         (declare("c1", Some("zz")), "read access to queue 'c1'"),
         (declare("cr1", Some("zz")), "write access to exchange 'zz'"),

@@ -27,6 +27,8 @@ fn numbers_are_refused_with_what_is_wrong_with_them() {
         ),
         ("x-max-priority", 256, "{max_value_exceeded,256}"),
         ("x-max-length", -1, "{value_negative,-1}"),
+        ("x-queue-version", 3, "\"unsupported queue version '3'\""),
+        ("x-queue-version", -1, "{value_negative,-1}"),
     ];
     for (argument, number, why) in cases {
         let expected = format!("invalid arg '{argument}' for queue 'q' in vhost '/': {why}");
@@ -36,6 +38,7 @@ fn numbers_are_refused_with_what_is_wrong_with_them() {
         ("x-message-ttl", TTL_MS_MAX),
         ("x-max-priority", 0),
         ("x-max-length", 0),
+        ("x-queue-version", 2),
     ] {
         check(false, argument, Value::Int(number), "fine");
     }
