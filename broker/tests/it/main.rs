@@ -11,6 +11,7 @@ mod kafka;
 mod management;
 mod metadata;
 mod parked;
+mod qos;
 mod shards;
 mod stranded;
 mod streams;

@@ -140,6 +140,33 @@ async fn two_workers_share_a_topic_that_a_kafka_client_reads_whole() {
 }
 
 #[tokio::test]
+async fn a_queue_that_is_rewound_to_a_time_gets_the_records_from_there_on() {
+    let cluster = Cluster::start_with(1, &[], &[GUEST]).await;
+    kafka::create(&cluster, "orders", 1, 1, &[]).await;
+    let mut producer = kafka::client::Client::connect(&cluster, 0).await;
+    // A millisecond apart.
+    let records = ["a", "b", "c", "d", "e"];
+    producer.produce("orders", kafka::batch(&records)).await;
+    let mut setup = connect(&cluster, 0).await;
+    setup.ask(fed("work", "orders", "first")).await;
+    let mut worker = worker(&cluster, 0, "work", 10).await;
+    for expected in records {
+        let (tag, _, body) = taken(&mut worker).await;
+        assert_eq!(body, expected);
+        worker.say(1, ack(tag)).await;
+    }
+
+    let rewind = format!(r#"{{"from": {{"time_ms": {}}}}}"#, kafka::T0 + 2);
+    let status = post(&cluster, "/v1/vhosts/%2F/queues/work/rewind", &rewind).await;
+    assert_eq!(status, "HTTP/1.1 204 No Content");
+    // Whatever came too often would come before it.
+    producer.produce("orders", kafka::batch(&["new"])).await;
+    for expected in ["c", "d", "e", "new"] {
+        assert_eq!(taken(&mut worker).await.2, expected);
+    }
+}
+
+#[tokio::test]
 async fn each_record_enters_the_queue_once_whoever_leads() {
     const KILLED: usize = 2;
     const RECORDS: usize = 120;
