@@ -10,9 +10,10 @@ use crate::value::Table;
 pub mod deletion;
 pub mod equivalence;
 mod history;
-mod locator;
+pub mod locator;
 pub mod retention;
 pub(super) mod stream;
+pub mod stream_bounds;
 mod suitability;
 mod unbinding;
 

@@ -5,6 +5,7 @@ use machine::metadata::image::{Exchange, ExchangeKind};
 use machine::metadata::topology::equivalence::{text_of, type_name};
 use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::queue::{Config, Kind, MAX_PARKED};
+use machine::routing::filter::{self, Filter};
 use machine::value::{Table, Value};
 
 use super::Error;
@@ -18,6 +19,8 @@ const TTL_MS_MAX: i64 = 315_360_000_000;
 enum Rule {
     /// Both ends included, and what a greater one is refused with.
     Integer(i64, i64, &'static str),
+    /// Of classic queues. There is one here, whichever of RabbitMQ's two is asked for.
+    Version,
     Boolean,
     /// Any of these, or else a reason.
     Word(&'static [&'static str], fn(&str) -> String),
@@ -60,6 +63,7 @@ const RULES: &[(&str, Rule)] = &[
             format!("\"unsupported queue mode '{mode}'\"")
         }),
     ),
+    ("x-queue-version", Rule::Version),
     ("x-single-active-consumer", Rule::Boolean),
     (
         "x-queue-type",
@@ -94,6 +98,8 @@ const QUORUM_ONLY: &[&str] = &[
     MAX_PARKED,
     SOURCE_TOPIC,
     SOURCE_OFFSET,
+    filter::KEY,
+    filter::HEADERS,
     retention::AGE,
     retention::BYTES,
 ];
@@ -145,6 +151,9 @@ pub(super) fn check_queue(
     if let Err(invalid) = Start::of(arguments, SOURCE_OFFSET, 0) {
         return Err(Error::InvalidArgument(format!("{invalid} ({subject})")));
     }
+    if let Err(invalid) = Filter::of(arguments) {
+        return refuse(invalid.name, invalid.reason);
+    }
     if let Err(invalid) = retention::Bounds::of(arguments) {
         return refuse(invalid.name, invalid.reason);
     }
@@ -167,6 +176,14 @@ impl Rule {
             (Self::Integer(..), _) => {
                 let kind = type_name(value);
                 Err(format!("\"expected integer, got {kind}\""))
+            }
+            (Self::Version, Value::Int(1 | 2)) => Ok(()),
+            (Self::Version, _) => {
+                NATURAL.check(value)?;
+                Err(format!(
+                    "\"unsupported queue version '{}'\"",
+                    text_of(value)
+                ))
             }
             (Self::Word(known, why), Value::String(word)) => {
                 if known.contains(&word.as_str()) {

@@ -7,7 +7,7 @@ use amqp_wire::method::exchange;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
+pub(super) fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
     let arguments = [
         ("x-queue-type", "quorum"),
         ("x-source-topic", topic),
@@ -24,7 +24,7 @@ fn fed(name: &str, topic: &str, start: &str) -> queue::Declare {
 }
 
 /// A consumer that holds so many messages at a time.
-async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) -> Client {
+pub(super) async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) -> Client {
     let mut client = connect(cluster, broker).await;
     let qos = basic::Qos {
         prefetch_count: prefetch,
@@ -39,7 +39,7 @@ async fn worker(cluster: &Cluster, broker: usize, queue: &str, prefetch: u16) ->
     client
 }
 
-async fn taken(client: &mut Client) -> (u64, bool, String) {
+pub(super) async fn taken(client: &mut Client) -> (u64, bool, String) {
     let (deliver, content) = timeout(LONG, client.delivery()).await.unwrap();
     let body = String::from_utf8(content.body.to_vec()).unwrap();
     (deliver.delivery_tag, deliver.redelivered, body)
@@ -61,7 +61,7 @@ fn ack(delivery_tag: u64) -> basic::Ack {
 }
 
 /// Asks the admin API; the answer is its status line.
-async fn post(cluster: &Cluster, path: &str, body: &str) -> String {
+pub(super) async fn post(cluster: &Cluster, path: &str, body: &str) -> String {
     let address = cluster.address(0, Listener::Admin);
     let mut stream = TcpStream::connect(&address).await.unwrap();
     let length = body.len();
@@ -137,6 +137,33 @@ async fn two_workers_share_a_topic_that_a_kafka_client_reads_whole() {
     let records = fetched(&mut producer, "orders").await;
     let values = records.iter().map(|record| record.value.clone().unwrap());
     assert!(values.eq(["a", "b", "c"]), "the topic has all of it");
+}
+
+#[tokio::test]
+async fn a_queue_that_is_rewound_to_a_time_gets_the_records_from_there_on() {
+    let cluster = Cluster::start_with(1, &[], &[GUEST]).await;
+    kafka::create(&cluster, "orders", 1, 1, &[]).await;
+    let mut producer = kafka::client::Client::connect(&cluster, 0).await;
+    // A millisecond apart.
+    let records = ["a", "b", "c", "d", "e"];
+    producer.produce("orders", kafka::batch(&records)).await;
+    let mut setup = connect(&cluster, 0).await;
+    setup.ask(fed("work", "orders", "first")).await;
+    let mut worker = worker(&cluster, 0, "work", 10).await;
+    for expected in records {
+        let (tag, _, body) = taken(&mut worker).await;
+        assert_eq!(body, expected);
+        worker.say(1, ack(tag)).await;
+    }
+
+    let rewind = format!(r#"{{"from": {{"time_ms": {}}}}}"#, kafka::T0 + 2);
+    let status = post(&cluster, "/v1/vhosts/%2F/queues/work/rewind", &rewind).await;
+    assert_eq!(status, "HTTP/1.1 204 No Content");
+    // Whatever came too often would come before it.
+    producer.produce("orders", kafka::batch(&["new"])).await;
+    for expected in ["c", "d", "e", "new"] {
+        assert_eq!(taken(&mut worker).await.2, expected);
+    }
 }
 
 #[tokio::test]
