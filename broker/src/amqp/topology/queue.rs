@@ -100,7 +100,7 @@ async fn declare_active(
     if !name.is_empty() {
         client.may(Action::Configure, Resource::Queue(&name))?;
     }
-    let arguments = values::from_wire(&declare.arguments);
+    let arguments = typed_arguments(client, declare);
     let is_of = |asked: &str| match arguments.get("x-queue-type") {
         Some(Value::String(kind)) => kind == asked,
         _ => false,
@@ -181,6 +181,20 @@ async fn declare_active(
     let queue = client.queue(&name)?;
     group_size::report(&client.front.metadata.image(), &queue, &reply);
     Ok(queue)
+}
+
+/// With the `default_queue_type` of the virtual host, where the client names none and the queue can have it.
+fn typed_arguments(client: &Client, declare: &method::Declare) -> Table {
+    let mut arguments = values::from_wire(&declare.arguments);
+    let can_be_replicated = declare.durable && !declare.exclusive && !declare.auto_delete;
+    if can_be_replicated
+        && let Some(Value::String(kind)) = client.vhost().about.get("default_queue_type")
+        && matches!(kind.as_str(), "quorum" | "stream")
+    {
+        let named = arguments.entry("x-queue-type".to_owned());
+        named.or_insert_with(|| Value::String(kind.clone()));
+    }
+    arguments
 }
 
 fn same(
