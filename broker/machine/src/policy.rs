@@ -11,7 +11,7 @@ mod definition;
 mod tests;
 
 use std::cmp::Reverse;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use regex::{Regex, RegexBuilder};
 
@@ -50,8 +50,15 @@ impl Subject {
 /// The policies of one virtual host, ready to be matched.
 #[derive(Debug, Default)]
 pub struct Matcher {
-    users: Vec<(Regex, Arc<Policy>)>,
-    operators: Vec<(Regex, Arc<Policy>)>,
+    users: Vec<Candidate>,
+    operators: Vec<Candidate>,
+}
+
+/// A policy, whose pattern is compiled when it is first asked: the metadata make a matcher for a single queue.
+#[derive(Debug)]
+struct Candidate {
+    policy: Arc<Policy>,
+    pattern: OnceLock<Option<Regex>>,
 }
 
 /// The policies that hold for one queue or exchange.
@@ -73,8 +80,8 @@ pub fn pattern(pattern: &str) -> Result<Regex, String> {
 impl Matcher {
     pub fn new(vhost: &Vhost) -> Self {
         Self {
-            users: compile(&vhost.policies),
-            operators: compile(&vhost.operator_policies),
+            users: candidates(&vhost.policies),
+            operators: candidates(&vhost.operator_policies),
         }
     }
 
@@ -84,12 +91,9 @@ impl Matcher {
 
     /// By name and kind alone: for a queue that is there, [`Self::held_by_queue`] knows more.
     pub fn held_by(&self, name: &str, subject: Subject) -> Held {
-        let first = |policies: &[(Regex, Arc<Policy>)]| {
-            let mut policies = policies.iter();
-            let holds = policies.find(|(pattern, policy)| {
-                applies(policy.apply_to, subject) && pattern.is_match(name)
-            });
-            holds.map(|(_, policy)| Arc::clone(policy))
+        let first = |candidates: &[Candidate]| {
+            let holds = candidates.iter().find(|one| one.holds(name, subject));
+            holds.map(|one| Arc::clone(&one.policy))
         };
         Held {
             user: first(&self.users),
@@ -129,16 +133,28 @@ impl Matcher {
     }
 }
 
-/// By descending priority, then by name: which one of equals holds is up to nobody's clock. Patterns were
-/// checked when they were set; one that this build cannot read matches nothing.
-fn compile(policies: &Policies) -> Vec<(Regex, Arc<Policy>)> {
-    let policies = policies.values().filter_map(|policy| {
-        let pattern = pattern(&policy.pattern).ok()?;
-        Some((pattern, Arc::clone(policy)))
-    });
-    let mut policies: Vec<_> = policies.collect();
-    policies.sort_by_key(|(_, policy)| (Reverse(policy.priority), Arc::clone(&policy.name)));
-    policies
+impl Candidate {
+    /// Patterns were checked when they were set; one that this build cannot read matches nothing.
+    fn holds(&self, name: &str, subject: Subject) -> bool {
+        if !applies(self.policy.apply_to, subject) {
+            return false;
+        }
+        let compiled = self
+            .pattern
+            .get_or_init(|| pattern(&self.policy.pattern).ok());
+        compiled.as_ref().is_some_and(|regex| regex.is_match(name))
+    }
+}
+
+/// By descending priority, then by name: which one of equals holds is up to nobody's clock.
+fn candidates(policies: &Policies) -> Vec<Candidate> {
+    let mut policies: Vec<_> = policies.values().cloned().collect();
+    policies.sort_by_key(|policy| (Reverse(policy.priority), Arc::clone(&policy.name)));
+    let candidate = |policy| Candidate {
+        policy,
+        pattern: OnceLock::new(),
+    };
+    policies.into_iter().map(candidate).collect()
 }
 
 fn applies(to: ApplyTo, subject: Subject) -> bool {

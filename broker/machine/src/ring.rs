@@ -1,7 +1,7 @@
 //! An ordered map for numbers that mostly come in ascending order and go in the same: positions of messages,
 //! delivery tags, sequence numbers of publishes.
 //!
-//! Those cost a step at either end of a ring and no allocation. What goes out of turn leaves a hole, what comes out of
+//! Those cost a step at either end of a ring. What goes out of turn leaves a hole, what comes out of
 //! turn goes to a tree beside the ring, so no order that a client chooses costs more than a logarithm, amortised.
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ pub(crate) mod consistent_hash;
 pub(crate) mod delayed_message;
 pub mod filter;
 pub(crate) mod hash;
-mod headers;
+pub mod headers;
 pub(crate) mod local_random;
 mod modulus_hash;
 mod publish;

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use machine::metadata::bindings::Bindings;
-use machine::metadata::image::{Destination, Vhost};
+use machine::metadata::image::{Destination, Queue, QueueKind, Vhost};
 use machine::metadata::policy::Author;
 use serde_json::{Map, Value, json};
 
@@ -104,6 +104,15 @@ async fn export_vhost(
     Ok(Json(merge(about, Value::Object(contents))))
 }
 
+/// A classic queue says so where it would be read back as one of the default type.
+fn typed(vhost: &Vhost, of: &Queue) -> Value {
+    let mut definition = queue::definition(of);
+    if matches!(of.kind, QueueKind::Classic { .. }) && vhost.default_queue_type().is_some() {
+        definition["arguments"]["x-queue-type"] = json!("classic");
+    }
+    definition
+}
+
 /// What is in a virtual host, without what belongs to the broker or to a connection.
 fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
     let is_kept = |queue: &str| {
@@ -124,7 +133,7 @@ fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
     [
         ("parameters", parameters),
         ("policies", policy::all(name, vhost, Author::User)),
-        ("queues", queues.map(|of| queue::definition(of)).collect()),
+        ("queues", queues.map(|of| typed(vhost, of)).collect()),
         (
             "exchanges",
             exchanges.map(|of| exchange::definition(name, of)).collect(),

@@ -16,7 +16,7 @@ use super::quota::Quotas;
 use super::shard::Shard;
 use super::submission::Answered;
 use super::user::{Permissions, TopicPermissions, Users};
-use crate::value::Table;
+use crate::value::{Table, Value};
 
 /// State of the metadata group after applying the entry at `index`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -206,6 +206,16 @@ pub struct Vhost {
     /// `description`, `tags`, `default_queue_type`, `tracing`, as they were given.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub about: Table,
+}
+
+impl Vhost {
+    /// The `x-queue-type` of queues that are declared without one, unless they are classic.
+    pub fn default_queue_type(&self) -> Option<&str> {
+        match self.about.get("default_queue_type")? {
+            Value::String(kind) if kind == "quorum" || kind == "stream" => Some(kind),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use crate::value::{Table, Value};
 const MATCH: &str = "x-match";
 
 /// Whether `x-match` is missing, or one of the four.
-pub(super) fn has_known_mode(arguments: &Table) -> bool {
+pub fn has_known_mode(arguments: &Table) -> bool {
     match arguments.get(MATCH) {
         None => true,
         Some(Value::String(mode)) => {

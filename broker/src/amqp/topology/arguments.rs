@@ -6,6 +6,7 @@ use machine::metadata::topology::equivalence::{text_of, type_name};
 use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::queue::{Config, Kind, MAX_PARKED};
 use machine::routing::filter::{self, Filter};
+use machine::routing::headers::has_known_mode;
 use machine::value::{Table, Value};
 
 use super::Error;
@@ -225,10 +226,8 @@ pub(super) fn check_binding(source: &Exchange, arguments: &Table) -> Result<(), 
     }
     let why = match arguments.get("x-match") {
         None => return Ok(()),
+        Some(_) if has_known_mode(arguments) => return Ok(()),
         Some(Value::String(mode)) => {
-            if matches!(mode.as_str(), "all" | "any" | "all-with-x" | "any-with-x") {
-                return Ok(());
-            }
             format!(
                 "Invalid x-match field value <<\"{mode}\">>; expected all, any, all-with-x, or any-with-x"
             )

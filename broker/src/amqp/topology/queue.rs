@@ -20,6 +20,8 @@ use crate::amqp::outage::Outage;
 use crate::amqp::values;
 use crate::queue::{Caller, Stats, group_size};
 
+const QUEUE_TYPE: &str = "x-queue-type";
+
 /// How long a method waits for counts that it can do without.
 const COUNTS_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -100,8 +102,8 @@ async fn declare_active(
     if !name.is_empty() {
         client.may(Action::Configure, Resource::Queue(&name))?;
     }
-    let arguments = typed_arguments(client, declare);
-    let is_of = |asked: &str| match arguments.get("x-queue-type") {
+    let arguments = typed_arguments(client, &name, declare);
+    let is_of = |asked: &str| match arguments.get(QUEUE_TYPE) {
         Some(Value::String(kind)) => kind == asked,
         _ => false,
     };
@@ -183,16 +185,19 @@ async fn declare_active(
     Ok(queue)
 }
 
-/// With the `default_queue_type` of the virtual host, where the client names none and the queue can have it.
-fn typed_arguments(client: &Client, declare: &method::Declare) -> Table {
+/// With the `default_queue_type` of the virtual host, where the client names none and the queue can have it. One that
+/// was made without a type, before there was that default, is still declared so.
+fn typed_arguments(client: &Client, name: &str, declare: &method::Declare) -> Table {
     let mut arguments = values::from_wire(&declare.arguments);
+    let vhost = client.vhost();
     let can_be_replicated = declare.durable && !declare.exclusive && !declare.auto_delete;
+    let existing = vhost.queues.get(name);
     if can_be_replicated
-        && let Some(Value::String(kind)) = client.vhost().about.get("default_queue_type")
-        && matches!(kind.as_str(), "quorum" | "stream")
+        && existing.is_none_or(|queue| queue.arguments.contains_key(QUEUE_TYPE))
+        && let Some(kind) = vhost.default_queue_type()
     {
-        let named = arguments.entry("x-queue-type".to_owned());
-        named.or_insert_with(|| Value::String(kind.clone()));
+        let named = arguments.entry(QUEUE_TYPE.to_owned());
+        named.or_insert_with(|| Value::String(kind.to_owned()));
     }
     arguments
 }

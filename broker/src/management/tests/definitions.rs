@@ -71,3 +71,25 @@ async fn what_is_not_known_here_is_left_out_and_told() {
         )
         .await;
 }
+
+#[tokio::test]
+async fn a_queue_that_is_older_than_the_default_type_stays_classic() {
+    let fixture = Fixture::new().await;
+    let put = async |path: &str, body: Value| {
+        let (status, said) = fixture.ask(Method::PUT, path, body).await;
+        assert!(matches!(status, 201 | 204), "{path}: {status} {said}");
+    };
+    put("/queues/%2F/old", json!({ "durable": true })).await;
+    put("/vhosts/%2F", json!({ "default_queue_type": "quorum" })).await;
+    for (path, kind) in [
+        ("/queues/%2F/old", "classic"),
+        ("/queues/%2F/new", "quorum"),
+    ] {
+        put(path, json!({ "durable": true })).await;
+        assert_eq!(fixture.get(path).await["type"], kind);
+    }
+    let exported = fixture.get("/definitions").await;
+    let queues = exported["queues"].as_array().unwrap().iter();
+    let types: Vec<_> = queues.map(|of| &of["arguments"]["x-queue-type"]).collect();
+    assert_eq!(types, ["quorum", "classic"]);
+}

@@ -5,6 +5,7 @@ use machine::metadata::check_topic_name;
 use machine::metadata::command::{Command, StreamTopic};
 use machine::metadata::image::Image;
 use machine::metadata::topology::{SHOWN_TOPIC, retention, stream_bounds};
+use machine::routing::filter;
 use machine::value::{Table, Value};
 use model::TopicId;
 use sha2::{Digest, Sha256};
@@ -43,6 +44,8 @@ const FOREIGN: &[&str] = &[
     "x-consumer-timeout",
     retention::AGE,
     retention::BYTES,
+    filter::KEY,
+    filter::HEADERS,
 ];
 
 /// Of a digest in the name of a topic, and characters before it: Kafka allows 249 together.

@@ -11,7 +11,7 @@ use crate::metadata::command::Refusal;
 use crate::metadata::feature::Level;
 use crate::metadata::image::{Image, Queue, QueueKind};
 use crate::placement;
-use crate::policy::{Matcher, Subject};
+use crate::policy::{Matcher, PARKED_FROM, Subject};
 use crate::value::Value;
 
 const LOCATOR: &str = "x-queue-leader-locator";
@@ -67,6 +67,7 @@ fn of_policy(image: &Image, queue: &Queue, quorum: bool) -> Option<Value> {
     let mut policies = vhost.policies.values();
     // Patterns are compiled only where they may decide something.
     if image.level < ALL_HEEDED_FROM
+        || queue.arguments.contains_key(PARKED_FROM)
         || !policies.any(|policy| policy.definition.contains_key(SETTING))
     {
         return None;
