@@ -12,6 +12,7 @@ use broker::Config;
 use broker::metadata::Handle;
 use broker::node::{Node, Sockets};
 use futures::future::select_all;
+use machine::metadata::feature::Levels;
 use machine::metadata::image::{Image, Listener};
 use model::BrokerId;
 use tempfile::TempDir;
@@ -99,6 +100,12 @@ impl Cluster {
             }
         }
         cluster.all_in().await;
+        // A new cluster comes to its level a moment after it has begun to serve.
+        for id in cluster.here() {
+            cluster
+                .sees(id, |image| image.level.0 == Levels::BUILD.max)
+                .await;
+        }
         cluster
     }
 
