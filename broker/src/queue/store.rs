@@ -7,6 +7,7 @@
 //! `store/recovery.rs` opens the log anew.
 
 mod live;
+pub(in crate::queue) mod read_ahead;
 pub(in crate::queue) mod record;
 mod recovery;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use model::Offset;
 use model::batch;
 
 use self::live::Live;
+use self::read_ahead::ReadAhead;
 use self::record::{Batches, Entry, Unwritten};
 use super::message::Message;
 use super::protocol::codec;
@@ -32,8 +34,6 @@ use super::protocol::codec::message::Address;
 const SEGMENT_BYTES: u64 = 32 << 20;
 /// Bytes of its offset index: one entry per 4 KiB of log.
 const INDEX_BYTES_MAX: usize = 128 << 10;
-/// Bytes read at once when messages come back from the log.
-const READ_BYTES: usize = 256 << 10;
 /// A sync is due when this much is not synced, also when nobody waits for it: what a failed sync puts
 /// in doubt is read back and written again.
 const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
@@ -77,6 +77,7 @@ pub(crate) struct Store {
     /// Read back and not asked for yet, by place in the log.
     ahead: Ring<Arc<Message>>,
     ahead_bytes: usize,
+    read_ahead: ReadAhead,
     /// Where in the log those are that were in memory only and had to leave it.
     moved: BTreeMap<u64, u64>,
     /// To be written at the next [`Store::append`], in order.
@@ -106,6 +107,7 @@ impl Store {
             memory_bytes: 0,
             ahead: Ring::default(),
             ahead_bytes: 0,
+            read_ahead: ReadAhead::default(),
             moved: BTreeMap::new(),
             unwritten: Vec::new(),
             settled: Vec::new(),
@@ -174,6 +176,7 @@ impl Store {
         }
         let at = self.place(position);
         if let Some(message) = self.take_ahead(at) {
+            self.read_ahead.hit();
             return Ok(Some(message));
         }
         if let Ok(index) = self.unwritten.binary_search_by_key(&at, |u| u.at) {
@@ -216,9 +219,10 @@ impl Store {
         if self.closed {
             return Err(Error::Closed);
         }
+        let extent = self.read_ahead.miss();
         let runs = match &self.log {
             // Beyond the end is nothing.
-            Some(log) if offset(from) < log.end_offset() => log.read(offset(from), READ_BYTES)?,
+            Some(log) if offset(from) < log.end_offset() => log.read(offset(from), extent.bytes)?,
             _ => return Ok(()),
         };
         let mut last = Address::default();
@@ -235,6 +239,9 @@ impl Store {
                         message.detach(run_bytes);
                         self.ahead_bytes += message.memory_bytes();
                         self.ahead.insert(at, Arc::new(message));
+                    }
+                    if self.ahead.len() >= extent.messages {
+                        return Ok(());
                     }
                 }
             }

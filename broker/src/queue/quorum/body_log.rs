@@ -16,6 +16,7 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::queue::message::Message;
 use crate::queue::protocol::codec::message::Address;
+use crate::queue::store::read_ahead::{Extent, ReadAhead};
 use crate::queue::store::record::{Batches, Entry, Unwritten};
 use crate::queue::store::{offset, position};
 
@@ -24,8 +25,6 @@ const SEGMENT_BYTES: u64 = 64 << 20;
 const INDEX_BYTES_MAX: usize = 256 << 10;
 /// Bytes of bodies that are written at once.
 const APPEND_BYTES: usize = 4 << 20;
-/// Bytes read at once when messages come back.
-const READ_BYTES: usize = 256 << 10;
 /// Reads whose messages wait to be asked for: of queues that are drained beside each other.
 const RUNS_MAX: usize = 16;
 
@@ -152,22 +151,26 @@ impl BodyLog {
     }
 
     /// Messages from `from` on, as far as one read brings them.
-    pub(super) fn read(&self, from: u64) -> io::Result<BTreeMap<u64, Arc<Message>>> {
+    fn read(&self, from: u64, extent: Extent) -> io::Result<BTreeMap<u64, Arc<Message>>> {
         let reader = self.reader.read().clone();
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
         let (mut messages, mut last) = (BTreeMap::new(), Address::default());
-        for run in reader.read(offset(from), READ_BYTES).map_err(failed)? {
+        for run in reader.read(offset(from), extent.bytes).map_err(failed)? {
             let whole = run.len();
             for batch in batch::split(run).map_err(io::Error::other)? {
                 for record in batch.records() {
                     let record = record.map_err(io::Error::other)?;
                     let at = position(record.offset);
+                    if at < from {
+                        continue;
+                    }
                     let entry = Entry::parse(&record, &mut last).map_err(io::Error::other)?;
-                    if at >= from
-                        && let Entry::Message(mut message) = entry
-                    {
+                    if let Entry::Message(mut message) = entry {
                         message.detach(whole);
                         messages.insert(at, Arc::new(message));
+                    }
+                    if messages.len() >= extent.messages {
+                        return Ok(messages);
                     }
                 }
             }
@@ -185,7 +188,7 @@ impl BodyLog {
         let mut run = BTreeMap::new();
         for position in positions {
             if !run.contains_key(position) {
-                run = self.read(*position)?;
+                run = self.read(*position, Extent::MAX)?;
             }
             let message = run.get(position).ok_or_else(|| lost(*position))?;
             each(*position, message)?;
@@ -233,27 +236,31 @@ impl BodyLog {
 
 /// Bodies that were read ahead, of the queues that are served.
 #[derive(Default)]
-pub(super) struct Ahead(VecDeque<BTreeMap<u64, Arc<Message>>>);
+pub(super) struct Ahead {
+    runs: VecDeque<BTreeMap<u64, Arc<Message>>>,
+    read_ahead: ReadAhead,
+}
 
 impl Ahead {
     /// The message at a position that the shard still has.
     pub(super) fn take(&mut self, log: &BodyLog, position: u64) -> io::Result<Arc<Message>> {
-        let known = self.0.iter_mut().find_map(|run| run.remove(&position));
+        let known = self.runs.iter_mut().find_map(|run| run.remove(&position));
         if let Some(message) = known {
-            self.0.retain(|run| !run.is_empty());
+            self.read_ahead.hit();
+            self.runs.retain(|run| !run.is_empty());
             return Ok(message);
         }
-        let mut run = log.read(position)?;
+        let mut run = log.read(position, self.read_ahead.miss())?;
         let message = run.remove(&position).ok_or_else(|| lost(position))?;
-        if self.0.len() >= RUNS_MAX {
-            self.0.pop_front();
+        if self.runs.len() >= RUNS_MAX {
+            self.runs.pop_front();
         }
-        self.0.push_back(run);
+        self.runs.push_back(run);
         Ok(message)
     }
 
     pub(super) fn clear(&mut self) {
-        self.0.clear();
+        self.runs.clear();
     }
 }
 

@@ -18,8 +18,9 @@ use model::Offset;
 use model::batch::{self, Record};
 use roaring::RoaringTreemap;
 
+use super::read_ahead::Extent;
 use super::record::{Entry, Unwritten};
-use super::{Error, READ_BYTES, Store, offset, position};
+use super::{Error, Store, offset, position};
 use crate::queue::message::Message;
 use crate::queue::protocol::codec::message::Address;
 
@@ -146,7 +147,7 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
     let mut address = Address::default();
     while from < log.end_offset() {
         let mut last = from;
-        for run in log.read(from, READ_BYTES)? {
+        for run in log.read(from, Extent::MAX.bytes)? {
             for batch in batch::split(run)? {
                 last = batch.header.next_offset();
                 for record in batch.records() {

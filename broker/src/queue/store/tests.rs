@@ -144,3 +144,22 @@ fn whatever_a_client_may_have_seen_comes_back_as_redelivered() {
     again(Shutdown::Unclean, [true; 3]).close().unwrap();
     again(Shutdown::Clean, [true; 3]);
 }
+
+#[test]
+fn much_is_read_ahead_only_for_who_asks_in_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut queue = store(dir.path());
+    for number in 0..4_000 {
+        put(&mut queue, message(&number.to_string()));
+    }
+    queue.append().unwrap();
+    let mut most_ahead = |positions: Vec<u64>| {
+        let ahead = positions.into_iter().map(|position| {
+            check(&mut queue, &[(position, &position.to_string())]);
+            queue.ahead.len()
+        });
+        ahead.max().unwrap()
+    };
+    assert!(most_ahead((0..100).rev().collect()) < 16);
+    assert!(most_ahead((100..4_000).collect()) > 1_000);
+}

@@ -1,0 +1,45 @@
+//! How much is read with a message that memory does not have: more, the more of what was read before has been of use.
+//!
+//! A backlog is soon read in large pieces. Messages that are asked for in any other order, as a consumer may give them
+//! back, cost a bounded amount each, and not a large piece: that would hold up every queue of the same thread.
+
+/// Messages that are read for each one that was asked for since the last read, and bytes.
+const MESSAGES_EACH: usize = 16;
+const BYTES_EACH: usize = 16 << 10;
+const BYTES_MAX: usize = 256 << 10;
+
+#[derive(Default)]
+pub(in crate::queue) struct ReadAhead {
+    /// Messages that were there when they were asked for, since the last read.
+    hits: usize,
+}
+
+/// Of one read, at most. The batch of the first message is read whatever its size.
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct Extent {
+    pub(in crate::queue) messages: usize,
+    pub(in crate::queue) bytes: usize,
+}
+
+impl Extent {
+    /// For who goes through all of a log.
+    pub(in crate::queue) const MAX: Self = Self {
+        messages: usize::MAX,
+        bytes: BYTES_MAX,
+    };
+}
+
+impl ReadAhead {
+    pub(in crate::queue) fn hit(&mut self) {
+        self.hits += 1;
+    }
+
+    /// What to read now.
+    pub(in crate::queue) fn miss(&mut self) -> Extent {
+        let asked = std::mem::take(&mut self.hits) + 1;
+        Extent {
+            messages: asked.saturating_mul(MESSAGES_EACH),
+            bytes: asked.saturating_mul(BYTES_EACH).min(BYTES_MAX),
+        }
+    }
+}
