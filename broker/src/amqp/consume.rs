@@ -160,14 +160,8 @@ pub(super) fn deliver(
         channel.held.push_back((consumer, delivery));
         return Ok(());
     }
-    send(
-        wire,
-        number,
-        &mut channel.unacked,
-        known,
-        &delivery,
-        metrics,
-    );
+    let unacked = &mut channel.unacked;
+    send(wire, number, unacked, known, &delivery, metrics);
     Ok(())
 }
 
@@ -178,14 +172,8 @@ pub(super) fn deliver_held(wire: &mut Wire, number: u16, channel: &mut Channel, 
             return;
         };
         if let Some(known) = channel.consumers.get(&consumer) {
-            send(
-                wire,
-                number,
-                &mut channel.unacked,
-                known,
-                &delivery,
-                metrics,
-            );
+            let unacked = &mut channel.unacked;
+            send(wire, number, unacked, known, &delivery, metrics);
         }
     }
 }

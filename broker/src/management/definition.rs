@@ -107,8 +107,11 @@ async fn export_vhost(
 /// A classic queue says so where it would be read back as one of the default type.
 fn typed(vhost: &Vhost, of: &Queue) -> Value {
     let mut definition = queue::definition(of);
-    if matches!(of.kind, QueueKind::Classic { .. }) && vhost.default_queue_type().is_some() {
-        definition["arguments"]["x-queue-type"] = json!("classic");
+    if matches!(of.kind, QueueKind::Classic { .. })
+        && vhost.default_queue_type().is_some()
+        && let Some(Value::Object(arguments)) = definition.get_mut("arguments")
+    {
+        arguments.insert("x-queue-type".to_owned(), json!("classic"));
     }
     definition
 }

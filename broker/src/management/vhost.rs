@@ -92,10 +92,10 @@ async fn put(
 
 /// Makes a virtual host, or says of one that is there what its definition says.
 pub(super) async fn declare(api: &Api, name: &str, definition: &Body) -> Result<Declared, Failure> {
+    let about = about(definition)?;
     let name = name.to_owned();
     let create = Command::CreateVhost { name: name.clone() };
     let declared = api.submit(create).await?.into();
-    let about = about(definition)?;
     let image = api.image();
     let known = image.vhosts.get(&*name).map(|vhost| &vhost.about);
     if !about.is_empty() && known != Some(&about) {
@@ -108,8 +108,14 @@ pub(super) async fn declare(api: &Api, name: &str, definition: &Body) -> Result<
 fn about(definition: &Body) -> Result<Table, Failure> {
     let mut about = Table::new();
     for of in [&definition.object("metadata"), definition] {
-        for name in ["description", "default_queue_type"] {
-            let text = of.text(name)?;
+        let texts = [
+            ("description", of.text("description")?),
+            (
+                "default_queue_type",
+                queue_type(of.text("default_queue_type")?)?,
+            ),
+        ];
+        for (name, text) in texts {
             if !text.is_empty() && text != "undefined" {
                 about.insert(name.to_owned(), Argument::String(text.to_owned()));
             }
@@ -124,6 +130,18 @@ fn about(definition: &Body) -> Result<Table, Failure> {
         }
     }
     Ok(about)
+}
+
+/// RabbitMQ also names a type by its module. A misspelt one would leave queues without replicas, and nobody told.
+fn queue_type(given: &str) -> Result<&str, Failure> {
+    let of_module = given.strip_prefix("rabbit_");
+    let of_module = of_module.and_then(|rest| rest.strip_suffix("_queue"));
+    match of_module.unwrap_or(given) {
+        kind @ ("" | "undefined" | "classic" | "quorum" | "stream") => Ok(kind),
+        _ => Err(Failure::bad_request(format!(
+            "default_queue_type '{given}' is none of classic, quorum and stream"
+        ))),
+    }
 }
 
 /// With all that is in it; its connections are closed.

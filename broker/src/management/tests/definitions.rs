@@ -80,6 +80,11 @@ async fn a_queue_that_is_older_than_the_default_type_stays_classic() {
         assert!(matches!(status, 201 | 204), "{path}: {status} {said}");
     };
     put("/queues/%2F/old", json!({ "durable": true })).await;
+    let misspelt = json!({ "default_queue_type": "qourum" });
+    assert_eq!(
+        fixture.ask(Method::PUT, "/vhosts/%2F", misspelt).await.0,
+        400
+    );
     put("/vhosts/%2F", json!({ "default_queue_type": "quorum" })).await;
     for (path, kind) in [
         ("/queues/%2F/old", "classic"),

@@ -34,7 +34,7 @@ pub(crate) struct Args {
 /// Verbs with what follows them.
 const VERBS: [(&str, &str); 49] = [
     ("add_user", "NAME PASSWORD"),
-    ("add_vhost", "NAME"),
+    ("add_vhost", "[--default-queue-type TYPE] NAME"),
     ("await_startup", ""),
     ("change_password", "NAME PASSWORD"),
     ("clear_global_parameter", "NAME"),

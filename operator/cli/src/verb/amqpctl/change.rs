@@ -55,7 +55,9 @@ pub(super) fn of<'a>(
     let change = match (verb, arguments) {
         ("delete_user", [name]) => Change::delete(format!("user \"{name}\""), &["users", name]),
         ("add_vhost", [name]) => {
-            Change::put(format!("vhost \"{name}\""), &["vhosts", name], json!({}))
+            let kind = words.option("default-queue-type").unwrap_or_default();
+            let about = json!({ "default_queue_type": kind });
+            Change::put(format!("vhost \"{name}\""), &["vhosts", name], about)
         }
         ("delete_vhost", [name]) => Change::delete(format!("vhost \"{name}\""), &["vhosts", name]),
         ("trace_on" | "trace_off", []) => {

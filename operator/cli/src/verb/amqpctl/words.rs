@@ -8,7 +8,7 @@ use crate::output;
 
 /// Options with a value: as written, and what they are called here. Nodes are not chosen: every broker answers
 /// for the cluster.
-const VALUED: [(&str, &str); 14] = [
+const VALUED: [(&str, &str); 15] = [
     ("-n", "node"),
     ("--node", "node"),
     ("-p", "vhost"),
@@ -17,6 +17,7 @@ const VALUED: [(&str, &str); 14] = [
     ("--timeout", "timeout"),
     ("--priority", "priority"),
     ("--apply-to", "apply-to"),
+    ("--default-queue-type", "default-queue-type"),
     ("--formatter", "formatter"),
     ("--format", "format"),
     ("--per-connection-delay", "delay"),
