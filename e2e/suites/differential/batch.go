@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"time"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/snappy"
@@ -14,8 +15,9 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// longAgo is the time of records that no test asks anything of: fixed, so that both sides store the same bytes.
-const longAgo = int64(1_700_000_000_000)
+// longAgo is the time of records that no test asks anything of: one for the whole run, so that both sides store the same
+// bytes, and within the default retention, which Kafka first looks at half a minute after its start.
+var longAgo = time.Now().Add(-48 * time.Hour).Truncate(time.Hour).UnixMilli()
 
 const (
 	plain = iota
