@@ -58,7 +58,7 @@ def backlog(server, scale: float) -> dict:
     """What is rejected goes to another queue, or back; a backlog is drained as fast as messages that have just come."""
     found = {}
     for kind in ("classic", "quorum"):
-        r = abench(server, "reject", "-type", kind, "-queue", f"rejected-{kind}", "-size", 100, "-records", int(100_000 * scale))
+        r = abench(server, "reject", "-type", kind, "-queue", f"rejected-{kind}", "-size", 100, "-records", int(100_000 * scale), timeout=70)
         found[f"A5 {kind}, rejected and dead-lettered"] = {"msg/s": r["msgs_s"]}
         r = abench(server, "both", "-type", kind, "-queue", f"requeued-{kind}", "-size", 100, "-records", int(100_000 * scale), "-requeue", 10)
         found[f"A5 {kind}, a tenth requeued"] = {"msg/s": r["msgs_s"]}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 
@@ -84,10 +85,9 @@ func doReject(ctx context.Context) {
 	die(err)
 	_, _ = publish(ctx, 0, *records)
 	start := now()
-	rejected := make(chan struct{})
-	go func() { defer close(rejected); dialWire(0).subscribe(*queue).settleAll(*records, basicReject) }()
+	// Until all have arrived, however often one comes.
+	go func() { dialWire(0).subscribe(*queue).settleAll(math.MaxInt64, basicReject) }()
 	dialWire(0).subscribe(dead).settleAll(*records, basicAck)
-	<-rejected
 	seconds := float64(now()-start) / 1e9
 	emit(map[string]any{"type": *qtype, "records": *records, "seconds": r3(seconds), "msgs_s": int64(float64(*records) / seconds)})
 }
