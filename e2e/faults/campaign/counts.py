@@ -45,9 +45,14 @@ class Counts:
             # A worker may come to a delivery when another has had the next one.
             deliveries.sort()
             published = Delivery(0, 0, "publish", self.published_at.get((queue, n), Moment(0, 0)))
+            nacks = 0
             for before, delivery in zip([published, *deliveries], deliveries):
+                nacks += before.answer == "nack"
                 if rule := self.broken(queue, before, delivery):
                     yield rule, f"{queue}: {n}, {delivery} after {before}"
+                # A fault that outlasts several deliveries still gives the message back only once.
+                elif delivery.acquired - delivery.failed > nacks + delivery.at.faults - published.at.healed:
+                    yield "a return was counted that never was", f"{queue}: {n}, {delivery} after {nacks} nacks"
 
     def broken(self, queue: str, before: Delivery, delivery: Delivery) -> str | None:
         first, last = sorted((before.at, delivery.at))

@@ -231,7 +231,8 @@ class Planted(unittest.TestCase):
             return rules([*history(random.Random(0)), "publish x 1", *meanwhile, f"count x 1 {acquired} {failed} ack"])
         self.assertEqual(judged(["leave x"], 1, 1), set())
         self.assertEqual(judged(["fault pause", "heal"], 1, 0), set())
-        for meanwhile, *counts in ((["leave x"], 2, 2), (["leave x"], 1, 0), (["fault pause"], 2, 0), (["fault pause"], 1, 1)):
+        for meanwhile, *counts in ((["leave x"], 2, 2), (["leave x"], 1, 0), (["fault pause"], 2, 0), (["fault pause"], 1, 1),
+                                   (["fault pause", "count x 1 1 0 nack"], 3, 0)):
             self.assertEqual(judged(meanwhile, *counts), {"a return was counted that never was"})
 
     def test_a_message_comes_twice_as_new(self):

@@ -1,6 +1,5 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.rabbitmq.client.BuiltinExchangeType;
 import com.rabbitmq.client.Channel;
@@ -19,13 +18,12 @@ import org.junit.jupiter.api.parallel.Isolated;
 class Failover {
   private static final int MESSAGES = 300;
 
-  /** Whether all are confirmed. */
-  private static boolean publish(Channel channel, int first, int last) throws Exception {
+  private static void publish(Channel channel, int first, int last) throws Exception {
     for (var number = first; number <= last; number++) {
       var body = ("message " + number).getBytes(UTF_8);
       channel.basicPublish("java-orders", "", MessageProperties.PERSISTENT_BASIC, body);
     }
-    return channel.waitForConfirms(Brokers.PATIENCE_MS);
+    channel.waitForConfirmsOrDie(Brokers.PATIENCE_MS);
   }
 
   @Test
@@ -66,12 +64,11 @@ class Failover {
               });
 
       channel.confirmSelect();
-      assertTrue(publish(channel, 1, MESSAGES / 2));
+      publish(channel, 1, MESSAGES / 2);
       var events = Recovering.watch(connection);
       Brokers.kill(connection);
       Recovering.awaitRecovery(events);
-      // The former unnamed queue is bound until its broker is back, and takes nothing.
-      while (!publish(channel, MESSAGES / 2 + 1, MESSAGES)) {}
+      publish(channel, MESSAGES / 2 + 1, MESSAGES);
 
       assertNotEquals(unnamed, Brokers.next(renamed));
       var last = "message " + MESSAGES;
