@@ -154,6 +154,7 @@ impl Config {
                 disk_free_bytes_min: given
                     .count("millrace.disk.free.limit.bytes", queue.disk_free_bytes_min)?,
                 drivers: given.count("millrace.queue.drivers", 2)?,
+                stranded_grace: given.millis("millrace.queue.stranded.grace.ms", 5_000)?,
             },
             settings: settings.clone(),
             unknown,

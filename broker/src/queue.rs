@@ -40,6 +40,7 @@ mod rewind;
 #[cfg(test)]
 mod simulation;
 mod store;
+mod stranded;
 pub mod stream;
 mod sync;
 #[cfg(test)]
@@ -52,6 +53,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use commitlog::Shutdown;
 use machine::metadata::image::{Image, Queue, QueueKind};
@@ -104,6 +106,9 @@ pub struct Config {
     pub disk_free_bytes_min: u64,
     /// `millrace.queue.drivers`: threads that carry the classic queues of this broker.
     pub drivers: usize,
+    /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
+    /// are deleted. Publishes to them wait as long for their confirms.
+    pub stranded_grace: Duration,
 }
 
 impl Default for Config {
@@ -116,6 +121,7 @@ impl Default for Config {
             memory_bytes_max: budget::default_bytes(),
             disk_free_bytes_min: 128 << 20,
             drivers: 2,
+            stranded_grace: Duration::from_secs(5),
         }
     }
 }
@@ -227,6 +233,8 @@ impl Queues {
             links.delete_abandoned(queue);
         }
         tokio::spawn(follow(parts.metadata.watch(), links.clone()));
+        let grace = links.config().stranded_grace;
+        tokio::spawn(stranded::sweep(parts.metadata, grace));
         let disk = pressure::Disk {
             dir: parts.dir,
             free_bytes_min: links.disk_free_bytes_min().clone(),

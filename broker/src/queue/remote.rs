@@ -9,7 +9,9 @@
 mod announcer;
 mod boot;
 mod broker_link;
+mod doubts;
 mod frame;
+mod open;
 mod pusher;
 mod shard_link;
 mod shards;
@@ -29,6 +31,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
+use self::doubts::Doubts;
 use self::frame::{Frame, Proposed};
 use self::pusher::Push;
 use super::classic::Input;
@@ -75,7 +78,8 @@ struct Link {
     batches: mpsc::UnboundedSender<Sent>,
     /// Something may have been lost on the way back.
     resume: Arc<Notify>,
-    open: Arc<Mutex<broker_link::Open>>,
+    /// Of a link to the classic queues of a broker.
+    doubts: Option<Arc<Doubts>>,
 }
 
 /// A batch on its way to its link.
@@ -169,10 +173,10 @@ impl Remote {
         let mut links = self.0.to_hosts.lock();
         let link = links.entry(host).or_insert_with(|| {
             let (batches, waiting) = mpsc::unbounded_channel();
-            let link = Link {
+            let mut link = Link {
                 batches,
                 resume: Arc::default(),
-                open: Arc::default(),
+                doubts: None,
             };
             match host {
                 Host::Shard(shard) => self.0.links.spawn(shard_link::run(
@@ -181,13 +185,19 @@ impl Remote {
                     waiting,
                     link.resume.clone(),
                 )),
-                Host::Broker(broker) => self.0.links.spawn(broker_link::run(
-                    self.clone(),
-                    broker,
-                    waiting,
-                    link.resume.clone(),
-                    link.open.clone(),
-                )),
+                Host::Broker(broker) => {
+                    let (links, resume) = (&self.0.links, link.resume.clone());
+                    let doubts = Arc::new(Doubts::new(links, broker));
+                    link.doubts = Some(doubts.clone());
+                    links.spawn(doubts.clone().settle(links.clone()));
+                    links.spawn(broker_link::run(
+                        self.clone(),
+                        broker,
+                        waiting,
+                        resume,
+                        doubts,
+                    ));
+                }
                 // Not remote: its batches never come here.
                 Host::Driver(_) | Host::Topic(_) => {}
             }
@@ -256,10 +266,15 @@ impl Remote {
                 link.resume.notify_one();
             }
         }
-        let link = self.0.to_hosts.lock().get(&Host::Broker(broker)).cloned();
-        if let Some(link) = link {
-            broker_link::refuse_open(&self.0.links, &link.open);
+        if let Some(doubts) = self.doubts(broker) {
+            doubts.raise(&self.0.links);
         }
+    }
+
+    /// `None` where nothing was ever sent to the classic queues of `home`.
+    fn doubts(&self, home: BrokerId) -> Option<Arc<Doubts>> {
+        let links = self.0.to_hosts.lock();
+        links.get(&Host::Broker(home))?.doubts.clone()
     }
 
     /// Batches of another broker for classic queues here, of a frame of `whole` bytes. Ends when their
@@ -296,10 +311,11 @@ impl Remote {
     }
 
     fn deliver(&self, from: BrokerId, pushes: Vec<Push>) {
-        let link = self.0.to_hosts.lock().get(&Host::Broker(from)).cloned();
-        for push in pushes {
-            if let Some(link) = &link {
-                link.open.lock().close(push.session, &push.responses);
+        let doubts = self.doubts(from);
+        for mut push in pushes {
+            // Only classic queues push outcomes of publishes: a shard's are in the reply to the proposal.
+            if let Some(doubts) = &doubts {
+                doubts.open().close(push.session, &mut push.responses);
             }
             let session = SessionKey {
                 broker: self.0.links.broker(),

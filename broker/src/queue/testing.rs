@@ -51,6 +51,8 @@ pub(super) struct Broker {
     pub(super) metadata: metadata::Handle,
     pub(super) dir: Arc<tempfile::TempDir>,
     pub(super) mesh: Mesh,
+    /// Where peers reach it, if it has some.
+    address: Option<Address>,
 }
 
 impl Broker {
@@ -84,15 +86,22 @@ impl Broker {
         let (mesh, address) = mesh(HERE).await;
         let (other_mesh, other_address) = self::mesh(THERE).await;
         mesh.set_peers(BTreeMap::from([(THERE, other_address)]));
-        other_mesh.set_peers(BTreeMap::from([(HERE, address)]));
+        other_mesh.set_peers(BTreeMap::from([(HERE, address.clone())]));
         for (mesh, peer) in [(&mesh, THERE), (&other_mesh, HERE)] {
             let mut alive = mesh.alive();
             let answers = alive.wait_for(|alive| alive.is_alive(peer));
             answers.await.unwrap();
         }
-        let home = Self::new().with(HERE, mesh, bounds);
+        let mut home = Self::new().with(HERE, mesh, bounds);
+        home.address = Some(address);
         let other = Self::new().with(THERE, other_mesh, Config::default());
         (home, other)
+    }
+
+    /// Has the home of a [pair](Self::pair) for its peer again.
+    pub(super) fn meet(&self, home: &Self) {
+        let address = home.address.clone().unwrap();
+        self.mesh.set_peers(BTreeMap::from([(HERE, address)]));
     }
 
     fn with(self, broker: BrokerId, mesh: Mesh, bounds: Config) -> Self {
@@ -152,6 +161,7 @@ impl Broker {
             metadata,
             dir,
             mesh,
+            address: None,
         }
     }
 

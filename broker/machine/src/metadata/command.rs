@@ -147,7 +147,7 @@ pub enum Command {
         name: String,
         id: u64,
     },
-    /// Makes way for a new queue of the same name. Refused unless the queue is stranded when this is applied, see
+    /// Of a queue whose home is away. Refused unless the queue is stranded when this is applied, see
     /// [`super::topology::deletion::is_stranded`]. Of level 5.
     DeleteStrandedQueue {
         vhost: String,

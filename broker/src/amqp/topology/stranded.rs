@@ -1,13 +1,11 @@
 //! Exclusive and transient queues whose home is away give way to a client that declares them anew.
 //!
-//! RabbitMQ deletes them all when their node is down. Here a broker is fenced after less than a second of silence,
-//! so a queue goes only when somebody asks for its name.
+//! They go by themselves after a grace (`queue::stranded`), which a client that fails over need not wait for.
 
 use std::time::Duration;
 
-use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
-use machine::metadata::topology::deletion::is_stranded;
+use machine::metadata::topology::deletion::{is_stranded, stranded_command};
 use tokio::time::timeout;
 
 use super::{Client, Error};
@@ -22,7 +20,7 @@ pub(super) fn gives_way(client: &Client, queue: &Queue) -> bool {
     let (image, home) = (metadata.image(), metadata.this_broker());
     queue.kind != QueueKind::Classic { home }
         && is_stranded(&image, queue)
-        && image.admits(&command(queue)).is_ok()
+        && image.admits(&stranded_command(queue)).is_ok()
 }
 
 /// Deletes `queue` for the one that is `asked` for, unless its home comes back or somebody else has replaced it first.
@@ -39,14 +37,6 @@ pub(super) async fn delete(client: &Client, queue: &Queue, asked: &Queue) -> Res
         }
     }
     // After a refusal the declare that follows is compared with whichever queue is there.
-    metadata.submit(command(queue)).await?;
+    metadata.submit(stranded_command(queue)).await?;
     Ok(())
-}
-
-fn command(queue: &Queue) -> Command {
-    Command::DeleteStrandedQueue {
-        vhost: queue.vhost.to_string(),
-        name: queue.name.to_string(),
-        id: queue.id,
-    }
 }

@@ -1,109 +1,111 @@
-//! The way to the classic queues of another broker. When it does not answer, what was published to it
-//! and not confirmed is refused: a nack says "unknown", and the publisher sends it again.
+//! The way to the classic queues of another broker. When it does not answer, calls are told so, and what was published
+//! is refused or in doubt ([`super::open`]).
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use machine::metadata::image::QueueKind;
 use model::BrokerId;
-use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, timeout};
 
+use super::doubts::Doubts;
 use super::frame::Frame;
-use super::{MALFORMED, Remote, Sent, gather, respond};
+use super::{Gathered, MALFORMED, Remote, Sent, gather};
 use crate::peer::{self, Mesh, Service};
 use crate::queue::links::{Links, unavailable};
-use crate::queue::outbox::Outbox;
 use crate::queue::protocol::{Op, Response, SessionKey};
 use crate::queue::quorum::command::Batches;
-
-/// Publishes sent and not answered, by session and number.
-#[derive(Default)]
-pub(super) struct Open(BTreeSet<(u64, u64)>);
-
-impl Open {
-    fn add(&mut self, batches: &Batches) {
-        for (session, requests) in batches {
-            for request in requests {
-                if let Op::Publish { publish, .. } = &request.op {
-                    self.0.insert((*session, *publish));
-                }
-            }
-        }
-    }
-
-    pub(super) fn close(&mut self, session: u64, responses: &[Response]) {
-        for response in responses {
-            if let Response::Confirmed { publishes } | Response::Refused { publishes } = response {
-                for publish in publishes {
-                    self.0.remove(&(session, *publish));
-                }
-            }
-        }
-    }
-}
 
 pub(super) async fn run(
     remote: Remote,
     broker: BrokerId,
     mut waiting: mpsc::UnboundedReceiver<Sent>,
     resume: Arc<Notify>,
-    open: Arc<Mutex<Open>>,
+    doubts: Arc<Doubts>,
 ) {
     let links = remote.0.links.clone();
+    let mut alive = remote.0.mesh.alive();
     loop {
-        let mut batches: Batches = Vec::new();
-        let first = tokio::select! {
+        let holds_some = doubts.open().holds_some();
+        let back = async { alive.wait_for(|alive| alive.is_alive(broker)).await.is_ok() };
+        let woken = tokio::select! {
             biased;
-            () = resume.notified() => {
-                // Confirms may be among what was lost.
-                refuse_open(&links, &open);
-                batches = resumes(&links, broker);
-                None
-            }
+            () = resume.notified() => Woken::Resume,
+            true = back, if holds_some => Woken::Back,
             batch = waiting.recv() => match batch {
-                Some(batch) => Some(batch),
+                Some(batch) => Woken::Batch(batch),
                 None => return,
             },
         };
-        let is_resume = first.is_none();
-        let gathered = gather(first, &mut waiting);
-        batches.extend(gathered.batches);
-        if batches.is_empty() {
-            continue;
-        }
-        open.lock().add(&batches);
-        let frame = Frame::Classic(batches);
-        let since = gathered.since.unwrap_or_else(Instant::now);
-        if let Err(error) = call(&remote.0.mesh, broker, frame.encode(), since).await {
-            tracing::debug!(%broker, %error, "requests to a broker may be lost");
-            if let Frame::Classic(batches) = frame {
-                for (number, requests) in batches {
-                    let key = SessionKey {
-                        broker: links.broker(),
-                        number,
-                    };
-                    let requests = requests.into_iter();
-                    let calls = requests.filter(|r| !matches!(r.op, Op::Publish { .. }));
-                    links.respond(key, unavailable(calls.collect()));
+        let is_resume = matches!(woken, Woken::Resume);
+        let frame = match woken {
+            Woken::Resume => {
+                // Confirms may be among what was lost.
+                doubts.raise(&links);
+                Gathered {
+                    batches: resumes(&links, broker),
+                    ..Gathered::default()
                 }
             }
-            refuse_open(&links, &open);
-            // A peer that answers heartbeats goes on: it has to hear what it may have missed.
-            let goes_on = match error {
-                peer::Error::Timeout(_) => true,
-                // If it refuses even that, it would do so without end.
-                peer::Error::Refused(_) => !is_resume,
-                peer::Error::Unreachable(_) => false,
-            };
-            if goes_on {
-                resume.notify_one();
+            Woken::Back => doubts.open().release().unwrap_or_default(),
+            Woken::Batch(first) => {
+                let mut frame = gather(Some(first), &mut waiting);
+                doubts.open().add(&frame.batches);
+                // Nothing overtakes what is held.
+                if holds_some || !alive.borrow().is_alive(broker) {
+                    doubts.hold(&links, &mut frame);
+                }
+                frame
             }
+        };
+        let Err(error) = send(&remote, broker, frame).await else {
+            continue;
+        };
+        tracing::debug!(%broker, %error, "requests to a broker may be lost");
+        doubts.raise(&links);
+        // A peer that answers heartbeats goes on: it has to hear what it may have missed.
+        let goes_on = match error {
+            peer::Error::Timeout(_) => true,
+            // If it refuses even that, it would do so without end.
+            peer::Error::Refused(_) => !is_resume,
+            peer::Error::Unreachable(_) => false,
+        };
+        if goes_on {
+            resume.notify_one();
         }
-        drop(gathered.permits);
     }
+}
+
+enum Woken {
+    /// Something may have been lost, in either direction.
+    Resume,
+    /// The broker for which publishes are held answers.
+    Back,
+    Batch(Sent),
+}
+
+/// Where it fails, all requests but the publishes are answered.
+async fn send(remote: &Remote, broker: BrokerId, gathered: Gathered) -> Result<(), peer::Error> {
+    if gathered.batches.is_empty() {
+        return Ok(());
+    }
+    let links = &remote.0.links;
+    let frame = Frame::Classic(gathered.batches);
+    let since = gathered.since.unwrap_or_else(Instant::now);
+    let sent = call(&remote.0.mesh, broker, frame.encode(), since).await;
+    if let (Err(_), Frame::Classic(batches)) = (&sent, frame) {
+        for (number, mut requests) in batches {
+            let key = SessionKey {
+                broker: links.broker(),
+                number,
+            };
+            requests.retain(|request| !matches!(request.op, Op::Publish { .. }));
+            links.respond(key, unavailable(requests));
+        }
+    }
+    drop(gathered.permits);
+    sent
 }
 
 /// Whether a frame has arrived whose oldest batch was sent at `since`: that may have waited behind other frames,
@@ -125,19 +127,6 @@ pub(super) async fn call(
         Ok(answer) => answer.map(drop),
         Err(_elapsed) => late,
     }
-}
-
-pub(super) fn refuse_open(links: &Links, open: &Mutex<Open>) {
-    let open = std::mem::take(&mut open.lock().0);
-    let mut outbox = Outbox::default();
-    for (number, publish) in open {
-        let session = SessionKey {
-            broker: links.broker(),
-            number,
-        };
-        outbox.refuse(session, publish);
-    }
-    respond(links, &mut outbox);
 }
 
 fn resumes(links: &Links, broker: BrokerId) -> Batches {

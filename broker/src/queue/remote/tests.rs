@@ -128,3 +128,30 @@ async fn a_frame_that_has_waited_as_long_as_a_call_may_take_is_not_sent() {
     assert_eq!(outcome, Ok(()));
     assert_eq!(hearing.recv().await, Some(None));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishes_to_a_transient_queue_wait_for_its_home_and_arrive_in_order() {
+    let (home, other) = Broker::pair().await;
+    for (name, durable) in [("transient", false), ("durable", true)] {
+        home.declare(name, durable, &[]).await;
+    }
+    let transient = other.declare("transient", false, &[]).await;
+    let durable = other.declare("durable", true, &[]).await;
+    let mut alive = other.mesh.alive();
+    other.mesh.set_peers(BTreeMap::new());
+    let away = alive.wait_for(|alive| !alive.is_alive(home.mesh.this_broker()));
+    drop(away.await.unwrap());
+    let mut client = other.client();
+    for body in ["one", "two"] {
+        client.send(&transient, message(body));
+        // Behind it on the same link.
+        assert!(!client.put(&durable, message("lost")).await);
+    }
+    assert_eq!(client.confirms.len(), 2);
+
+    other.meet(&home);
+    client.hear(|client| client.confirms.len() == 4).await;
+    assert!(client.confirms[&1] && client.confirms[&3]);
+    client.consume(&transient, 0).await;
+    assert_eq!(client.bodies(2).await, ["one", "two"]);
+}

@@ -1,9 +1,13 @@
-//! How a queue is deleted: by its name, by its id, or because its home is away and somebody wants its name.
+//! How a queue is deleted: by its name, by its id, or because its home is away.
 
 use super::super::command::{Command, Refusal, Reply};
+use super::super::feature::Level;
 use super::super::image::{Destination, Image, Queue, QueueKind};
 use super::super::topic;
 use super::{in_vhost, stream, unbinding};
+
+/// From this level on a queue can be deleted for being stranded.
+pub const STRANDED_LEVEL: Level = Level(5);
 
 /// The command that deletes `queue` and no successor of the same name. Below level 5 it can only go by the name.
 pub fn command(image: &Image, queue: &Queue) -> Command {
@@ -16,6 +20,15 @@ pub fn command(image: &Image, queue: &Queue) -> Command {
     match image.admits(&by_id) {
         Ok(()) => by_id,
         Err(_) => Command::DeleteQueue { vhost, name },
+    }
+}
+
+/// The command that deletes `queue` if it [`is_stranded`] where that is applied.
+pub fn stranded_command(queue: &Queue) -> Command {
+    Command::DeleteStrandedQueue {
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+        id: queue.id,
     }
 }
 
