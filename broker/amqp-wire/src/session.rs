@@ -41,26 +41,16 @@ pub enum Event {
     /// Answer with [`Session::accept_login`] or [`Session::refuse_login`].
     Login(Credentials),
     /// Answer with [`Session::accept_open`] or [`Session::fail`].
-    Open {
-        vhost: ShortStr,
-    },
-    ChannelOpened {
-        channel: u16,
-    },
+    Open { vhost: ShortStr },
+    /// Answer with `channel.open-ok` by [`Session::send`], or with [`Session::fail`].
+    ChannelOpened { channel: u16 },
     /// The client closes it, and is deaf to it: give up what it holds, then answer with
     /// [`Session::close_channel_ok`].
-    ChannelClose {
-        channel: u16,
-    },
+    ChannelClose { channel: u16 },
     /// After an error, which the client has confirmed. The number is free again.
-    ChannelClosed {
-        channel: u16,
-    },
+    ChannelClosed { channel: u16 },
     /// A method of class exchange, queue, basic, confirm or tx without content.
-    Method {
-        channel: u16,
-        method: Method,
-    },
+    Method { channel: u16, method: Method },
     Publish {
         channel: u16,
         publish: basic::Publish,
@@ -68,31 +58,17 @@ pub enum Event {
     },
     /// What came on a channel is wrong; it is deaf from now on. Answer with [`Session::fail`], behind the
     /// answers to what came before.
-    ChannelError {
-        channel: u16,
-        error: Exception,
-    },
+    ChannelError { channel: u16, error: Exception },
     /// A channel got an error and is deaf now: its consumers and unacked messages are to be given up.
-    ChannelFailed {
-        channel: u16,
-        error: Exception,
-    },
+    ChannelFailed { channel: u16, error: Exception },
     /// The client closes the connection and says nothing more: give up what it holds, then answer with
     /// [`Session::close_ok`].
-    Close {
-        code: u16,
-        text: String,
-    },
+    Close { code: u16, text: String },
     /// `connection.update-secret`; the answer is sent already.
-    SecretUpdated {
-        secret: Bytes,
-    },
+    SecretUpdated { secret: Bytes },
     /// Nothing more will come: write what is in the output and close the socket, at once or, if
     /// `linger_ms` is not 0, after that time (a wrong login is answered late, to slow guessing).
-    Closed {
-        reason: Closed,
-        linger_ms: u64,
-    },
+    Closed { reason: Closed, linger_ms: u64 },
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -113,9 +113,7 @@ impl Front {
                 "access to vhost '{vhost}' refused for user '{user}': connection limit ({limit}) is reached"
             ));
         }
-        let limits = image.users.get(&**user).map(|user| &user.limits);
-        let limit = limits.and_then(|limits| limits.get("max-connections"));
-        if let Some(limit) = limit.and_then(|limit| u64::try_from(*limit).ok())
+        if let Some(limit) = self.user_limit(user, "max-connections")
             && self.tracking.count(Which::OfUser(user.clone())).await as u64 >= limit
         {
             return Err(format!(
@@ -128,6 +126,12 @@ impl Front {
             ));
         }
         Ok(name.clone())
+    }
+
+    /// `None` where it is not set, or negative.
+    pub(super) fn user_limit(&self, user: &str, name: &str) -> Option<u64> {
+        let image = self.metadata.image();
+        u64::try_from(*image.users.get(user)?.limits.get(name)?).ok()
     }
 }
 

@@ -13,6 +13,7 @@ mod dispatch;
 mod events;
 mod handshake;
 mod leaving;
+mod opening;
 mod operation;
 mod pressure;
 mod replies;
@@ -391,13 +392,7 @@ impl Connection {
             }
             let before = self.socket.input.len();
             match self.wire.receive(&mut self.socket.input)? {
-                WireEvent::ChannelOpened { channel } => {
-                    let id = self.session.open_channel();
-                    self.channels.insert(channel, Box::new(Channel::new(id)));
-                    self.numbers.insert(id, channel);
-                    self.metrics.channels.inc();
-                    self.metrics.channels_opened.inc();
-                }
+                WireEvent::ChannelOpened { channel } => self.open_channel(channel),
                 WireEvent::ChannelClose { channel } => match self.channels.get(&channel) {
                     Some(open) if open.queued.must_wait() => {
                         self.put_off(channel, Waiting::Close, 0);

@@ -52,6 +52,8 @@ pub(super) enum Outage {
     DeleteExchange { name: String, vhost: Arc<str> },
     #[error("Could not {action} binding due to timeout")]
     Binding { action: &'static str },
+    #[error("could not count the channels of the user due to timeout")]
+    CountChannels,
 }
 
 impl Outage {

@@ -27,6 +27,10 @@ pub(super) enum Error {
     Stream(#[from] stream::Error),
     #[error(transparent)]
     Outage(#[from] Outage),
+    #[error(
+        "number of channels opened for user '{user}' has reached the maximum allowed user limit of ({limit})"
+    )]
+    TooManyChannels { user: String, limit: u64 },
 }
 
 impl Error {
@@ -49,6 +53,7 @@ impl Error {
             Self::Denied(_) => ReplyCode::AccessRefused,
             Self::Stream(error) => stream_code(error),
             Self::Outage(outage) => outage_code(outage),
+            Self::TooManyChannels { .. } => ReplyCode::NotAllowed,
         }
     }
 }
@@ -133,6 +138,7 @@ fn outage_code(outage: &Outage) -> ReplyCode {
         | Outage::DeleteQueue
         | Outage::DeclareExchange { .. }
         | Outage::DeleteExchange { .. }
-        | Outage::Binding { .. } => ReplyCode::InternalError,
+        | Outage::Binding { .. }
+        | Outage::CountChannels => ReplyCode::InternalError,
     }
 }

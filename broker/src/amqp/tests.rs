@@ -4,6 +4,7 @@ mod channels;
 pub(crate) mod client;
 mod errors;
 mod exchanges;
+mod limits;
 mod messages;
 mod pressure;
 mod replies;

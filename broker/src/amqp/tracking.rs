@@ -1,13 +1,15 @@
 //! The open connections of the cluster: who lists them, counts them or has them closed.
 //!
 //! Each broker knows its own, and asks the others over the mesh. What changes while a connection is open is
-//! asked of the connection itself, so that nothing is counted for nobody.
+//! asked of the connection itself, so that nothing is counted for nobody; but for the number of its channels, which
+//! every `channel.open` of a user with a limit needs.
 
 mod connection;
 mod question;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -51,6 +53,7 @@ struct Here {
 struct Entry {
     connection: Arc<Connection>,
     controls: mpsc::Sender<Control>,
+    channels: Arc<AtomicUsize>,
 }
 
 /// What a connection is told from outside.
@@ -64,6 +67,7 @@ pub(super) enum Control {
 pub(super) struct Tracked {
     tracking: Tracking,
     number: u64,
+    channels: Arc<AtomicUsize>,
     pub(super) controls: mpsc::Receiver<Control>,
 }
 
@@ -86,17 +90,20 @@ impl Tracking {
         let mut here = self.0.here.write();
         here.last += 1;
         let number = here.last;
+        let channels = Arc::<AtomicUsize>::default();
         let entry = Entry {
             connection: Arc::new(Connection {
                 number,
                 ..connection
             }),
             controls: sender,
+            channels: channels.clone(),
         };
         here.open.insert(number, entry);
         Tracked {
             tracking: self.clone(),
             number,
+            channels,
             controls,
         }
     }
@@ -121,6 +128,12 @@ impl Tracking {
             .await
             .iter()
             .sum()
+    }
+
+    /// How many channels they have open.
+    pub(super) async fn count_channels(&self, which: Which) -> usize {
+        let question = Question::CountChannels(which);
+        self.ask::<usize>(&question).await.iter().sum()
     }
 
     /// Has them closed with RabbitMQ's 320, wherever they are; how many there were.
@@ -168,6 +181,11 @@ impl Tracking {
         join_all(described).await
     }
 
+    fn channels_here(&self, which: &Which) -> usize {
+        let entries = self.entries(which).into_iter();
+        entries.map(|e| e.channels.load(Ordering::Relaxed)).sum()
+    }
+
     fn close_here(&self, which: &Which, reason: &str) -> usize {
         let closing = self.entries(which).into_iter().filter(|entry| {
             let close = Control::Close(reason.to_owned());
@@ -184,6 +202,9 @@ impl Handler for Tracking {
             let answer = match Question::decode(&request) {
                 Ok(Question::List) => serde_json::to_vec(&tracking.list_here().await),
                 Ok(Question::Count(which)) => serde_json::to_vec(&tracking.entries(&which).len()),
+                Ok(Question::CountChannels(which)) => {
+                    serde_json::to_vec(&tracking.channels_here(&which))
+                }
                 Ok(Question::Close(which, reason)) => {
                     serde_json::to_vec(&tracking.close_here(&which, &reason))
                 }
@@ -195,6 +216,14 @@ impl Handler for Tracking {
             answer.unwrap_or_default().into()
         }
         .boxed()
+    }
+}
+
+// === impl Tracked ===
+
+impl Tracked {
+    pub(super) fn set_channels(&self, count: usize) {
+        self.channels.store(count, Ordering::Relaxed);
     }
 }
 

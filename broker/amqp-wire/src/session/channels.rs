@@ -136,11 +136,6 @@ impl Session {
             return Err(Exception::new(ReplyCode::NotAllowed, text));
         }
         self.channels.insert(number, Box::default());
-        method::write(
-            &mut self.output,
-            number,
-            &method::channel::OpenOk::default(),
-        );
         Ok(Event::ChannelOpened { channel: number })
     }
 }

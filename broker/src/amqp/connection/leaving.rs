@@ -47,6 +47,7 @@ impl Connection {
             return Vec::new();
         };
         self.numbers.remove(&channel.id);
+        self.tracked.set_channels(self.channels.len());
         self.session.close_channel(channel.id);
         self.waiting_bytes -= channel.queued.bytes();
         self.metrics.channels.dec();

@@ -9,6 +9,7 @@ use super::Connection;
 pub(super) enum Question {
     List,
     Count(Which),
+    CountChannels(Which),
     Close(Which, String),
 }
 
