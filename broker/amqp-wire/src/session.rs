@@ -56,6 +56,9 @@ pub enum Event {
         publish: basic::Publish,
         content: Content,
     },
+    /// A publish is next, and stays in the input while [`Session::hold_publishes`] says so. Comes with every
+    /// call until then.
+    PublishHeld,
     /// What came on a channel is wrong; it is deaf from now on. Answer with [`Session::fail`], behind the
     /// answers to what came before.
     ChannelError { channel: u16, error: Exception },
@@ -120,6 +123,7 @@ pub struct Session {
     heartbeat: Heartbeat,
     client_properties: Table,
     mechanism: ShortStr,
+    holds_publishes: bool,
     output: BytesMut,
 }
 
@@ -136,6 +140,7 @@ impl Session {
             heartbeat: Heartbeat::new(now_ms),
             client_properties: Table::default(),
             mechanism: ShortStr::default(),
+            holds_publishes: false,
             output: BytesMut::new(),
             config,
         }
@@ -216,6 +221,11 @@ impl Session {
         self.heartbeat.received(now_ms);
     }
 
+    /// Whether [`Session::receive`] stops before the next `basic.publish`. A content that has begun goes on.
+    pub fn hold_publishes(&mut self, holds: bool) {
+        self.holds_publishes = holds;
+    }
+
     /// Takes whole frames off `input` until one of them is an event; `None` when more bytes are
     /// needed. Call it until then.
     pub fn receive(&mut self, input: &mut BytesMut) -> Option<Event> {
@@ -231,6 +241,9 @@ impl Session {
                     Some(false) => return Some(self.closed(Closed::WrongProtocol, 0)),
                     None => return None,
                 },
+                Phase::Running if self.holds_publishes && begins_with_publish(input) => {
+                    return Some(Event::PublishHeld);
+                }
                 _ => match frame::split(input, self.frame_max()) {
                     Ok(None) => return None,
                     Ok(Some(frame)) => match self.frame(frame) {
@@ -293,6 +306,13 @@ impl Session {
         }
         None
     }
+}
+
+fn begins_with_publish(input: &[u8]) -> bool {
+    /// Class 60, method 40.
+    const IDS: [u8; 4] = [0, 60, 0, 40];
+    let payload = input.get(frame::HEADER_LEN..).unwrap_or_default();
+    input.first() == Some(&(frame::Kind::Method as u8)) && payload.starts_with(&IDS)
 }
 
 #[cfg(test)]

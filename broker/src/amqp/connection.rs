@@ -124,6 +124,7 @@ async fn open(
         blocked: false,
         leaving: None,
         input_cut: false,
+        publish_held: false,
         metrics: front.metrics.clone(),
         clock,
         peer,
@@ -162,6 +163,8 @@ struct Connection {
     leaving: Option<Closed>,
     /// The input was left before its end, because too much output waited.
     input_cut: bool,
+    /// The input was left before a publish, because some broker is short of memory or disk.
+    publish_held: bool,
     metrics: Metrics,
     clock: Clock,
     peer: SocketAddr,
@@ -372,7 +375,8 @@ impl Connection {
             Some(over) = self.operations.next(), if operations && room => Woken::Operation(over),
             arrived = replies, if deliver => Woken::Replies(arrived),
             Some(control) = self.tracked.controls.recv(), if !ending => Woken::Control(control),
-            () = self.session.capacity(), if !capacity => Woken::Capacity,
+            // The shortage that holds a publish may be over already.
+            () = self.session.capacity(), if !capacity || self.publish_held => Woken::Capacity,
             () = self.contents.admit(), if !contents => Woken::Capacity,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
@@ -382,6 +386,8 @@ impl Connection {
     /// Carries out what is in the input, until it is used up or too much waits.
     fn input(&mut self) -> Option<Closed> {
         self.input_cut = false;
+        self.publish_held = false;
+        self.wire.hold_publishes(self.session.is_short());
         loop {
             if self.wire.output().len() >= OUTPUT_BYTES_MAX {
                 self.input_cut = true;
@@ -413,6 +419,11 @@ impl Connection {
                     publish,
                     content,
                 } => self.take_publish(channel, publish, content),
+                WireEvent::PublishHeld => {
+                    self.publish_held = true;
+                    self.session.block_if_short();
+                    return None;
+                }
                 WireEvent::Method { channel, method } => {
                     let bytes = before - self.socket.input.len();
                     self.take_method(channel, method, bytes);

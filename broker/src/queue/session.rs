@@ -237,9 +237,7 @@ impl Session {
         later: Option<&Later>,
         message: Message,
     ) {
-        if let Some(episode) = self.links.pressure().episode() {
-            self.published_in = Some(episode);
-        }
+        self.block_if_short();
         let hosts = routed.len() + later.map_or(0, |later| later.queues.len());
         let publish = self.shared.publishes.lock().open(Open {
             channel,
@@ -301,6 +299,18 @@ impl Session {
 
     pub(super) fn has_room(&self) -> bool {
         self.shared.inflight.is_below_bound()
+    }
+
+    /// Some broker is short of memory or disk.
+    pub fn is_short(&self) -> bool {
+        self.links.pressure().episode().is_some()
+    }
+
+    /// This session publishes, or is about to: it [is blocked](Self::is_blocked) for the shortage that there is now.
+    pub fn block_if_short(&mut self) {
+        if let Some(episode) = self.links.pressure().episode() {
+            self.published_in = Some(episode);
+        }
     }
 
     /// Some broker is short of memory or disk and this session has published since it is: it gets no

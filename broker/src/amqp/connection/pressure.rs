@@ -1,5 +1,5 @@
 //! Publishers that have to wait because a broker is short of memory or disk hear of it (RabbitMQ's
-//! `connection.blocked`). A blocked connection is not read at all, so its acknowledgements wait as well;
+//! `connection.blocked`). A blocked connection is not read from that publish on, so its acknowledgements wait as well;
 //! what its consumers are sent goes on, and so do connections that have not published since.
 
 use amqp_wire::method::connection;

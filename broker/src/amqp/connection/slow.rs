@@ -67,7 +67,13 @@ impl Connection {
     /// Counts what has come in part.
     pub(super) fn count_contents(&mut self) {
         self.socket.trim_input();
-        let bytes = self.wire.unfinished_bytes() + self.socket.input.len();
+        // One read at most. Blocked publishers must not use up the room that consumers need to end the shortage.
+        let input = if self.publish_held {
+            0
+        } else {
+            self.socket.input.len()
+        };
+        let bytes = self.wire.unfinished_bytes() + input;
         self.contents.set(bytes);
     }
 

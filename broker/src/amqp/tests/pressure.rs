@@ -5,6 +5,7 @@ use amqp_wire::method::{Method, basic, confirm, connection, queue};
 use model::BrokerId;
 
 use super::{Config, Fixture};
+use crate::queue::Threshold;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publisher_is_told_that_it_waits_and_is_not_read_until_consumers_have_made_room() {
@@ -50,7 +51,8 @@ async fn a_publisher_is_told_that_it_waits_and_is_not_read_until_consumers_have_
         no_ack: true,
         ..basic::Get::default()
     };
-    for _ in 0..published {
+    // The last is there only if it had begun to come before the shortage.
+    for _ in 1..published {
         consumer.ask(get.clone()).await;
         consumer.content().await;
     }
@@ -65,4 +67,47 @@ async fn a_publisher_is_told_that_it_waits_and_is_not_read_until_consumers_have_
         heard[1],
         Method::Queue(queue::Method::DeclareOk(_))
     ));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_publish_that_gets_a_connection_blocked_waits_with_it() {
+    let any_disk = crate::queue::Config {
+        disk_free_bytes_min: 1,
+        ..crate::queue::Config::default()
+    };
+    let fixture = Fixture::with_queues(Config::default(), any_disk).await;
+    let (mut publisher, mut watcher) = (fixture.client().await, fixture.client().await);
+    let declare = queue::Declare {
+        queue: "q".into(),
+        ..queue::Declare::default()
+    };
+    let mut count = async || match watcher.ask(declare.clone()).await {
+        Method::Queue(queue::Method::DeclareOk(ok)) => ok.message_count,
+        other => panic!("expected declare-ok, got {other:?}"),
+    };
+    assert_eq!(count().await, 0);
+    publisher.ask(confirm::Select::default()).await;
+    let queues = &fixture.front.queues;
+    queues.set_memory_max(Threshold::Bytes(0));
+    drop(queues.pressure().wait_for(Option::is_some).await.unwrap());
+
+    let publish = basic::Publish {
+        routing_key: "q".into(),
+        ..basic::Publish::default()
+    };
+    publisher
+        .publish(publish, &Properties::default(), b"m")
+        .await;
+    let reason = "low on memory".into();
+    assert_eq!(
+        publisher.hear().await,
+        connection::Blocked { reason }.into()
+    );
+    assert_eq!(count().await, 0);
+
+    queues.set_memory_max(Threshold::Bytes(64 << 20));
+    assert_eq!(publisher.hear().await, connection::Unblocked {}.into());
+    let confirm = publisher.hear().await;
+    assert!(matches!(confirm, Method::Basic(basic::Method::Ack(_))));
+    assert_eq!(count().await, 1);
 }
