@@ -174,6 +174,7 @@ impl Node {
                 let registration = registering.await;
                 tracing::info!(epoch = registration.epoch(), "broker registered");
                 life::note(parts.data_dir.path(), registration.epoch());
+                registration.await_first_level().await;
                 match Serving::start(parts, sockets) {
                     Ok(started) => *serving.lock().await = Some(started),
                     Err(error) => return error,

@@ -7,13 +7,16 @@ use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::feature::Levels;
 use machine::metadata::image::{Broker, Endpoint};
 use model::BrokerId;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use super::Handle;
 
 /// Pause between attempts while there is no quorum or the leader does not see this broker yet.
 const AGAIN: Duration = Duration::from_millis(100);
+
+/// How long a new cluster's level is waited for. A leader of another build may not raise it to that of this one.
+const LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Another process took this broker's id.
 #[derive(Debug, thiserror::Error)]
@@ -57,6 +60,16 @@ impl Registration {
                 Err(unavailable) => tracing::warn!(%unavailable, "not registered yet"),
             }
             sleep(AGAIN).await;
+        }
+    }
+
+    /// Waits until a new cluster is at the level that it begins at: its first clients would be refused what a later
+    /// level brings. Returns at once in any other.
+    pub async fn await_first_level(&self) {
+        let mut images = self.metadata.watch();
+        let begun = images.wait_for(|image| !image.begins_at(Levels::BUILD.max));
+        if timeout(LEVEL_TIMEOUT, begun).await.is_err() {
+            tracing::warn!("a new cluster serves below the newest level of this build");
         }
     }
 

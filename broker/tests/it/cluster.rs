@@ -100,11 +100,9 @@ impl Cluster {
             }
         }
         cluster.all_in().await;
-        // A new cluster comes to its level a moment after it has begun to serve.
         for id in cluster.here() {
-            cluster
-                .sees(id, |image| image.level.0 == Levels::BUILD.max)
-                .await;
+            let level = cluster.metadata(id).image().level.0;
+            assert_eq!(level, Levels::BUILD.max, "broker {id} serves too early");
         }
         cluster
     }

@@ -9,7 +9,6 @@ mod produce;
 use bytes::Bytes;
 use kafka_wire::Str;
 use kafka_wire::messages::{create_topics, incremental_alter_configs, metadata};
-use machine::metadata::feature::Levels;
 use machine::metadata::image::{ConfigResource, Image, Topic};
 use model::batch::Builder;
 use model::{BrokerId, Offset};
@@ -118,11 +117,6 @@ async fn items_that_brokers_append_to_a_list_at_the_same_time_all_get_there() {
     const KEY: &str = "follower.replication.throttled.replicas";
     const EACH: usize = 20;
     let cluster = Cluster::start(3).await;
-    for id in 0..3 {
-        cluster
-            .sees(id, |image| image.level.0 == Levels::BUILD.max)
-            .await;
-    }
     create(&cluster, "t", 1, 1, &[]).await;
     let append = async |broker: usize| {
         let mut client = Client::connect(&cluster, broker).await;
