@@ -49,7 +49,7 @@ pub(super) async fn browse(
         Err(BrowseError::Queue(error)) => {
             Err(Failure::new(ErrorCode::Unavailable, error.to_string()))
         }
-        Err(error) => Err(Failure::invalid("name", error.to_string())),
+        Err(error) => Err(Failure::new(ErrorCode::Invalid, error.to_string())),
     }
 }
 

@@ -68,7 +68,7 @@ async fn in_time<T>(asked: impl Future<Output = Result<T, ParkedError>>) -> Resu
         Ok(Err(error @ ParkedError::Unavailable)) => {
             Err(Failure::new(ErrorCode::Unavailable, error.to_string()))
         }
-        Ok(Err(error)) => Err(Failure::invalid("name", error.to_string())),
+        Ok(Err(error)) => Err(Failure::new(ErrorCode::Invalid, error.to_string())),
         Err(_) => {
             let message = "the queue has no leader now; what was asked may still be done";
             Err(Failure::new(ErrorCode::Unavailable, message))

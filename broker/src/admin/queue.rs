@@ -101,7 +101,9 @@ pub(super) async fn rewind(
     let rewound = api.parts.queues.rewind(&queue, start(rewind.from));
     match tokio::time::timeout(REWIND_TIMEOUT, rewound).await {
         Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
-        Ok(Err(error @ RewindError::NotFed)) => Err(Failure::invalid("name", error.to_string())),
+        Ok(Err(error @ RewindError::NotFed)) => {
+            Err(Failure::new(ErrorCode::Invalid, error.to_string()))
+        }
         Ok(Err(error)) => Err(Failure::new(ErrorCode::NotFound, error.to_string())),
         Err(_) => {
             let message = "the queue or its topic has no leader now; it may still be rewound";

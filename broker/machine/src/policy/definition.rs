@@ -240,6 +240,23 @@ pub(super) fn merged(own: &Table, subject: Subject, held: &Held) -> Table {
     arguments
 }
 
+impl Held {
+    /// The definitions of both policies as one, whatever they mean to the queue.
+    pub fn definition(&self) -> Table {
+        let mut definition = Table::new();
+        let policies = [&self.operator, &self.user].into_iter().flatten();
+        for (name, value) in policies.flat_map(|policy| &policy.definition) {
+            let meeting = setting_of(name).map_or(Meeting::First, |setting| setting.meeting);
+            let value = match definition.get(name) {
+                Some(present) => met(meeting, present, value),
+                None => value.clone(),
+            };
+            definition.insert(name.clone(), value);
+        }
+        definition
+    }
+}
+
 fn add(arguments: &mut Table, subject: Subject, policy: &Policy, own: &Table) {
     for (name, value) in &policy.definition {
         let Some(setting) = setting_of(name).filter(|setting| setting.of.contains(&subject)) else {

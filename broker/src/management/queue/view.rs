@@ -73,11 +73,10 @@ pub(in crate::management) fn definition(queue: &Queue) -> Value {
 fn governed(queue: &Queue, policies: &Matcher) -> Value {
     let held = policies.held_by_queue(queue);
     let (user, operator) = (held.user.as_ref(), held.operator.as_ref());
-    let effective = user.or(operator).map(|policy| &policy.definition);
     json!({
         "policy": user.map(|policy| &policy.name),
         "operator_policy": operator.map(|policy| &policy.name),
-        "effective_policy_definition": effective.map_or_else(|| json!({}), arguments::object),
+        "effective_policy_definition": arguments::object(&held.definition()),
     })
 }
 

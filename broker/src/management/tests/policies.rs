@@ -34,6 +34,25 @@ async fn a_policy_is_set_shown_on_its_queues_and_cleared() {
 }
 
 #[tokio::test]
+async fn the_effective_definition_has_the_stricter_of_both_policies() {
+    let fixture = Fixture::new().await;
+    let user = json!({ "max-length": 5, "message-ttl": 9000, "dead-letter-exchange": "x" });
+    let operator = json!({ "max-length": 7, "message-ttl": 1000, "expires": 60000 });
+    for (put, definition) in [
+        ("PUT /policies/%2F/p", user),
+        ("PUT /operator-policies/%2F/o", operator),
+    ] {
+        let policy = json!({ "pattern": "^q", "definition": definition, "apply-to": "queues" });
+        fixture.check(put, policy, "201").await;
+    }
+    fixture.check("PUT /queues/%2F/q", json!({}), "201").await;
+    assert_eq!(
+        fixture.get("/queues/%2F/q").await["effective_policy_definition"],
+        json!({ "max-length": 5, "message-ttl": 1000, "expires": 60000, "dead-letter-exchange": "x" })
+    );
+}
+
+#[tokio::test]
 async fn a_policy_that_cannot_hold_is_refused() {
     let fixture = Fixture::new().await;
     let p = "PUT /policies/%2F/p";

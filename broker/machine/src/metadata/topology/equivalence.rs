@@ -161,8 +161,24 @@ pub fn text_of(value: &Value) -> String {
         Value::Void => "undefined".to_owned(),
         Value::Decimal { scale, unscaled } => format!("{scale},{unscaled}"),
         Value::Bytes(bytes) => format!("{} bytes", bytes.len()),
-        Value::Array(items) => format!("{} items", items.len()),
-        Value::Table(table) => format!("{} fields", table.len()),
+        Value::Array(items) => list(items.iter().map(typed)),
+        Value::Table(table) => {
+            let fields = table.iter();
+            list(fields.map(|(name, value)| format!("<<\"{name}\">>,{}", typed(value))))
+        }
+    }
+}
+
+/// Erlang's list of tuples, as RabbitMQ prints arrays and tables.
+fn list(tuples: impl Iterator<Item = String>) -> String {
+    let tuples: Vec<String> = tuples.map(|tuple| format!("{{{tuple}}}")).collect();
+    format!("[{}]", tuples.join(","))
+}
+
+fn typed(value: &Value) -> String {
+    match value {
+        Value::String(text) => format!("longstr,<<\"{text}\">>"),
+        other => format!("{},{}", type_name(other), text_of(other)),
     }
 }
 
