@@ -37,6 +37,8 @@ type Play struct {
 	seen   []sight
 	// The answers are to be learnt, not compared.
 	learns bool
+	// Deliveries are counted, not written down.
+	tallies bool
 }
 
 func newPlay(broker Broker, learns bool) *Play {
@@ -141,6 +143,9 @@ func (p *Play) act(d *doing, want []string) error {
 		for end := time.Now().Add(d.duration()); time.Until(end) > 0 && (d.verb == "wait" || len(p.seen) == 0); {
 			p.receive(time.Until(end))
 		}
+		return nil
+	case "tally":
+		p.tallies = true
 		return nil
 	case "api":
 		return p.broker.call(d)
@@ -370,9 +375,13 @@ func (p *Play) take(f incoming) {
 		}
 		if uint64(len(coming.body)) >= coming.size {
 			ch.coming = nil
+			delivery := strings.HasPrefix(coming.method, "basic.deliver")
+			if delivery && p.tallies {
+				p.tally(c.letter, f.channel)
+				return
+			}
 			p.seen = append(p.seen, sight{
-				conn: c.letter, channel: f.channel, text: coming.method + coming.show(p.names.inCase),
-				delivery: strings.HasPrefix(coming.method, "basic.deliver"),
+				conn: c.letter, channel: f.channel, text: coming.method + coming.show(p.names.inCase), delivery: delivery,
 			})
 		}
 	case 8:
@@ -380,6 +389,17 @@ func (p *Play) take(f incoming) {
 	default:
 		see(fmt.Sprintf("frame %d %x", f.kind, f.payload))
 	}
+}
+
+// tally counts a delivery into the one line that its channel has for them in this step.
+func (p *Play) tally(conn string, channel uint16) {
+	at := slices.IndexFunc(p.seen, func(s sight) bool { return s.tallied > 0 && s.conn == conn && s.channel == channel })
+	if at < 0 {
+		at = len(p.seen)
+		p.seen = append(p.seen, sight{conn: conn, channel: channel, delivery: true})
+	}
+	p.seen[at].tallied++
+	p.seen[at].text = fmt.Sprint("delivered ", p.seen[at].tallied)
 }
 
 // answer closes what the broker closes, and forgets channels that are closed.

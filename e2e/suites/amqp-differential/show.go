@@ -16,6 +16,8 @@ type sight struct {
 	// Numbers of publishes that this confirms or refuses, instead of a text.
 	confirmed, refused []int64
 	delivery           bool
+	// How many deliveries this stands for, where they are counted.
+	tallied int
 }
 
 type content struct {
