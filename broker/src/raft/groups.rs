@@ -66,6 +66,12 @@ impl Groups {
         Some(self.0.durable.as_ref()?.wal.room())
     }
 
+    /// The index of a group's log; `None` where groups live in memory only.
+    #[cfg(test)]
+    pub(super) fn log(&self, group: GroupId) -> Option<Arc<Mutex<wal::log::Log>>> {
+        Some(self.0.durable.as_ref()?.wal.log(group))
+    }
+
     /// Groups that live in memory only, led by this broker. For tests of what stands on a group.
     pub fn in_memory(this: BrokerId, config: Config) -> Self {
         Self(Arc::new(Shared {

@@ -23,6 +23,9 @@ use crate::peer::{self, Address, Identity, Mesh, Service};
 mod invariants;
 mod ledger;
 mod lossy;
+mod referee;
+mod rule;
+mod sighting;
 
 /// Answers each command with its length. After one that begins with `bad` no snapshot can be taken.
 #[derive(Default)]

@@ -1,4 +1,4 @@
-//! Five members on our write-ahead log, snapshots and elections, over a bad network: Raft's guarantees hold, what was
+//! Five members on our write-ahead log, snapshots and elections, over a bad network: every `Rule` holds, what was
 //! answered stays where it was put, and all serve again in the end. The seed draws the faults; threads and disks are
 //! real, so a run does not repeat itself. `RAFT_SEEDS=n` runs that many.
 
@@ -13,6 +13,8 @@ use tokio::time::{sleep, timeout};
 
 use super::ledger::{History, Ledger};
 use super::lossy::Lossy;
+use super::referee::Referee;
+use super::sighting;
 use crate::dice::Dice;
 use crate::raft::{Config, Group, GroupId, Groups, Members, ProposeError};
 
@@ -37,6 +39,7 @@ struct Run {
     dir: TempDir,
     network: Lossy,
     ledger: Arc<Mutex<Ledger>>,
+    referee: Referee,
     members: Vec<(Groups, Group)>,
     /// By command: its place, or why it has none.
     outcomes: Vec<Result<u64, ProposeError>>,
@@ -63,6 +66,13 @@ impl Run {
         let group = groups.start_group(GroupId(1), members, History::new(broker, &self.ledger));
         let group = group.await.expect("starts");
         self.members.insert(at, (groups, group));
+        self.referee.restarts(broker);
+    }
+
+    /// Shows the referee all members as they are now.
+    fn look(&mut self) {
+        let sightings = MEMBERS.into_iter().zip(sighting::take(&self.members));
+        self.referee.judge(&sightings.collect());
     }
 
     async fn stop(&mut self, at: usize) {
@@ -105,6 +115,7 @@ impl Run {
                 for at in [leader, other] {
                     self.stop(at).await;
                     self.start(at).await;
+                    self.look();
                 }
             }
             4 => self.members[leader].1.hand_over(),
@@ -127,6 +138,7 @@ impl Run {
         let leader = self.leader();
         let command = (self.outcomes.len() as u64).to_be_bytes().to_vec();
         let outcome = timeout(within, self.members[leader].1.propose(command.into())).await;
+        self.look();
         if let Ok(Err(_)) = outcome {
             // As a client backs off: elections take their time.
             sleep(PATIENCE).await;
@@ -157,6 +169,11 @@ impl Run {
     fn judge(&self, seed: u64) {
         let ledger = self.ledger.lock();
         assert!(ledger.broken.is_empty(), "seed {seed}: {:?}", ledger.broken);
+        let Referee {
+            broken, quorums, ..
+        } = &self.referee;
+        assert!(broken.is_empty(), "seed {seed}: {broken:?}");
+        assert!(*quorums > 0, "seed {seed}: no commit was looked for");
         for (command, outcome) in (0..).zip(&self.outcomes) {
             let found = (0..).zip(&ledger.commands).filter(|(_, c)| **c == command);
             let places: Vec<u64> = found.map(|(place, _)| place).collect();
@@ -172,7 +189,7 @@ impl Run {
         }
         let (commands, terms) = (ledger.commands.len(), ledger.leaders.len());
         println!(
-            "seed {seed}: {commands} commands, {terms} leaderships, {} snapshots restored",
+            "seed {seed}: {commands} commands, {terms} leaderships, {} snapshots restored, {quorums} quorums counted",
             ledger.restores
         );
         assert!(terms > 1, "seed {seed}: no fault has cost a leader");
@@ -188,6 +205,7 @@ async fn no_fault_of_the_network_and_no_restart_breaks_an_invariant() {
             dir: tempfile::tempdir().expect("directory"),
             network: Lossy::new(Dice(!seed)),
             ledger: Arc::default(),
+            referee: Referee::default(),
             members: Vec::new(),
             outcomes: Vec::new(),
         };

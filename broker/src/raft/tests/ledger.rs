@@ -1,4 +1,4 @@
-//! A machine that keeps every command, and what must hold of all its copies (Ongaro, "Consensus", figure 3.2).
+//! A machine that keeps every command, and the [`Rule`]s that all its copies are held to, at every step.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -8,7 +8,10 @@ use bytes::{Buf, Bytes};
 use model::BrokerId;
 use parking_lot::Mutex;
 
+use super::rule::Rule;
 use crate::raft::{Entry, Snapshot, StateMachine, Stuck};
+
+mod tests;
 
 /// What any member has ever done.
 #[derive(Default)]
@@ -20,7 +23,7 @@ pub(super) struct Ledger {
     /// The longest history; every other one is its beginning.
     pub(super) commands: Vec<u64>,
     pub(super) restores: usize,
-    pub(super) broken: Vec<String>,
+    pub(super) broken: Vec<(Rule, BrokerId)>,
 }
 
 /// One life of one member. A command is a number, its reply the place that it has got.
@@ -39,12 +42,10 @@ impl History {
         }
     }
 
-    fn check(&self, rule: &str, holds: impl FnOnce(&mut Ledger) -> bool) {
+    fn check(&self, rule: Rule, holds: impl FnOnce(&mut Ledger) -> bool) {
         let mut ledger = self.ledger.lock();
         if !holds(&mut ledger) {
-            ledger
-                .broken
-                .push(format!("{rule}, on broker {}", self.broker));
+            ledger.broken.push((rule, self.broker));
         }
     }
 }
@@ -57,10 +58,10 @@ impl StateMachine for History {
             self.commands.push(command.clone().get_u64());
         }
         let here = (entry.term, self.commands.len());
-        self.check("log matching", |all| {
+        self.check(Rule::LogMatching, |all| {
             *all.entries.entry(entry.index).or_insert(here) == here
         });
-        self.check("state machine safety", |all| {
+        self.check(Rule::StateMachineSafety, |all| {
             if self.commands.starts_with(&all.commands) {
                 all.commands.clone_from(&self.commands);
             }
@@ -73,10 +74,10 @@ impl StateMachine for History {
         if !leading {
             return;
         }
-        self.check("election safety", |all| {
+        self.check(Rule::ElectionSafety, |all| {
             *all.leaders.entry(term).or_insert(self.broker) == self.broker
         });
-        self.check("leader completeness", |all| {
+        self.check(Rule::LeaderCompleteness, |all| {
             let mut entries = all.entries.values();
             entries.all(|(of, len)| *of >= term || *len <= self.commands.len())
         });
@@ -88,9 +89,10 @@ impl StateMachine for History {
     }
 
     fn restore(&mut self, snapshot: &mut dyn Read) -> io::Result<()> {
-        self.commands = serde_json::from_reader(snapshot)?;
+        let before = std::mem::replace(&mut self.commands, serde_json::from_reader(snapshot)?);
+        self.check(Rule::MonotonicState, |_| self.commands.starts_with(&before));
         self.ledger.lock().restores += 1;
-        self.check("a snapshot holds what was applied", |all| {
+        self.check(Rule::StateMachineSafety, |all| {
             all.commands.starts_with(&self.commands)
         });
         Ok(())

@@ -67,6 +67,12 @@ impl Log {
         self.slots.back().map(|slot| slot.log_id).or(self.purged)
     }
 
+    /// Of all live entries.
+    #[cfg(test)]
+    pub(in crate::raft) fn ids(&self) -> impl Iterator<Item = LogId> {
+        self.slots.iter().map(|slot| slot.log_id)
+    }
+
     /// Payload bytes of all live entries.
     pub(in crate::raft) fn bytes(&self) -> u64 {
         self.bytes
