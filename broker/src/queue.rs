@@ -20,6 +20,7 @@ pub mod replay;
 pub mod session;
 
 mod budget;
+mod cache;
 mod classic;
 mod dead_letter;
 mod deletion;
@@ -32,6 +33,7 @@ mod mailbox;
 mod metrics;
 mod outbox;
 mod owner;
+mod pack;
 mod policies;
 mod pressure;
 mod quorum;
@@ -71,6 +73,7 @@ pub use metrics::{Figures, Metrics};
 
 pub use message::{Death, Deaths, Message, Reason};
 pub use owner::Owner;
+pub use pack::{Head, Packed};
 pub use pressure::Shortage;
 pub use protocol::Stats;
 pub(crate) use quorum::feeder::SOURCE_OFFSET;

@@ -2,12 +2,17 @@
 rate the most. To be idle takes nothing, so such rows have no floor."""
 
 import os
+import statistics
 import subprocess
 import tempfile
 import time
 
+from queues import DEPTHS
 from servers import last_json, script
 from workloads import FANOUT, forget_files
+
+# Of a message of 100 B: what its broker receives and sends for it, and what it stores.
+AMQP_BYTES, STORED_BYTES = 360, 130
 
 
 def floors() -> dict:
@@ -28,7 +33,14 @@ def floors() -> dict:
     acknowledged_s = 2 * trip_s
     # A change of the metadata is that, and a sync. To notice a broker that hangs takes a timeout more, which is a choice.
     failover_s = 2 * acknowledged_s + sync_s
+
+    def queued(window: int) -> float:
+        """CPU microseconds for a message of 100 B that is stored once, with one sync for all that are in flight."""
+        return 1e6 * (AMQP_BYTES / 1e9 * hop / 2 + sync_cpu_s(window * STORED_BYTES) / window)
+
     return {
+        **{f"A1 classic durable 100 B, {window}": {"broker CPU us/msg": queued(window)} for window, _ in DEPTHS},
+        "A1 classic durable at": {"confirm p99 ms": r["fdatasync"]["p99_ms"] + r["round_trip"]["p50_ms"]},
         "W1": plain,
         "W2": {"broker CPU s/M records": plain["broker CPU s/GB"] / 10, "records/s": plain["MB/s"] * 10_000},
         **{f"W4 produce 1 KB {name}": produce(**codec) for name, codec in r["codecs"].items()},
@@ -39,6 +51,18 @@ def floors() -> dict:
         "X1": dict.fromkeys(("s without ack", "s until new clients are served", "s without confirm"), failover_s),
         "X2 start": {"s": process_s() + sync_s + trip_s},
     }
+
+
+def sync_cpu_s(size: int, times: int = 200) -> float:
+    """CPU seconds to append so many bytes to a file and sync them."""
+    data, costs = os.urandom(size), []
+    with tempfile.TemporaryFile(dir="/var/tmp", buffering=0) as f:
+        for _ in range(times):
+            began = time.thread_time()
+            f.write(data)
+            os.fdatasync(f.fileno())
+            costs.append(time.thread_time() - began)
+    return statistics.median(costs)
 
 
 def process_s(times: int = 100) -> float:

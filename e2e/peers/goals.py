@@ -33,7 +33,7 @@ GOALS = {
     ("X2 start over", "s"): (AT_MOST, 5, OWN),
     ("A1", "msg/s"): (AT_LEAST, 8, RATIO),
     ("A1", "confirm p99 ms"): (AT_MOST, 0.25, RATIO),
-    ("A1 classic durable 100 B", "broker CPU us/msg"): (AT_MOST, 1.2, OWN),
+    ("A1 classic durable 100 B,", "broker CPU us/msg"): (AT_MOST, 1.2, OWN),
     ("A2", "msg/s"): (AT_LEAST, 8, RATIO),
     ("A2", "confirm p99 ms"): (AT_MOST, 0.333, RATIO),
     ("A2", "broker CPU us/msg"): (AT_MOST, 6, OWN),

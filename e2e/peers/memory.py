@@ -2,13 +2,12 @@
 its own: what another row has freed would be used again."""
 
 import os
-import statistics
 import subprocess
 import time
 from functools import partial
 
 from meter import resident_mb
-from queues import abench, drain
+from queues import abench, drain, short_rate
 from servers import HERE
 
 # Buffers that are not used are given back by then.
@@ -18,16 +17,6 @@ SETTLE_S = 12
 def own_bytes(server) -> float:
     time.sleep(SETTLE_S)
     return resident_mb(server.pids()[0], "RssAnon") * 2**20
-
-
-def short_rate(kind: str, server, records: int) -> float:
-    """Messages a second out of a new queue that memory holds, once the broker has come to rest."""
-    time.sleep(SETTLE_S)
-    queue, rates = ("-type", kind, "-queue", "short", "-size", 100), []
-    for _ in range(5):
-        abench(server, "publish", *queue, "-records", records)
-        rates.append(drain(server, records, *queue))
-    return statistics.median(rates)
 
 
 def held(kind: str, server, scale: float) -> dict:
@@ -46,8 +35,10 @@ def held(kind: str, server, scale: float) -> dict:
     abench(server, "publish", *queue, "-records", 1)
     found["peak MB of a start after kill -9"] = resident_mb(server.pid(0), "VmHWM")
     long = drain(server, records + 1, *queue)
+    time.sleep(SETTLE_S)
+    short = short_rate(server, records // 100, "-type", kind, "-queue", "short", "-size", 100)
     return {f"Memory, {kind} backlog of {records:,}": found,
-            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / short_rate(kind, server, records // 100)}}
+            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / short}}
 
 
 def connections(server, scale: float) -> dict:

@@ -2,8 +2,14 @@
 
 A run that does not get back what it put in does not count: it raises."""
 
+import statistics
+
 from meter import Meter, resident_mb
 from servers import last_json, script, wait_for
+
+# Publishes ahead of their confirms, and prefetch, of each queue. What is in flight shares a sync and a wake-up.
+DEPTHS = ((500, 200), (3000, 3000))
+THROUGH_S = 5
 
 
 def abench(server, mode: str, *args: object, timeout: float = 300) -> dict:
@@ -14,23 +20,34 @@ def abench(server, mode: str, *args: object, timeout: float = 300) -> dict:
     return found
 
 
-def through(server, kind: str, size: int, records: int, *more: object) -> dict:
-    """Published with confirms and consumed with acknowledgements at once."""
+def through(server, scale: float, kind: str, size: int, *more: object) -> dict:
+    """Published with confirms and consumed with acknowledgements at once, for about as long at either server. A first run warms
+    up and says how many messages that takes."""
+
+    def run(records: float) -> dict:
+        return abench(server, "both", "-type", kind, "-queue", f"{kind}{size}", "-size", size, "-records", int(records), *more)
+
+    records = run(40_000 * scale)["msgs_s"] * THROUGH_S * scale
     with Meter(server.pids()) as m:
-        r = abench(server, "both", "-type", kind, "-queue", f"{kind}{size}", "-size", size, "-records", records, *more)
-    return {"msg/s": r["msgs_s"], "broker CPU us/msg": m.cpu_s / records * 1e6}
+        r = run(records)
+    found = {"msg/s": r["msgs_s"], "confirm p99 ms": r["confirm"]["p99_ms"], "broker CPU us/msg": m.cpu_s / r["records"] * 1e6}
+    if "-library" in more:
+        found["client CPU us/msg"] = r["run_cpu_s"] / r["records"] * 1e6
+    return found
 
 
 def classic(server, scale: float) -> dict:
-    found = {f"A1 classic durable {size} B": through(server, "classic", size, int(200_000 * scale)) for size in (100, 1000)}
-    found["A1 through amqp091-go, 100 B"] = through(server, "classic", 100, int(100_000 * scale), "-library")
+    found = {f"A1 classic durable {size} B, {window} in flight": through(server, scale, "classic", size, "-window", window, "-prefetch", prefetch)
+             for window, prefetch in DEPTHS for size in (100, 1000)}
+    found["A1 through amqp091-go, 100 B"] = through(server, scale, "classic", 100, "-library")
     paced = abench(server, "latency", "-type", "classic", "-queue", "paced", "-size", 100, "-rate", 5000, "-duration", "10s")
     found["A1 classic durable at 5000/s"] = {"confirm p99 ms": paced["confirm"]["p99_ms"], "end to end p99 ms": paced["e2e"]["p99_ms"]}
     return found
 
 
 def quorum(server, scale: float) -> dict:
-    found = {"A2 quorum, 3 replicas, 100 B": through(server, "quorum", 100, int(200_000 * scale), "-queues", 4)}
+    found = {f"A2 quorum, 3 replicas, 100 B, {window} in flight":
+             through(server, scale, "quorum", 100, "-queues", 4, "-window", window, "-prefetch", prefetch) for window, prefetch in DEPTHS}
     paced = abench(server, "latency", "-type", "quorum", "-queue", "paced", "-queues", 4, "-size", 100, "-rate", 5000, "-duration", "10s")
     found["A2 quorum at 5000/s"] = {"confirm p99 ms": paced["confirm"]["p99_ms"], "end to end p99 ms": paced["e2e"]["p99_ms"]}
     return found
@@ -54,6 +71,15 @@ def drain(server, records: int, *queue: object) -> float:
     return r["msgs_s"]
 
 
+def short_rate(server, records: int, *queue: object) -> float:
+    """Messages a second out of a new queue that has only so many. It takes but a moment: the median of five."""
+    rates = []
+    for _ in range(5):
+        abench(server, "publish", *queue, "-records", records, "-window", 5000)
+        rates.append(drain(server, records, *queue))
+    return statistics.median(rates)
+
+
 def backlog(server, scale: float) -> dict:
     """What is rejected goes to another queue, or back; a backlog is drained as fast as messages that have just come."""
     found = {}
@@ -62,12 +88,11 @@ def backlog(server, scale: float) -> dict:
         found[f"A5 {kind}, rejected and dead-lettered"] = {"msg/s": r["msgs_s"]}
         r = abench(server, "both", "-type", kind, "-queue", f"requeued-{kind}", "-size", 100, "-records", int(100_000 * scale), "-requeue", 10)
         found[f"A5 {kind}, a tenth requeued"] = {"msg/s": r["msgs_s"]}
-        rates = []
-        for records in (int(50_000 * scale), int(1_000_000 * scale)):
-            queue = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100)
-            abench(server, "publish", *queue, "-records", records, "-window", 5000)
-            rates.append(drain(server, records, *queue))
-        found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": rates[1], "of a short queue's rate": rates[1] / rates[0]}
+        queue, records = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100), int(1_000_000 * scale)
+        short = short_rate(server, records // 20, *queue)
+        abench(server, "publish", *queue, "-records", records, "-window", 5000)
+        long = drain(server, records, *queue)
+        found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": long, "of a short queue's rate": long / short}
     return found
 
 

@@ -58,6 +58,7 @@ impl Encode for Deliver<'_> {
     const CLASS_ID: u16 = basic::Deliver::CLASS_ID;
     const METHOD_ID: u16 = basic::Deliver::METHOD_ID;
 
+    #[inline]
     fn encode_fields(&self, to: &mut Writer<'_>) {
         to.write_text(self.consumer_tag);
         to.write(&self.delivery_tag);

@@ -94,6 +94,13 @@ impl From<&str> for ShortStr {
     }
 }
 
+/// Takes a short string off `bytes`, if a right one is there.
+#[inline]
+pub(crate) fn short_text<'a>(bytes: &mut &'a [u8]) -> Option<&'a str> {
+    let len = *bytes.split_off_first()?;
+    str::from_utf8(bytes.split_off(..usize::from(len))?).ok()
+}
+
 /// A type that a method can carry.
 pub trait Field: Sized {
     /// # Errors
@@ -171,24 +178,31 @@ pub struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
+    #[inline]
     pub fn new(out: &'a mut BytesMut) -> Self {
         Self { out, bits: 0 }
     }
 
+    #[inline]
     pub fn write<F: Field>(&mut self, field: &F) {
         field.write(self);
     }
 
     /// A short string; what is longer than it can be is cut.
+    #[inline]
     pub fn write_text(&mut self, text: &str) {
         if text.len() > ShortStr::LEN_MAX {
             return self.write(&ShortStr::truncated(text));
         }
         let out = self.put();
         out.put_u8(u8::try_from(text.len()).unwrap_or(u8::MAX));
-        out.put_slice(text.as_bytes());
+        // An empty string may lie nowhere, which some processors are slow to find out.
+        if !text.is_empty() {
+            out.put_slice(text.as_bytes());
+        }
     }
 
+    #[inline]
     pub(crate) fn put(&mut self) -> &mut BytesMut {
         self.bits = 0;
         self.out
@@ -212,6 +226,7 @@ macro_rules! integers {
             fn read(from: &mut Reader) -> Result<Self, Invalid> {
                 from.array($name).map(Self::from_be_bytes)
             }
+            #[inline]
             fn write(&self, to: &mut Writer<'_>) {
                 to.put().put_slice(&self.to_be_bytes());
             }
@@ -240,6 +255,7 @@ impl Field for bool {
         Ok(bit)
     }
 
+    #[inline]
     fn write(&self, to: &mut Writer<'_>) {
         let bit = u8::from(*self) << (to.bits % 8);
         if to.bits.is_multiple_of(8) {

@@ -86,12 +86,30 @@ pub fn split(input: &mut BytesMut, payload_max: usize) -> Result<Option<Frame>, 
     }))
 }
 
+/// Channel and payload of the first frame of `input`, which goes on behind it: if that is whole, right and of this kind.
+#[inline]
+pub(crate) fn peek<'a>(
+    input: &mut &'a [u8],
+    kind: Kind,
+    payload_max: usize,
+) -> Option<(u16, &'a [u8])> {
+    let (&[found, c1, c0, l3, l2, l1, l0], rest) = input.split_first_chunk::<HEADER_LEN>()?;
+    let size = usize::try_from(u32::from_be_bytes([l3, l2, l1, l0])).ok()?;
+    let (payload, rest) = rest.split_at_checked(size)?;
+    let (&end, rest) = rest.split_first()?;
+    if found != kind as u8 || size > payload_max || end != END {
+        return None;
+    }
+    *input = rest;
+    Some((u16::from_be_bytes([c1, c0]), payload))
+}
+
 /// Appends one frame whose payload `fill` writes.
+#[inline]
 pub fn write(out: &mut BytesMut, kind: Kind, channel: u16, fill: impl FnOnce(&mut BytesMut)) {
-    out.put_u8(kind as u8);
-    out.put_u16(channel);
-    let at = out.len();
-    out.put_u32(0);
+    let [c1, c0] = channel.to_be_bytes();
+    out.put_slice(&[kind as u8, c1, c0, 0, 0, 0, 0]);
+    let at = out.len() - 4;
     fill(out);
     let size = u32::try_from(out.len() - at - 4).unwrap_or(u32::MAX);
     if let Some(length) = out.get_mut(at..at + 4) {

@@ -5,8 +5,8 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crate::content::{self, Header};
 use crate::frame::{self, Kind};
 use crate::method::{Method, basic, channel, connection};
-use crate::properties::Properties;
-use crate::session::{Config, Event, Session};
+use crate::properties::{Plain, Properties};
+use crate::session::{Config, Event, Peeked, Session};
 use crate::table::{self, Table, Value};
 
 /// xorshift64*: the same damage on every run.
@@ -38,8 +38,8 @@ impl Random {
     }
 }
 
-/// Handshake, channel, every method, a publish of two body frames.
-fn conversation() -> Vec<u8> {
+/// Handshake and channel.
+fn opening() -> BytesMut {
     let mut out = BytesMut::from(&frame::PROTOCOL_HEADER[..]);
     let start_ok = connection::StartOk {
         mechanism: "PLAIN".into(),
@@ -55,6 +55,12 @@ fn conversation() -> Vec<u8> {
     crate::method::write(&mut out, 0, &tune_ok);
     crate::method::write(&mut out, 0, &connection::Open::default());
     crate::method::write(&mut out, 1, &channel::Open::default());
+    out
+}
+
+/// Then every method, and a publish of two body frames.
+fn conversation() -> Vec<u8> {
+    let mut out = opening();
     let properties = Properties {
         headers: Some(Table(vec![(
             "a".into(),
@@ -108,6 +114,124 @@ fn damaged_conversations_never_panic() {
         let mut bytes = whole.clone();
         random.damage(&mut bytes);
         play(&bytes, &mut random);
+    }
+}
+
+/// With all that is [`Plain`].
+fn plain_properties() -> Bytes {
+    let text = || Some("é".into());
+    let properties = Properties {
+        content_type: text(),
+        content_encoding: text(),
+        headers: Some(Table::default()),
+        delivery_mode: Some(2),
+        priority: Some(3),
+        correlation_id: text(),
+        message_id: text(),
+        timestamp: Some(4),
+        kind: text(),
+        app_id: text(),
+        cluster_id: text(),
+        ..Default::default()
+    };
+    properties.to_bytes()
+}
+
+#[test]
+fn what_is_peeked_at_is_what_would_be_received() {
+    let publish = basic::Publish {
+        exchange: "é".into(),
+        routing_key: "key".into(),
+        ..Default::default()
+    };
+    let mut right = [BytesMut::new(), BytesMut::new(), BytesMut::new()];
+    content::write(&mut right[0], 1, 4096, &publish, &[0, 0], b"body");
+    content::write(&mut right[1], 1, 4096, &publish, &[0, 0], b"");
+    crate::method::write(&mut right[2], 1, &basic::Ack::default());
+    let (mut random, mut peeked_at) = (Random(5), 0);
+    for round in 0..30_000 {
+        let mut bytes = right[round % 3].repeat(2);
+        if round >= 3 {
+            random.damage(&mut bytes);
+        }
+        let config = Config {
+            message_bytes_max: 4 - u64::from(round % 7 == 6),
+            ..Config::default()
+        };
+        let (mut session, mut input) = (Session::new(config, 0), opening());
+        while let Some(event) = session.receive(&mut input) {
+            match event {
+                Event::Login(_) => session.accept_login(),
+                Event::Open { .. } => session.accept_open(),
+                _ => {}
+            }
+        }
+        let Some((channel, peeked, rest)) = session.peek(&bytes) else {
+            assert!(round >= 3, "nothing is wrong with it");
+            continue;
+        };
+        peeked_at += 1;
+        input.put_slice(&bytes);
+        let received = session.receive(&mut input);
+        assert_eq!(input, rest);
+        match (peeked, received) {
+            (Peeked::Ack(ack), received) => {
+                let method = ack.into();
+                assert_eq!(received, Some(Event::Method { channel, method }));
+            }
+            (
+                Peeked::Publish(peeked),
+                Some(Event::Publish {
+                    channel: 1,
+                    publish,
+                    content,
+                }),
+            ) => {
+                assert_eq!(
+                    (
+                        channel,
+                        peeked.exchange,
+                        peeked.routing_key,
+                        peeked.mandatory
+                    ),
+                    (
+                        1,
+                        &*publish.exchange,
+                        &*publish.routing_key,
+                        publish.mandatory
+                    )
+                );
+                assert_eq!(peeked.properties, content.properties);
+                assert_eq!(peeked.body, content.body);
+            }
+            other => panic!("{other:?}"),
+        }
+    }
+    assert!(peeked_at > 5_000, "{peeked_at}");
+}
+
+#[test]
+fn properties_are_plain_just_where_they_are_right_and_ask_for_nothing() {
+    let mut random = Random(6);
+    for round in 0..50_000 {
+        let mut bytes = plain_properties().to_vec();
+        if round > 0 {
+            random.damage(&mut bytes);
+        }
+        let expected = Properties::parse(bytes.clone().into()).ok().filter(|all| {
+            let asking = [&all.reply_to, &all.expiration, &all.user_id];
+            let has_headers = all
+                .headers
+                .as_ref()
+                .is_some_and(|table| !table.0.is_empty());
+            asking.iter().all(|property| property.is_none()) && !has_headers
+        });
+        let expected = expected.map(|all| Plain {
+            persistent: all.is_persistent(),
+            priority: all.priority,
+        });
+        assert!(round > 0 || expected.is_some());
+        assert_eq!(Plain::parse(&bytes), expected, "{bytes:?}");
     }
 }
 

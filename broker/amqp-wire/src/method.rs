@@ -33,6 +33,7 @@ pub enum Invalid {
 }
 
 /// Appends a method frame.
+#[inline]
 pub fn write<M: Encode>(out: &mut BytesMut, channel: u16, method: &M) {
     frame::write(out, frame::Kind::Method, channel, |out| {
         out.put_u16(M::CLASS_ID);

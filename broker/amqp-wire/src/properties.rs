@@ -2,7 +2,7 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use crate::field::{Field, Invalid, Reader, ShortStr, Writer};
+use crate::field::{Field, Invalid, Reader, ShortStr, Writer, short_text};
 use crate::table::Table;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -24,6 +24,13 @@ pub struct Properties {
     pub user_id: Option<ShortStr>,
     pub app_id: Option<ShortStr>,
     pub cluster_id: Option<ShortStr>,
+}
+
+/// What a broker needs of properties that ask nothing else of it: no headers, `reply_to`, `expiration` or `user_id`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Plain {
+    pub persistent: bool,
+    pub priority: Option<u8>,
 }
 
 const CONTENT_TYPE: u16 = 1 << 15;
@@ -118,6 +125,43 @@ impl Properties {
     #[must_use]
     pub fn is_persistent(&self) -> bool {
         self.delivery_mode == Some(2)
+    }
+}
+
+impl Plain {
+    /// Reads without allocating. `None` where there is more to them, or something wrong: [`Properties::parse`] tells.
+    #[must_use]
+    #[inline]
+    pub fn parse(bytes: &[u8]) -> Option<Self> {
+        let (flags, mut rest) = bytes.split_first_chunk()?;
+        let flags = u16::from_be_bytes(*flags);
+        let has = |flag: u16| flags & flag != 0;
+        if has(REPLY_TO | EXPIRATION | USER_ID | CONTINUED) {
+            return None;
+        }
+        let texts = |rest: &mut &[u8], among: u16| {
+            (0..(flags & among).count_ones()).try_for_each(|_| short_text(rest).map(drop))
+        };
+        let octet = |rest: &mut &[u8], flag: u16| match has(flag) {
+            true => rest.split_off_first().map(|octet| Some(*octet)),
+            false => Some(None),
+        };
+        texts(&mut rest, CONTENT_TYPE | CONTENT_ENCODING)?;
+        if has(HEADERS) {
+            // Some clients always send a table.
+            rest = rest.strip_prefix(&[0; 4])?;
+        }
+        let persistent = octet(&mut rest, DELIVERY_MODE)? == Some(2);
+        let priority = octet(&mut rest, PRIORITY)?;
+        texts(&mut rest, CORRELATION_ID | MESSAGE_ID)?;
+        if has(TIMESTAMP) {
+            rest.split_off(..size_of::<u64>())?;
+        }
+        texts(&mut rest, KIND | APP_ID | CLUSTER_ID)?;
+        rest.is_empty().then_some(Self {
+            persistent,
+            priority,
+        })
     }
 }
 

@@ -17,6 +17,7 @@ mod config;
 mod handshake;
 mod heartbeat;
 mod output;
+mod peek;
 mod sasl;
 
 use std::collections::BTreeMap;
@@ -33,6 +34,7 @@ use channel::Channel;
 pub use config::{Config, FRAME_MIN};
 pub use handshake::LOGIN_REFUSED_LINGER_MS;
 use heartbeat::Heartbeat;
+pub use peek::{Peeked, Publish};
 pub use sasl::Credentials;
 
 /// Something for the broker to do.
@@ -154,6 +156,7 @@ impl Session {
 
     /// Bytes of the largest frame in both directions.
     #[must_use]
+    #[inline]
     pub fn frame_max(&self) -> usize {
         usize::try_from(self.frame_max).unwrap_or(usize::MAX)
     }
@@ -206,10 +209,12 @@ impl Session {
 
     /// May something be sent on this channel?
     #[must_use]
+    #[inline]
     pub fn is_open(&self, channel: u16) -> bool {
         self.is_running() && self.channel(channel).is_some_and(Channel::is_open)
     }
 
+    #[inline]
     fn channel(&self, number: u16) -> Option<&Channel> {
         self.channels.get(&number).map(AsRef::as_ref)
     }

@@ -19,6 +19,7 @@ mod leading;
 pub mod parameter;
 mod partition;
 pub mod policy;
+mod queues;
 pub mod quota;
 mod reassignment;
 mod restart;

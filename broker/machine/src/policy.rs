@@ -117,7 +117,7 @@ impl Matcher {
     /// What a queue goes by: its own arguments, with those of the policies that hold for it.
     pub fn queue_arguments(&self, queue: &Queue) -> Table {
         if self.is_empty() {
-            return queue.arguments.clone();
+            return Table::clone(&queue.arguments);
         }
         let held = self.held_by_queue(queue);
         definition::merged(&queue.arguments, Subject::of(queue), &held)

@@ -616,6 +616,7 @@ impl Machine {
         });
     }
 
+    #[inline]
     fn hold(&mut self, now_ms: i64, key: ConsumerKey, message: Message) {
         let watched = self.watches_consumers();
         if watched && self.consumers.taken_len() == 0 {

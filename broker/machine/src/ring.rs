@@ -11,6 +11,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// Holes, and unused room, that are not worth doing anything about.
 const SLACK: usize = 16;
+/// Unused room that is left until the ring is empty.
+const BURST: usize = 512;
 
 /// Values by number. Memory is proportional to what it holds now.
 #[derive(Clone, Debug)]
@@ -39,9 +41,12 @@ impl<T> Ring<T> {
     }
 
     /// Replaces what is there under that number.
+    #[inline]
     pub fn insert(&mut self, number: u64, value: T) {
         if self.slots.back().is_none_or(|(last, _)| *last < number) {
-            self.late.remove(&number);
+            if !self.late.is_empty() {
+                self.late.remove(&number);
+            }
             self.slots.push_back((number, Some(value)));
         } else if let Some(index) = self.index(number) {
             let before = self.slots[index].1.replace(value);
@@ -51,7 +56,18 @@ impl<T> Ring<T> {
         }
     }
 
+    #[inline]
     pub fn remove(&mut self, number: u64) -> Option<T> {
+        if self.holes == 0
+            && let Some((_, value)) = self.slots.pop_front_if(|(first, _)| *first == number)
+        {
+            self.give_back_room();
+            return value;
+        }
+        self.remove_out_of_turn(number)
+    }
+
+    fn remove_out_of_turn(&mut self, number: u64) -> Option<T> {
         let Some(index) = self.index(number) else {
             return self.late.remove(&number);
         };
@@ -123,7 +139,14 @@ impl<T> Ring<T> {
             self.slots.retain(|(_, value)| value.is_some());
             self.holes = 0;
         }
-        if self.slots.capacity() > SLACK + self.slots.len() * 8 {
+        self.give_back_room();
+    }
+
+    /// A ring that fills and empties over and over is not made smaller step by step each time.
+    #[inline]
+    fn give_back_room(&mut self) {
+        let slack = if self.slots.is_empty() { SLACK } else { BURST };
+        if self.slots.capacity() > slack + self.slots.len() * 8 {
             self.slots.shrink_to(self.slots.len() * 2);
         }
     }

@@ -117,6 +117,12 @@ impl Cache {
         Ok(routed)
     }
 
+    /// What [`Self::route`] has answered for this one key, whatever else the message said, in the virtual host as it is.
+    pub fn known(&self, vhost: &Arc<Vhost>, exchange: &str, key: &str) -> Option<&Arc<Routed>> {
+        let is_same = Arc::ptr_eq(self.vhost.as_ref()?, vhost);
+        self.routes.get(exchange).filter(|_| is_same)?.get(key)
+    }
+
     fn remember(&mut self, exchange: &str, key: &str, routed: Arc<Routed>) {
         if self.len >= CACHE_ENTRIES_MAX {
             self.forget();

@@ -31,6 +31,7 @@ impl Default for Confirms {
 
 impl Confirms {
     /// Number of the next publish.
+    #[inline]
     pub(super) fn number(&mut self) -> u64 {
         let seq = self.next;
         self.next += 1;

@@ -7,6 +7,7 @@
 //! while too much waits behind such methods, while it publishes and a broker is short of memory or disk,
 //! or while too much output waits for a slow reader; nothing is taken from queues while output waits.
 
+mod burst;
 mod cancel;
 mod clock;
 mod dispatch;
@@ -396,6 +397,7 @@ impl Connection {
             if self.waits_too_much() {
                 return None;
             }
+            self.burst();
             let before = self.socket.input.len();
             match self.wire.receive(&mut self.socket.input)? {
                 WireEvent::ChannelOpened { channel } => self.open_channel(channel),

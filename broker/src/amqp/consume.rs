@@ -7,17 +7,20 @@ use std::sync::Arc;
 use amqp_wire::method::basic;
 use amqp_wire::session::Session as Wire;
 use amqp_wire::{Properties, Value, content};
+use bytes::Bytes;
 use machine::metadata::image::Queue;
 use uuid::Uuid;
 
 use super::channel::{Channel, Mode, Tag, Terms};
-use super::metrics::Metrics;
+use super::metrics::{Metrics, Sent};
 use super::outage::Outage;
 use super::topology::Client;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
 use super::{reply_code, topology, values};
-use crate::queue::{ConsumeError, ConsumeRequest, Consumer, Delivery, Outcome, Receipt, Session};
+use crate::queue::{
+    ConsumeError, ConsumeRequest, Consumer, Delivery, Head, Outcome, Receipt, Session,
+};
 
 /// Deliveries that a channel with a window of its own may hold back, over all its consumers.
 const HELD_MAX: usize = 20_000;
@@ -141,13 +144,14 @@ pub(super) fn qos(
 }
 
 /// Sends a delivery, or keeps it until the channel's window has room.
+#[inline]
 pub(super) fn deliver(
     wire: &mut Wire,
     number: u16,
     channel: &mut Channel,
     consumer: Consumer,
     delivery: Delivery,
-    metrics: &Metrics,
+    sent: &mut Sent,
 ) -> Result<(), Error> {
     let Some(known) = channel.consumers.get(&consumer) else {
         return Ok(());
@@ -161,21 +165,22 @@ pub(super) fn deliver(
         return Ok(());
     }
     let unacked = &mut channel.unacked;
-    send(wire, number, unacked, known, &delivery, metrics);
+    send(wire, number, unacked, known, &delivery, sent);
     Ok(())
 }
 
 /// Sends what was held back and has room now.
 pub(super) fn deliver_held(wire: &mut Wire, number: u16, channel: &mut Channel, metrics: &Metrics) {
-    while channel.has_room() {
-        let Some((consumer, delivery)) = channel.held.pop_front() else {
-            return;
-        };
+    let mut sent = Sent::default();
+    while channel.has_room()
+        && let Some((consumer, delivery)) = channel.held.pop_front()
+    {
         if let Some(known) = channel.consumers.get(&consumer) {
             let unacked = &mut channel.unacked;
-            send(wire, number, unacked, known, &delivery, metrics);
+            send(wire, number, unacked, known, &delivery, &mut sent);
         }
     }
+    metrics.delivered(sent);
 }
 
 /// Takes out what is held back for a consumer that is being cancelled: it was never sent.
@@ -187,34 +192,32 @@ pub(super) fn give_back_held(session: &mut Session, channel: &mut Channel, consu
     session.settle(receipts, Outcome::Requeue);
 }
 
+#[inline]
 fn send(
     wire: &mut Wire,
     number: u16,
     unacked: &mut Unacked,
     known: &Tag,
     delivery: &Delivery,
-    metrics: &Metrics,
+    sent: &mut Sent,
 ) {
     let delivery_tag = if known.no_ack {
         unacked.next_tag()
     } else {
         unacked.wait(delivery.receipt)
     };
-    let message = &*delivery.message;
+    let (head, body) = delivery.message.open();
     let method = content::Deliver {
         consumer_tag: &known.tag,
         delivery_tag,
         redelivered: delivery.redelivered,
-        exchange: &message.exchange,
-        routing_key: &message.routing_key,
+        exchange: head.exchange(),
+        routing_key: head.routing_key(),
     };
-    match changed_properties(delivery) {
-        None => wire.send_content(number, &method, &message.properties, &message.body),
-        Some(properties) => {
-            wire.send_content(number, &method, &properties.to_bytes(), &message.body);
-        }
-    }
-    metrics.delivered(known.no_ack, delivery.redelivered);
+    let changed = changed_properties(delivery, &head);
+    let properties = changed.as_deref().unwrap_or(head.properties);
+    wire.send_content(number, &method, properties, body);
+    sent.count(known.no_ack, delivery.redelivered);
 }
 
 /// `basic.get-ok` for a delivery.
@@ -231,41 +234,44 @@ pub(super) fn send_got(
     } else {
         channel.unacked.wait(delivery.receipt)
     };
-    let message = &*delivery.message;
+    let (head, body) = delivery.message.open();
     let method = basic::GetOk {
         delivery_tag,
         redelivered: delivery.redelivered,
-        exchange: (&*message.exchange).into(),
-        routing_key: (&*message.routing_key).into(),
+        exchange: head.exchange().into(),
+        routing_key: head.routing_key().into(),
         message_count: u32::try_from(left).unwrap_or(u32::MAX),
     };
-    let changed = changed_properties(delivery).map(|p| p.to_bytes());
-    let properties = changed.as_ref().unwrap_or(&message.properties);
-    wire.send_content(number, &method, properties, &message.body);
+    let changed = changed_properties(delivery, &head);
+    let properties = changed.as_deref().unwrap_or(head.properties);
+    wire.send_content(number, &method, properties, body);
 }
 
 /// What a message is handed out with.
 pub(super) fn properties(delivery: &Delivery) -> Properties {
-    let changed = changed_properties(delivery);
-    // They were checked when the message was published.
-    let given = || Properties::parse(delivery.message.properties.clone()).unwrap_or_default();
-    changed.unwrap_or_else(given)
+    with_added_headers(delivery).unwrap_or_default()
 }
 
-/// Properties with the headers that the broker adds; `None` when they go out as they came.
-fn changed_properties(delivery: &Delivery) -> Option<Properties> {
-    let message = &*delivery.message;
+/// `None` when they go out as they came.
+#[inline]
+fn changed_properties(delivery: &Delivery, head: &Head<'_>) -> Option<Bytes> {
+    if !head.has_died() && delivery.delivery_count == 0 && delivery.acquired_count == 0 {
+        return None;
+    }
+    with_added_headers(delivery).map(|properties| properties.to_bytes())
+}
+
+/// Its properties with what the broker has to say.
+fn with_added_headers(delivery: &Delivery) -> Option<Properties> {
+    let message = delivery.message.unpack();
     let counts = [
         ("x-delivery-count", delivery.delivery_count),
         ("x-acquired-count", delivery.acquired_count),
     ];
-    if message.deaths.is_none() && counts.iter().all(|(_, count)| *count == 0) {
-        return None;
-    }
     // They were checked when the message was published.
     let mut properties = Properties::parse(message.properties.clone()).ok()?;
-    let headers = properties.headers.get_or_insert_default();
     if let Some(deaths) = &message.deaths {
+        let headers = properties.headers.get_or_insert_default();
         for (name, value) in deaths.headers() {
             headers.set(&name, values::value_to_wire(&value));
         }
@@ -273,6 +279,7 @@ fn changed_properties(delivery: &Delivery) -> Option<Properties> {
     }
     for (name, count) in counts {
         if count > 0 {
+            let headers = properties.headers.get_or_insert_default();
             headers.set(name, Value::I64(count.into()));
         }
     }

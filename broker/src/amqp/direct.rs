@@ -228,13 +228,13 @@ impl Direct {
             };
             receipts.push(delivery.receipt);
             self.client.front.metrics.got(false, delivery.redelivered);
-            let message = &delivery.message;
+            let message = delivery.message.unpack();
             bytes += message.memory_bytes();
             got.push(Got {
                 properties: consume::properties(&delivery),
-                body: message.body.clone(),
-                exchange: message.exchange.clone(),
-                routing_key: message.routing_key.clone(),
+                body: message.body,
+                exchange: message.exchange,
+                routing_key: message.routing_key,
                 redelivered: delivery.redelivered,
                 left,
             });

@@ -32,13 +32,29 @@ pub struct Metrics {
     pub connection_errors: Counter,
 }
 
+/// Messages that were sent to consumers: counted together, since all threads share the counters.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Sent {
+    all: u64,
+    without_ack: u64,
+    again: u64,
+}
+
+impl Sent {
+    pub(super) fn count(&mut self, no_ack: bool, again: bool) {
+        self.all += 1;
+        self.without_ack += u64::from(no_ack);
+        self.again += u64::from(again);
+    }
+}
+
 impl Metrics {
-    /// A consumer is sent a message.
-    pub(super) fn delivered(&self, no_ack: bool, again: bool) {
-        self.messages_delivered.inc();
-        self.messages_delivered_without_ack
-            .inc_by(u64::from(no_ack));
-        self.messages_redelivered.inc_by(u64::from(again));
+    pub(super) fn delivered(&self, sent: Sent) {
+        if sent.all > 0 {
+            self.messages_delivered.inc_by(sent.all);
+            self.messages_delivered_without_ack.inc_by(sent.without_ack);
+            self.messages_redelivered.inc_by(sent.again);
+        }
     }
 
     /// `basic.get` is answered with a message.

@@ -1,5 +1,6 @@
 //! The front over real sockets and real classic queues, with metadata in memory.
 
+mod bursts;
 mod channels;
 pub(crate) mod client;
 mod errors;

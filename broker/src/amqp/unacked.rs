@@ -24,6 +24,7 @@ impl Unacked {
     }
 
     /// A tag under which `receipt` waits.
+    #[inline]
     pub(super) fn wait(&mut self, receipt: Receipt) -> u64 {
         let tag = self.next_tag();
         self.waiting.insert(tag, receipt);
@@ -41,30 +42,39 @@ impl Unacked {
         tag: u64,
         multiple: bool,
     ) -> Result<Vec<(u64, Receipt)>, UnknownTag> {
-        if tag == 0 && multiple {
-            return Ok(self.take_all());
-        }
-        let receipt = self.waiting.remove(tag).ok_or(UnknownTag(tag))?;
-        if !multiple {
-            return Ok(vec![(tag, receipt)]);
-        }
-        let mut taken = self.take_below(tag);
-        taken.push((tag, receipt));
+        let mut taken = Vec::new();
+        self.take_each(tag, multiple, |tag, receipt| taken.push((tag, receipt)))?;
         Ok(taken)
+    }
+
+    /// As [`Self::take`], into `each`.
+    #[inline]
+    pub(super) fn take_each(
+        &mut self,
+        tag: u64,
+        multiple: bool,
+        mut each: impl FnMut(u64, Receipt),
+    ) -> Result<(), UnknownTag> {
+        if !multiple {
+            each(tag, self.waiting.remove(tag).ok_or(UnknownTag(tag))?);
+            return Ok(());
+        }
+        if tag != 0 && self.waiting.get(tag).is_none() {
+            return Err(UnknownTag(tag));
+        }
+        let taken = self.waiting.numbers();
+        let taken: Vec<u64> = taken.take_while(|at| tag == 0 || *at <= tag).collect();
+        for tag in taken {
+            if let Some(receipt) = self.waiting.remove(tag) {
+                each(tag, receipt);
+            }
+        }
+        Ok(())
     }
 
     /// Everything, in the order of delivery.
     pub(super) fn take_all(&mut self) -> Vec<(u64, Receipt)> {
-        self.take_below(u64::MAX)
-    }
-
-    fn take_below(&mut self, end: u64) -> Vec<(u64, Receipt)> {
-        let below = self.waiting.iter().take_while(|(tag, _)| *tag < end);
-        let taken: Vec<_> = below.map(|(tag, receipt)| (tag, *receipt)).collect();
-        for (tag, _) in &taken {
-            self.waiting.remove(*tag);
-        }
-        taken
+        self.take(0, true).unwrap_or_default()
     }
 
     /// Puts back what a rolled back transaction had taken.

@@ -66,7 +66,7 @@ impl Queues {
             place,
             redelivered: ready.redelivered,
             delivery_count: ready.delivery_count,
-            message: ready.message,
+            message: Arc::new(ready.message.unpack()),
         });
         Ok(shown.collect())
     }

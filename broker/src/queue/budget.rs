@@ -1,6 +1,6 @@
 //! Bytes of memory that the messages of this broker's queues take: one count, one bound.
 //!
-//! A message counts with all that is around it (`Message::memory_bytes`), so that many small ones weigh
+//! A message counts with all that is around it (`Pack::memory_bytes`), so that many small ones weigh
 //! what they take.
 //! Whoever holds bodies counts them in once per batch through a [`Share`] (or, on their way to a host,
 //! an `inflight::Permit`): classic caches, bodies of quorum shards, what is in flight. Above the *tight*
@@ -121,6 +121,10 @@ impl Share {
             budget: budget.clone(),
             bytes: 0,
         }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
     }
 
     /// What the holder holds now.

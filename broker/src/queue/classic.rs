@@ -156,6 +156,10 @@ impl Driver {
             }
             self.tick(now_ms);
             self.shrink();
+            if self.outbox.has_only_deliveries() {
+                // They promise nothing of the disk.
+                self.context.links.answer(&mut self.outbox);
+            }
             self.write(now_ms);
             self.context.links.answer(&mut self.outbox);
             if stop {
@@ -355,7 +359,7 @@ impl Driver {
                 continue;
             };
             queue.send_letters(now_ms, &self.letters);
-            if let Some(job) = queue.write(now_ms, &mut self.outbox)
+            if let Some(job) = queue.write(now_ms, self.context.links.budget(), &mut self.outbox)
                 && let Err(job) = self.context.syncer.submit(job)
             {
                 for unsynced in job.waiting {

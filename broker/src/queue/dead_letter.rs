@@ -38,7 +38,7 @@ pub(crate) struct Dead {
     pub(crate) exchange: Option<Arc<str>>,
     /// In place of the message's own.
     pub(crate) routing_key: Option<Arc<str>>,
-    pub(crate) message: Arc<Message>,
+    pub(crate) message: Message,
     pub(crate) reason: Reason,
     /// When it died, in milliseconds since 1970.
     pub(crate) at_ms: i64,
@@ -66,7 +66,7 @@ impl Dead {
     pub(crate) fn new(
         queue: &Arc<Queue>,
         config: &Config,
-        message: Arc<Message>,
+        message: Message,
         reason: Reason,
         at_ms: i64,
         position: u64,

@@ -2,8 +2,9 @@
 
 use machine::queue::{Arrival, Attach, Config, ConsumerKey, Effect, Got, Machine};
 
-use super::message::Message;
+use super::message::limited_size;
 use super::outbox::Outbox;
+use super::pack::Packed;
 use super::protocol::{Op, Outcome, Reply, Response, Resume, SessionKey, Stats};
 pub(crate) use crate::clock::wall_ms as now_ms;
 
@@ -122,8 +123,10 @@ pub(crate) fn timed_out(consumer: ConsumerKey, after_ms: u64) -> Response {
 /// unless the host is sure of that (`deleted`), it refuses: the queue may live, and this host be late.
 pub(crate) fn missing(session: SessionKey, op: &Op, deleted: bool, outbox: &mut Outbox) {
     match op {
-        Op::Publish { publish, .. } if deleted => outbox.confirm(session, *publish),
-        Op::Publish { publish, .. } => outbox.refuse(session, *publish),
+        Op::Publish { first, messages } if deleted => {
+            outbox.confirm_all(session, messages.numbers(*first));
+        }
+        Op::Publish { first, messages } => outbox.refuse_all(session, messages.numbers(*first)),
         Op::Consume(_, call)
         | Op::Get { call, .. }
         | Op::Purge { call }
@@ -193,13 +196,21 @@ pub(crate) fn session_of(key: ConsumerKey) -> SessionKey {
 }
 
 /// A message that comes to a queue, as its machine has to know it.
-pub(crate) fn arrival(position: u64, message: &Message, config: &Config) -> Arrival {
-    Arrival {
-        group: message.group(config.group_key.as_ref()),
+#[inline]
+pub(crate) fn arrival(position: u64, message: &Packed, config: &Config) -> Arrival {
+    let (head, body) = message.open();
+    let mut arrival = Arrival {
         position,
-        size: message.limited_size(config),
-        expiration: message.expiration,
-        priority: message.priority,
-        delay_ms: message.delay_ms,
+        size: limited_size(config, head.properties, body),
+        expiration: head.expiration,
+        priority: head.priority,
+        delay_ms: None,
+        group: 0,
+    };
+    if head.is_delayed() || config.group_key.is_some() {
+        let message = message.unpack();
+        arrival.delay_ms = message.delay_ms;
+        arrival.group = message.group(config.group_key.as_ref());
     }
+    arrival
 }

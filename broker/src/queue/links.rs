@@ -358,8 +358,8 @@ impl Links {
 /// The answers of a host that cannot be reached.
 pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
     let answers = requests.into_iter().filter_map(|request| match request.op {
-        Op::Publish { publish, .. } => Some(Response::Refused {
-            publishes: vec![publish],
+        Op::Publish { first, messages } => Some(Response::Refused {
+            publishes: messages.numbers(first).collect(),
         }),
         Op::Consume(_, call)
         | Op::Get { call, .. }

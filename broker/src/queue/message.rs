@@ -1,10 +1,11 @@
-//! A message as queues keep it: properties and body as the publisher sent them, and its death history.
+//! A message taken apart: properties and body as the publisher sent them, and its death history. Queues keep it packed
+//! ([`super::pack`]).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use machine::metadata::image::Vhost;
 pub use machine::queue::Reason;
 use machine::queue::{Config, GroupKey};
@@ -29,7 +30,7 @@ pub(super) const DEATHS_MAX: usize = 100;
 /// Bytes of memory for all routing keys in a death history, beside the first of each death.
 const DEATH_COPIES_BYTES_MAX: usize = 16 << 10;
 
-/// One published message. Shared by every queue that it was routed to.
+/// One published message.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Message {
     /// Exchange it was last published to; on a dead letter, the dead-letter exchange.
@@ -83,12 +84,7 @@ impl Message {
 
     /// What it weighs in the limits of a queue with that config.
     pub(crate) fn limited_size(&self, config: &Config) -> u32 {
-        let bytes = if config.properties_count {
-            self.size()
-        } else {
-            self.body.len()
-        };
-        u32::try_from(bytes).unwrap_or(u32::MAX)
+        limited_size(config, &self.properties, &self.body)
     }
 
     /// What it takes in memory.
@@ -101,20 +97,6 @@ impl Message {
                 .sum()
         });
         OVERHEAD_BYTES + names + self.size() + deaths
-    }
-
-    /// Gives the message bytes of its own, unless it has most of the `whole` bytes that came together:
-    /// slices of those would keep all of them in memory for as long as the message waits.
-    pub(crate) fn detach(&mut self, whole: usize) {
-        if self.size() > whole / 2 {
-            return;
-        }
-        let mut own = BytesMut::with_capacity(self.size());
-        own.put_slice(&self.properties);
-        own.put_slice(&self.body);
-        let mut own = own.freeze();
-        self.properties = own.split_to(self.properties.len());
-        self.body = own;
     }
 
     /// As queues get it where it has to wait. Its header says that it has, so that it does not wait again.
@@ -186,6 +168,17 @@ impl Message {
         let properties = amqp_wire::Properties::parse(self.properties.clone()).ok()?;
         values::property(&properties, property)
     }
+}
+
+/// What a message weighs in the limits of a queue with that config.
+#[inline]
+pub(super) fn limited_size(config: &Config, properties: &[u8], body: &[u8]) -> u32 {
+    let properties = if config.properties_count {
+        properties.len()
+    } else {
+        0
+    };
+    u32::try_from(properties + body.len()).unwrap_or(u32::MAX)
 }
 
 impl Deaths {

@@ -1,6 +1,7 @@
 //! Gauges and counters of the queues that this broker hosts.
 
 mod ages;
+mod depths;
 
 use std::collections::HashMap;
 use std::fmt::{self, Display};
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use self::ages::Ages;
 pub(crate) use self::ages::seconds;
+use self::depths::Depths;
 use super::message::Reason;
 use super::protocol::Stats;
 use super::time_in_queue::TimeInQueue;
@@ -70,19 +72,13 @@ impl DeathLabels {
 /// Cheap to clone; a default one counts for nobody.
 #[derive(Clone, Default)]
 pub struct Metrics {
-    ready: Family<Labels, Gauge>,
-    unacked: Family<Labels, Gauge>,
-    delayed: Family<Labels, Gauge>,
-    consumers: Family<Labels, Gauge>,
-    parked: Family<Labels, Gauge>,
-    parked_keys: Family<Labels, Gauge>,
     dead_lettered: Family<DeathLabels, Counter>,
     dropped: Family<DeathLabels, Counter>,
     memory_bytes: Gauge,
     /// By kind of the queue.
     classic: Arc<Mutex<TimeInQueue>>,
     quorum: Arc<Mutex<TimeInQueue>>,
-    /// What was last set, so that a busy queue does not look up its labels for nothing.
+    /// As the queues were when they were last busy.
     known: Arc<Mutex<HashMap<Labels, Box<Known>>>>,
 }
 
@@ -103,12 +99,7 @@ pub struct Figures {
 struct Known {
     traffic: Traffic,
     oldest: Oldest,
-    ready: Gauge,
-    unacked: Gauge,
-    delayed: Gauge,
-    consumers: Gauge,
-    /// Messages and keys, once there were some: most queues never have any.
-    parked: Option<(Gauge, Gauge)>,
+    has_parked: bool,
 }
 
 impl Known {
@@ -128,28 +119,6 @@ impl Metrics {
     pub fn register(registry: &mut Registry) -> Self {
         let metrics = Self::default();
         let m = &metrics;
-        registry.register(metric::QUEUE_READY, "Messages ready", m.ready.clone());
-        registry.register(
-            metric::QUEUE_UNACKED,
-            "Messages unacknowledged",
-            m.unacked.clone(),
-        );
-        registry.register(
-            metric::QUEUE_DELAYED,
-            "Messages that wait for their time",
-            m.delayed.clone(),
-        );
-        registry.register(
-            metric::QUEUE_PARKED,
-            "Messages held because one before them failed, with the same key",
-            m.parked.clone(),
-        );
-        registry.register(
-            metric::QUEUE_PARKED_KEYS,
-            "Keys of which messages are held",
-            m.parked_keys.clone(),
-        );
-        registry.register(metric::QUEUE_CONSUMERS, "Consumers", m.consumers.clone());
         registry.register(
             metric::DEAD_LETTER_QUEUE_MESSAGES,
             "Messages dead-lettered",
@@ -165,6 +134,7 @@ impl Metrics {
             "Bodies in memory over all queues of this broker, as counted against millrace.queue.memory.bytes",
             m.memory_bytes.clone(),
         );
+        registry.register_collector(Box::new(Depths(metrics.clone())));
         registry.register_collector(Box::new(Ages(metrics.clone())));
         metrics
     }
@@ -196,35 +166,19 @@ impl Metrics {
 
     pub(crate) fn observe(&self, labels: &Labels, stats: &Stats, oldest: Oldest, counts: &Counts) {
         let mut known = self.known.lock();
-        if !known.contains_key(labels) {
-            let gauges = Known {
-                traffic: Traffic::new(wall_ms(), stats, counts),
-                oldest,
-                ready: self.ready.get_or_create(labels).clone(),
-                unacked: self.unacked.get_or_create(labels).clone(),
-                delayed: self.delayed.get_or_create(labels).clone(),
-                consumers: self.consumers.get_or_create(labels).clone(),
-                parked: None,
-            };
-            known.insert(labels.clone(), Box::new(gauges));
+        let has_parked = stats.parked_keys > 0;
+        if let Some(known) = known.get_mut(labels) {
+            known.traffic.observe(wall_ms(), stats, counts);
+            known.oldest = oldest;
+            known.has_parked |= has_parked;
+            return;
         }
-        if let Some(gauges) = known.get_mut(labels) {
-            gauges.traffic.observe(wall_ms(), stats, counts);
-            gauges.oldest = oldest;
-            gauges.ready.set(gauge(stats.ready));
-            gauges.unacked.set(gauge(stats.unacked));
-            gauges.delayed.set(gauge(stats.delayed));
-            gauges.consumers.set(i64::from(stats.consumers));
-            if stats.parked_keys > 0 && gauges.parked.is_none() {
-                let messages = self.parked.get_or_create(labels).clone();
-                let keys = self.parked_keys.get_or_create(labels).clone();
-                gauges.parked = Some((messages, keys));
-            }
-            if let Some((messages, keys)) = &gauges.parked {
-                messages.set(gauge(stats.parked));
-                keys.set(gauge(stats.parked_keys));
-            }
-        }
+        let new = Known {
+            traffic: Traffic::new(wall_ms(), stats, counts),
+            oldest,
+            has_parked,
+        };
+        known.insert(labels.clone(), Box::new(new));
     }
 
     /// Adds what queues of `kind` have counted, and begins their count anew.
@@ -279,17 +233,7 @@ impl Metrics {
     /// This broker hosts the queue no more.
     pub(crate) fn forget(&self, labels: &Labels) {
         self.known.lock().remove(labels);
-        self.ready.remove(labels);
-        self.unacked.remove(labels);
-        self.delayed.remove(labels);
-        self.consumers.remove(labels);
-        self.parked.remove(labels);
-        self.parked_keys.remove(labels);
     }
-}
-
-fn gauge(number: u64) -> i64 {
-    i64::try_from(number).unwrap_or(i64::MAX)
 }
 
 #[cfg(test)]

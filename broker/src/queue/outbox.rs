@@ -1,6 +1,7 @@
 //! What a host has to say to sessions after one wake-up, gathered so that each session hears it at once.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use machine::queue::ConsumerKey;
 
@@ -15,25 +16,34 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     pub(crate) fn confirm(&mut self, session: SessionKey, publish: u64) {
+        self.confirm_all(session, publish..publish + 1);
+    }
+
+    pub(crate) fn confirm_all(&mut self, session: SessionKey, more: Range<u64>) {
         let responses = self.by_session.entry(session).or_default();
         match responses.last_mut() {
-            Some(Response::Confirmed { publishes }) => publishes.push(publish),
+            Some(Response::Confirmed { publishes }) => publishes.extend(more),
             _ => responses.push(Response::Confirmed {
-                publishes: vec![publish],
+                publishes: more.collect(),
             }),
         }
     }
 
     pub(crate) fn refuse(&mut self, session: SessionKey, publish: u64) {
+        self.refuse_all(session, publish..publish + 1);
+    }
+
+    pub(crate) fn refuse_all(&mut self, session: SessionKey, more: Range<u64>) {
         let responses = self.by_session.entry(session).or_default();
         match responses.last_mut() {
-            Some(Response::Refused { publishes }) => publishes.push(publish),
+            Some(Response::Refused { publishes }) => publishes.extend(more),
             _ => responses.push(Response::Refused {
-                publishes: vec![publish],
+                publishes: more.collect(),
             }),
         }
     }
 
+    #[inline]
     pub(crate) fn deliver(&mut self, key: ConsumerKey, delivered: Delivered) {
         let responses = self.by_session.entry(host::session_of(key)).or_default();
         match responses.last_mut() {
@@ -54,6 +64,11 @@ impl Outbox {
 
     pub(crate) fn call(&mut self, session: SessionKey, call: u64, reply: Reply) {
         self.push(session, Response::Called { call, reply });
+    }
+
+    pub(crate) fn has_only_deliveries(&self) -> bool {
+        let mut responses = self.by_session.values().flatten();
+        responses.all(|response| matches!(response, Response::Deliver { .. }))
     }
 
     /// In the order of the sessions' keys, so that members of a shard answer alike.

@@ -3,12 +3,10 @@
 
 pub(crate) mod codec;
 
-use std::sync::Arc;
-
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
-use super::message::Message;
+use super::pack::{Pack, Packed};
 
 /// One connection, over all brokers and all restarts: each life of a broker numbers its own from a place that is
 /// drawn at random.
@@ -28,10 +26,10 @@ pub struct Request {
 }
 
 impl Request {
-    /// What the message takes in memory that it carries; 0 without one.
+    /// What the messages take in memory that it carries.
     pub(crate) fn memory_bytes(&self) -> usize {
         match &self.op {
-            Op::Publish { message, .. } => message.memory_bytes(),
+            Op::Publish { messages, .. } => messages.memory_bytes(),
             _ => 0,
         }
     }
@@ -69,10 +67,10 @@ pub enum Outcome {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Op {
-    /// `publish` numbers the publishes of a session from 1.
+    /// The publishes of a session are numbered from 1; these from `first` on.
     Publish {
-        publish: u64,
-        message: Arc<Message>,
+        first: u64,
+        messages: Pack,
     },
     /// Attaches; the answer goes to the call of that number.
     Consume(Resume, u64),
@@ -165,7 +163,7 @@ pub struct Delivered {
     pub delivery_count: u32,
     /// Deliveries that came back before, where the queue counts (quorum).
     pub acquired_count: u32,
-    pub message: Arc<Message>,
+    pub message: Packed,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -232,7 +232,7 @@ impl Shard {
             let next = bodies.next()?;
             let is_last = next.is_none();
             if let Some((position, message)) = next {
-                self.state.bodies.insert(position, Arc::new(message));
+                self.state.bodies.insert(position, &(&message).into());
             }
             if self.state.level >= LEVEL_4 && self.state.bodies.bytes() > RESTORED_BYTES {
                 let bodies = self.state.bodies.unlogged();

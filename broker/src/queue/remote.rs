@@ -39,7 +39,7 @@ use super::inflight::{Arrived, Permit};
 use super::links::{Batch, Host, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
-use super::protocol::{Op, Request, Response, SessionKey};
+use super::protocol::{Request, Response, SessionKey};
 use super::quorum::command::Batches;
 use crate::clock::{timeout, wall_ms};
 use crate::peer::{Alive, Handler, Mesh, Service};
@@ -277,9 +277,9 @@ impl Remote {
         links.get(&Host::Broker(home))?.doubts.clone()
     }
 
-    /// Batches of another broker for classic queues here, of a frame of `whole` bytes. Ends when their
+    /// Batches of another broker for classic queues here. Ends when their
     /// drivers have taken them: that bounds what one broker may have waiting here to a frame.
-    fn take(&self, from: BrokerId, batches: Batches, whole: usize) -> oneshot::Receiver<()> {
+    fn take(&self, from: BrokerId, batches: Batches) -> oneshot::Receiver<()> {
         let links = &self.0.links;
         let (arrived, taken) = Arrived::new(links.budget().clone());
         for (number, requests) in batches {
@@ -288,12 +288,7 @@ impl Remote {
                 number,
             };
             let mut by_driver: BTreeMap<usize, Vec<Request>> = BTreeMap::new();
-            for mut request in requests {
-                if let Op::Publish { message, .. } = &mut request.op
-                    && let Some(message) = Arc::get_mut(message)
-                {
-                    message.detach(whole);
-                }
+            for request in requests {
                 let driver = links.driver_of(request.queue);
                 by_driver.entry(driver).or_default().push(request);
             }
@@ -328,7 +323,6 @@ impl Remote {
 
 impl Handler for Remote {
     fn call(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let whole = request.len();
         match Frame::decode(request) {
             Ok(Frame::Shard(shard, command)) => {
                 let shards = self.0.shards.clone();
@@ -349,7 +343,7 @@ impl Handler for Remote {
                 .boxed()
             }
             Ok(Frame::Classic(batches)) => {
-                let taken = self.take(from, batches, whole);
+                let taken = self.take(from, batches);
                 taken.map(|_| Bytes::new()).boxed()
             }
             Ok(Frame::Push(pushes)) => {

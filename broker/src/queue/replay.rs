@@ -126,7 +126,7 @@ impl Replaying {
             let got = self.session.get(self.channel, queue, false).await?;
             let Some((delivery, _)) = got else { break };
             self.report.examined += 1;
-            let letter = &delivery.message;
+            let letter = &delivery.message.unpack();
             let Some(origin) = origin(letter).filter(|origin| selection.asks_for(letter, origin))
             else {
                 self.kept.push(delivery.receipt);

@@ -7,6 +7,7 @@ mod attached;
 mod calls;
 mod events;
 mod gathered;
+mod packing;
 mod publishes;
 mod reading;
 #[cfg(test)]
@@ -24,9 +25,10 @@ use parking_lot::Mutex;
 use super::Error;
 use super::budget::Share;
 use super::inflight::Inflight;
-use super::links::{Batch, Host, Links};
+use super::links::{Batch, Links};
 use super::mailbox::Mailbox;
 use super::message::Message;
+use super::pack::{Head, Packed};
 pub use super::protocol::Outcome;
 use super::protocol::{Delivered, Op, Reply, Request, Response, Resume, SessionKey};
 use crate::clock::now;
@@ -34,11 +36,11 @@ use attached::Attached;
 pub use calls::{Attaching, Caller};
 pub use events::Events;
 use gathered::Gathered;
+use packing::Packing;
 use publishes::{Open, Publishes};
 
-/// Bytes that may come in one buffer with a message: one read of a front and one frame. A message that a
-/// queue here shall keep does not hold on to them.
-const INPUT_BYTES: usize = 192 << 10;
+/// Settlements for which room is made before it is known that they are of one consumer.
+const SETTLED_AHEAD: usize = 255;
 
 /// A channel over the life of its session; a channel number opened again gets another id, so nothing
 /// late from the closed one can reach it.
@@ -59,13 +61,13 @@ pub struct Receipt {
 #[derive(Clone, Debug)]
 pub struct Delivery {
     pub receipt: Receipt,
-    pub message: Arc<Message>,
+    pub message: Packed,
     pub redelivered: bool,
     /// For the `x-delivery-count` header: 0 = leave it out.
     pub delivery_count: u32,
     /// For the `x-acquired-count` header: 0 = leave it out.
     pub acquired_count: u32,
-    /// Counts in the memory of the queues until all that came with it is written.
+    /// With the last of those that came together: they count in the memory of the queues until that is written.
     _share: Option<Arc<Share>>,
 }
 
@@ -133,6 +135,10 @@ pub struct Session {
     shared: Arc<Shared>,
     links: Arc<Links>,
     gathered: Vec<Gathered>,
+    packing: Packing,
+    /// The newest publishes, up to `last_publish`, until [`Self::open_publishes`].
+    opened: Vec<Open>,
+    last_publish: u64,
     next_channel: u32,
     next_consumer: u32,
     /// Shortage during which this session last published.
@@ -176,6 +182,9 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
         shared: shared.clone(),
         links: links.clone(),
         gathered: Vec::new(),
+        packing: Packing::default(),
+        opened: Vec::new(),
+        last_publish: 0,
         next_channel: 0,
         next_consumer: 0,
         published_in: None,
@@ -208,9 +217,10 @@ impl Session {
             removed.collect()
         };
         for (consumer, queue) in leaving {
-            self.gather(&queue, Op::Leave { consumer }, 0);
+            self.gather(&queue, Op::Leave { consumer });
         }
         self.getters.retain(|(of, _), _| *of != channel);
+        self.open_publishes();
         self.shared.publishes.lock().forget(channel);
         self.flush();
     }
@@ -237,40 +247,59 @@ impl Session {
         later: Option<&Later>,
         message: Message,
     ) {
-        self.block_if_short();
         let hosts = routed.len() + later.map_or(0, |later| later.queues.len());
-        let publish = self.shared.publishes.lock().open(Open {
+        let publish = self.number(channel, seq, hosts);
+        if let Some(later) = later {
+            let delayed = message.clone().delayed(later.delay_ms);
+            self.packer(publish, &later.queues, delayed.size())
+                .push(&delayed);
+        }
+        if !routed.is_empty() {
+            self.packer(publish, routed, message.size()).push(&message);
+        }
+    }
+
+    /// As [`Self::publish`], for a message of which `head` says all.
+    #[inline]
+    pub fn publish_plain(
+        &mut self,
+        channel: ChannelId,
+        seq: Option<u64>,
+        routed: &[Arc<Queue>],
+        head: &Head<'_>,
+        body: &[u8],
+    ) {
+        let publish = self.number(channel, seq, routed.len());
+        self.packer(publish, routed, head.size() + body.len())
+            .push_plain(head, body);
+    }
+
+    /// Of a publish that waits for so many queues.
+    #[inline]
+    fn number(&mut self, channel: ChannelId, seq: Option<u64>, hosts: usize) -> u64 {
+        self.block_if_short();
+        self.opened.push(Open {
             channel,
             seq,
             hosts: u32::try_from(hosts).unwrap_or(u32::MAX),
             refused: false,
         });
+        self.last_publish += 1;
         if hosts == 0 {
-            let publishes = vec![publish];
+            self.open_publishes();
+            let publishes = vec![self.last_publish];
             self.shared.mailbox.put([Response::Confirmed { publishes }]);
         }
-        if let Some(later) = later {
-            let delayed = message.clone().delayed(later.delay_ms);
-            self.hand_over(publish, &later.queues, delayed);
-        }
-        self.hand_over(publish, routed, message);
+        self.last_publish
     }
 
-    fn hand_over(&mut self, publish: u64, routed: &[Arc<Queue>], mut message: Message) {
-        let links = &self.links;
-        if routed
-            .iter()
-            .any(|queue| matches!(links.host(queue), Host::Driver(_)))
-        {
-            message.detach(INPUT_BYTES);
-        }
-        let message = Arc::new(message);
-        for queue in routed {
-            let op = Op::Publish {
-                publish,
-                message: message.clone(),
-            };
-            self.gather(queue, op, message.memory_bytes());
+    /// Lets the hearing half know of publishes, before it can hear of them.
+    fn open_publishes(&mut self) {
+        if !self.opened.is_empty() {
+            let mut publishes = self.shared.publishes.lock();
+            for open in std::mem::take(&mut self.opened) {
+                publishes.open(open);
+            }
         }
     }
 
@@ -324,7 +353,8 @@ impl Session {
     pub fn settle(&mut self, receipts: impl IntoIterator<Item = Receipt>, outcome: Outcome) {
         let mut receipts = receipts.into_iter().peekable();
         while let Some(first) = receipts.next() {
-            let mut positions = vec![first.position];
+            let mut positions = Vec::with_capacity(receipts.size_hint().0.min(SETTLED_AHEAD) + 1);
+            positions.push(first.position);
             while let Some(next) = receipts.next_if(|next| next.consumer == first.consumer) {
                 positions.push(next.position);
             }
@@ -337,12 +367,16 @@ impl Session {
                 positions,
                 outcome,
             };
-            self.gather(&queue, op, 0);
+            self.gather(&queue, op);
         }
     }
 
     /// Sends what has gathered.
     pub fn flush(&mut self) {
+        self.open_publishes();
+        self.seal();
+        // An idle session keeps no buffer.
+        self.packing = Packing::default();
         if self.is_hurried && !self.gathered.is_empty() {
             self.shared.publishes.lock().sent(now());
         }
@@ -375,7 +409,7 @@ impl Session {
         let op = Op::Cancel {
             consumer: consumer.0,
         };
-        self.gather(&queue, op, 0);
+        self.gather(&queue, op);
         self.flush();
     }
 
@@ -388,12 +422,14 @@ impl Session {
         Consumer(self.next_consumer)
     }
 
-    fn gather(&mut self, queue: &Arc<Queue>, op: Op, bytes: usize) {
+    fn gather(&mut self, queue: &Arc<Queue>, op: Op) {
+        self.seal();
         let host = self.links.host(queue);
         let request = Request {
             queue: queue.id,
             op,
         };
+        let bytes = request.memory_bytes();
         match self.gathered.iter_mut().find(|g| g.host == host) {
             Some(gathered) => gathered.push(request, bytes),
             None => self.gathered.push(Gathered {
@@ -409,7 +445,7 @@ impl Drop for Session {
     fn drop(&mut self) {
         let consumers = std::mem::take(&mut *self.shared.consumers.lock());
         for (consumer, attached) in consumers {
-            self.gather(&attached.queue, Op::Leave { consumer }, 0);
+            self.gather(&attached.queue, Op::Leave { consumer });
         }
         self.flush();
         self.links.forget(self.shared.key);
@@ -571,7 +607,7 @@ impl Shared {
 /// Marks, in place of a prefetch, what stands for gets.
 const GETTER: u32 = u32::MAX;
 
-fn delivery(consumer: Consumer, delivered: Delivered, share: Option<Arc<Share>>) -> Delivery {
+fn delivery(consumer: Consumer, delivered: Delivered) -> Delivery {
     Delivery {
         receipt: Receipt {
             consumer,
@@ -581,6 +617,6 @@ fn delivery(consumer: Consumer, delivered: Delivered, share: Option<Arc<Share>>)
         redelivered: delivered.redelivered,
         delivery_count: delivered.delivery_count,
         acquired_count: delivered.acquired_count,
-        _share: share,
+        _share: None,
     }
 }

@@ -15,20 +15,18 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use bytes::Bytes;
 use commitlog::{Log, Shutdown, SyncTask};
-use machine::ring::Ring;
 use model::Offset;
 use model::batch;
 
 use self::live::Live;
-use self::read_ahead::ReadAhead;
-use self::record::{Batches, Entry, Unwritten};
-use super::message::Message;
+use self::read_ahead::{Extent, ReadAhead};
+use self::record::{Batches, Unwritten};
+use super::cache::Cache;
+use super::pack::Packed;
 use super::protocol::codec;
-use super::protocol::codec::message::Address;
 
 /// Bytes of a segment of a queue's log.
 const SEGMENT_BYTES: u64 = 32 << 20;
@@ -37,6 +35,8 @@ const INDEX_BYTES_MAX: usize = 128 << 10;
 /// A sync is due when this much is not synced, also when nobody waits for it: what a failed sync puts
 /// in doubt is read back and written again.
 const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
+/// While less than so many bytes of memory are read ahead of a backlog, more is.
+const AHEAD_BYTES: usize = 384 << 10;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
@@ -57,7 +57,7 @@ pub(crate) struct Config {
     /// Where the queue's log is, or would be.
     pub(crate) dir: PathBuf,
     pub(crate) opened_after: Shutdown,
-    /// Bytes of bodies kept in memory.
+    /// Bytes of memory for the messages that are kept there.
     pub(crate) cache_bytes_max: usize,
 }
 
@@ -70,13 +70,12 @@ pub(crate) struct Store {
     next: u64,
     /// No message from here on has been handed out, in this life or an earlier one.
     delivered_to: u64,
-    memory: Ring<Kept>,
-    /// Bytes of those bodies, and what they take with all that is around them.
-    cached_bytes: usize,
-    memory_bytes: usize,
+    /// In memory, and in the log as well.
+    logged: Cache,
+    /// In memory only.
+    unlogged: Cache,
     /// Read back and not asked for yet, by place in the log.
-    ahead: Ring<Arc<Message>>,
-    ahead_bytes: usize,
+    ahead: Cache,
     read_ahead: ReadAhead,
     /// Where in the log those are that were in memory only and had to leave it.
     moved: BTreeMap<u64, u64>,
@@ -88,11 +87,6 @@ pub(crate) struct Store {
     untrimmed: u64,
 }
 
-struct Kept {
-    message: Arc<Message>,
-    logged: bool,
-}
-
 impl Store {
     /// Nothing is known before [`Store::open`].
     pub(crate) fn new(config: Config) -> Self {
@@ -102,11 +96,9 @@ impl Store {
             closed: true,
             next: 0,
             delivered_to: 0,
-            memory: Ring::default(),
-            cached_bytes: 0,
-            memory_bytes: 0,
-            ahead: Ring::default(),
-            ahead_bytes: 0,
+            logged: Cache::default(),
+            unlogged: Cache::default(),
+            ahead: Cache::default(),
             read_ahead: ReadAhead::default(),
             moved: BTreeMap::new(),
             unwritten: Vec::new(),
@@ -144,49 +136,64 @@ impl Store {
 
     /// Bytes of memory that messages take here.
     pub(crate) fn held_bytes(&self) -> usize {
-        self.memory_bytes + self.ahead_bytes
+        self.cached_bytes() + self.ahead.bytes()
+    }
+
+    fn cached_bytes(&self) -> usize {
+        self.logged.bytes() + self.unlogged.bytes()
     }
 
     /// Keeps a message. With `durable` it is in the log after the next append; without, only when it may
     /// not be `cached` or the cache is full.
-    pub(crate) fn put(&mut self, now_ms: i64, message: Arc<Message>, durable: bool, cached: bool) {
+    #[inline]
+    pub(crate) fn put(&mut self, now_ms: i64, message: Packed, durable: bool, cached: bool) {
         let at = self.next;
         self.next += 1;
-        let fits = cached && self.cached_bytes + message.size() <= self.config.cache_bytes_max;
-        let logged = durable || !fits;
-        if logged {
+        let room = self
+            .config
+            .cache_bytes_max
+            .saturating_sub(self.cached_bytes());
+        let cache = if durable {
+            &mut self.logged
+        } else {
+            &mut self.unlogged
+        };
+        let fits = cached && cache.cost(at, &message) <= room;
+        if fits {
+            cache.insert(at, &message);
+        }
+        if durable || !fits {
             self.live.add(at);
             self.unwritten.push(Unwritten {
                 at,
                 time_ms: now_ms,
-                message: message.clone(),
+                message,
             });
-        }
-        if fits {
-            self.cached_bytes += message.size();
-            self.memory_bytes += message.memory_bytes();
-            self.memory.insert(at, Kept { message, logged });
         }
     }
 
     /// The message at a position that is not settled. None: its body is lost.
-    pub(crate) fn get(&mut self, position: u64) -> Result<Option<Arc<Message>>, Error> {
-        if let Some(kept) = self.memory.get(position) {
-            return Ok(Some(kept.message.clone()));
+    #[inline]
+    pub(crate) fn get(&mut self, position: u64) -> Result<Option<Packed>, Error> {
+        if let Some(message) = self.cached(position) {
+            return Ok(Some(message));
         }
         let at = self.place(position);
-        if let Some(message) = self.take_ahead(at) {
+        if let Some(message) = self.ahead.take(at) {
             self.read_ahead.hit();
             return Ok(Some(message));
         }
         if let Ok(index) = self.unwritten.binary_search_by_key(&at, |u| u.at) {
             return Ok(self.unwritten.get(index).map(|u| u.message.clone()));
         }
-        self.read(at)?;
-        Ok(self.take_ahead(at))
+        self.forget_ahead();
+        let extent = self.read_ahead.miss();
+        self.read(at, extent)?;
+        Ok(self.ahead.take(at))
     }
 
     /// A client gets that message: after a restart it is marked as redelivered, and so is all before it.
+    #[inline]
     pub(crate) fn delivered(&mut self, position: u64) {
         self.delivered_to = self.delivered_to.max(position + 1);
     }
@@ -198,71 +205,57 @@ impl Store {
         self.moved.get(&position).copied().unwrap_or(position)
     }
 
-    fn take_ahead(&mut self, at: u64) -> Option<Arc<Message>> {
-        let message = self.ahead.remove(at)?;
-        self.ahead_bytes = self.ahead_bytes.saturating_sub(message.memory_bytes());
-        Some(message)
-    }
-
-    fn uncount(&mut self, message: &Message) {
-        self.cached_bytes -= message.size();
-        self.memory_bytes -= message.memory_bytes();
+    #[inline]
+    fn cached(&self, position: u64) -> Option<Packed> {
+        let logged = self.logged.get(position);
+        logged.or_else(|| self.unlogged.get(position))
     }
 
     fn forget_ahead(&mut self) {
-        self.ahead = Ring::default();
-        self.ahead_bytes = 0;
+        self.ahead = Cache::default();
     }
 
-    fn read(&mut self, from: u64) -> Result<(), Error> {
-        self.forget_ahead();
+    /// Reads what a backlog that is being drained needs next. For a moment in which nobody waits: an error is left to
+    /// whoever asks for those messages.
+    pub(crate) fn read_on(&mut self) {
+        if self.ahead.bytes() < AHEAD_BYTES
+            && let Some(last) = self.ahead.last()
+            && let Some(extent) = self.read_ahead.more()
+            && let Err(error) = self.read(last + 1, extent)
+        {
+            tracing::debug!(dir = %self.config.dir.display(), %error, "a backlog cannot be read ahead");
+        }
+    }
+
+    /// Adds to what is read ahead, which lies before `from`.
+    fn read(&mut self, from: u64, extent: Extent) -> Result<(), Error> {
         if self.closed {
             return Err(Error::Closed);
         }
-        let extent = self.read_ahead.miss();
         let runs = match &self.log {
             // Beyond the end is nothing.
             Some(log) if offset(from) < log.end_offset() => log.read(offset(from), extent.bytes)?,
             _ => return Ok(()),
         };
-        let mut last = Address::default();
-        for run in runs {
-            let run_bytes = run.len();
-            for batch in batch::split(run)? {
-                for record in batch.records() {
-                    let record = record?;
-                    let at = position(record.offset);
-                    if at < from || self.memory.get(at).is_some() {
-                        continue;
-                    }
-                    if let Entry::Message(mut message) = Entry::parse(&record, &mut last)? {
-                        message.detach(run_bytes);
-                        self.ahead_bytes += message.memory_bytes();
-                        self.ahead.insert(at, Arc::new(message));
-                    }
-                    if self.ahead.len() >= extent.messages {
-                        return Ok(());
-                    }
-                }
-            }
-        }
-        Ok(())
+        let wanted = |at| at >= from && !self.logged.has(at) && !self.unlogged.has(at);
+        record::messages(runs, extent.messages, wanted, &mut self.ahead)
     }
 
     /// The message at `position` is done with.
+    #[inline]
     pub(crate) fn settle(&mut self, position: u64) {
-        if let Some(kept) = self.memory.remove(position) {
-            self.uncount(&kept.message);
-            if !kept.logged {
+        if !self.logged.remove(position) {
+            if self.unlogged.remove(position) {
                 return;
             }
-        } else if let Some(at) = self.moved.remove(&position) {
-            // A restart forgets it by itself.
-            self.take_ahead(at);
-            self.live.remove(at);
-            return;
+            if let Some(at) = self.moved.remove(&position) {
+                // A restart forgets it by itself.
+                self.ahead.remove(at);
+                self.live.remove(at);
+                return;
+            }
+            self.ahead.remove(position);
         }
-        self.take_ahead(position);
         self.live.remove(position);
         self.settled.push(position);
     }
@@ -281,11 +274,11 @@ impl Store {
         let before = self.held_bytes();
         self.forget_ahead();
         while before - self.held_bytes() < bytes
-            && let Some(position) = self.memory.last()
-            && let Some(kept) = self.memory.remove(position)
+            && let Some(position) = self.logged.last().max(self.unlogged.last())
         {
-            self.uncount(&kept.message);
-            if !kept.logged {
+            if !self.logged.remove(position)
+                && let Some(message) = self.unlogged.take(position)
+            {
                 let at = self.next;
                 self.next += 1;
                 self.live.add(at);
@@ -293,7 +286,7 @@ impl Store {
                 self.unwritten.push(Unwritten {
                     at,
                     time_ms: 0,
-                    message: kept.message,
+                    message,
                 });
             }
         }
@@ -331,8 +324,8 @@ impl Store {
 
     fn batches(&mut self) -> Vec<Bytes> {
         let mut batches = Batches::default();
-        for unwritten in &self.unwritten {
-            batches.message(unwritten);
+        for (behind, unwritten) in (0..self.unwritten.len()).rev().zip(&self.unwritten) {
+            batches.message(unwritten, behind);
         }
         for positions in self.settled.chunks(record::SETTLED_MAX) {
             batches.settled(self.next, positions);

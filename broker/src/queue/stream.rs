@@ -100,12 +100,15 @@ impl Streams {
         let mut others = Vec::new();
         for request in batch.requests {
             match request.op {
-                Op::Publish { publish, message } => publishes.push(Parcel {
-                    session,
-                    publish,
-                    message,
-                    _permit: permit.clone(),
-                }),
+                Op::Publish { first, messages } => {
+                    let numbered = messages.numbers(first).zip(messages.iter());
+                    publishes.extend(numbered.map(|(publish, message)| Parcel {
+                        session,
+                        publish,
+                        message: message.unpack(),
+                        _permit: permit.clone(),
+                    }));
+                }
                 Op::Settle {
                     consumer,
                     positions,

@@ -68,8 +68,13 @@ fn run(jobs: &Receiver<Job>, links: &Links, file_system: &FileSystem) {
         for ((queue, waiting), outcome) in owners.into_iter().zip(outcomes) {
             match outcome {
                 Ok(_) => {
-                    for unsynced in waiting {
-                        outbox.confirm(unsynced.session, unsynced.publish);
+                    let follows = |a: &Unsynced, b: &Unsynced| {
+                        a.session == b.session && a.publish + 1 == b.publish
+                    };
+                    for run in waiting.chunk_by(follows) {
+                        if let (Some(first), Some(last)) = (run.first(), run.last()) {
+                            outbox.confirm_all(first.session, first.publish..last.publish + 1);
+                        }
                     }
                 }
                 Err(error) => not_synced(links, queue, waiting, error, &mut outbox),

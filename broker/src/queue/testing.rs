@@ -20,6 +20,7 @@ use super::{
 };
 use crate::metadata;
 use crate::peer::{self, Address, Identity, Mesh};
+use crate::queue::Packed;
 use crate::raft::Groups;
 
 const HERE: BrokerId = BrokerId(1);
@@ -354,12 +355,12 @@ pub(super) fn queue_of(shard: ShardId, id: u64, arguments: Table) -> Arc<Queue> 
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments,
+        arguments: arguments.into(),
     })
 }
 
-pub(super) fn text(message: &Message) -> String {
-    String::from_utf8(message.body.to_vec()).unwrap()
+pub(super) fn text(message: &Packed) -> String {
+    String::from_utf8(message.open().1.to_vec()).unwrap()
 }
 
 pub(super) fn message(body: &str) -> Message {

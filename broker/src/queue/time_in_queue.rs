@@ -23,6 +23,7 @@ pub(crate) struct TimeInQueue {
 }
 
 impl TimeInQueue {
+    #[inline]
     pub(crate) fn count(&mut self, enqueued_ms: i64, now_ms: i64) {
         // Clocks may have been set back.
         let took_ms = u64::try_from(now_ms.saturating_sub(enqueued_ms)).unwrap_or(0);

@@ -2,8 +2,11 @@ package main
 
 import "fmt"
 
-// publishAll sends n messages, -window of them ahead of their confirms, and closes. A nack ends the program.
-func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) {
+// publishAll sends n messages, -window of them ahead of their confirms, and closes. A nack ends the program. Of some it
+// returns the nanoseconds until they and all before them were confirmed.
+func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) (waits []int64) {
+	const sampled = 16
+	sentAt := make([]int64, n/sampled+1)
 	w.ask(1, confirmSelect, []byte{0})
 	bodies := payloads(*size)
 	// Of all properties only the delivery mode.
@@ -12,7 +15,10 @@ func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) {
 	// Confirms may overtake each other.
 	confirmed := make([]bool, n+1)
 	for sent, done := int64(0), int64(0); done < n; {
-		for ; sent < min(n, done+int64(*window)); sent++ {
+		for at := now(); sent < min(n, done+int64(*window)); sent++ {
+			if sent%sampled == 0 {
+				sentAt[sent/sampled] = at
+			}
 			arguments = append(shortString(shortString(append(arguments[:0], 0, 0), exchange), key(sent)), 0)
 			w.say(1, basicPublish, arguments)
 			w.put(headerFrame, 1, header, nil)
@@ -31,8 +37,12 @@ func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) {
 		for confirmed[done] {
 			done++
 		}
+		for at := now(); int64(len(waits))*sampled < done; {
+			waits = append(waits, at-sentAt[len(waits)])
+		}
 	}
 	w.close()
+	return waits
 }
 
 // subscribe begins to consume from the queues, with -prefetch for each.

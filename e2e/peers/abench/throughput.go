@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,8 +16,7 @@ import (
 // counter and a ring of send times are enough.
 func publish(ctx context.Context, i int, n int64) (lat []int64, nacks int64) {
 	if name := qn(i); !*library {
-		dialWire(i).publishAll("", n, func(int64) string { return name })
-		return
+		return dialWire(i).publishAll("", n, func(int64) string { return name }), 0
 	}
 	c, ch := chanOn(i)
 	defer c.Close()
@@ -147,13 +147,14 @@ func doBoth(ctx context.Context) {
 	per := *records / int64(*queues)
 	start, c0 := now(), cpu()
 	var pubEnd atomic.Int64
+	waits := make([][]int64, *queues)
 	for i := 0; i < *queues; i++ {
 		wg.Add(2)
 		go func() { defer wg.Done(); consume(ctx, i, per, &got) }()
-		go func() { defer wg.Done(); publish(ctx, i, per); pubEnd.Store(now()) }()
+		go func() { defer wg.Done(); waits[i], _ = publish(ctx, i, per); pubEnd.Store(now()) }()
 	}
 	wg.Wait()
 	el := float64(now()-start) / 1e9
-	emit(map[string]any{"type": *qtype, "queues": *queues, "records": got.Load(), "missing": per*int64(*queues) - got.Load(), "size": *size, "window": *window, "prefetch": *prefetch, "seconds": r3(el), "msgs_s": int64(float64(got.Load()) / el), "publish_s": r3(float64(pubEnd.Load()-start) / 1e9), "run_cpu_s": r3(cpu() - c0)})
+	emit(map[string]any{"type": *qtype, "queues": *queues, "records": got.Load(), "missing": per*int64(*queues) - got.Load(), "size": *size, "window": *window, "prefetch": *prefetch, "seconds": r3(el), "msgs_s": int64(float64(got.Load()) / el), "confirm": pct(slices.Concat(waits...)), "publish_s": r3(float64(pubEnd.Load()-start) / 1e9), "run_cpu_s": r3(cpu() - c0)})
 	teardown()
 }

@@ -54,6 +54,11 @@ impl Channel {
         !matches!(self.state, State::Closing | State::Leaving | State::Deaf)
     }
 
+    /// Open, and not in the middle of content.
+    pub(super) fn is_idle(&self) -> bool {
+        matches!(self.state, State::Open)
+    }
+
     pub(super) fn is_leaving(&self) -> bool {
         matches!(self.state, State::Leaving)
     }

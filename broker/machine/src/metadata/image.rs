@@ -185,6 +185,7 @@ pub enum ConfigResource {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Vhost {
     pub exchanges: OrdMap<Arc<str>, Arc<Exchange>>,
+    #[serde(deserialize_with = "super::queues::deserialize")]
     pub queues: OrdMap<Arc<str>, Arc<Queue>>,
     /// Bindings by source exchange.
     pub bindings: OrdMap<Arc<str>, Bindings>,
@@ -255,7 +256,8 @@ pub struct Queue {
     pub auto_delete: bool,
     /// Token of the connection that owns an exclusive queue.
     pub exclusive: Option<Uuid>,
-    pub arguments: Table,
+    /// May be one with those of other queues.
+    pub arguments: Arc<Table>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

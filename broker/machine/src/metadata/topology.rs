@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{Binding, Destination, Exchange, ExchangeKind, Image, Queue, QueueKind, Vhost};
+use super::queues;
 use crate::value::Table;
 
 pub mod deletion;
@@ -101,7 +102,7 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
                 durable,
                 auto_delete,
                 exclusive,
-                arguments,
+                arguments: arguments.into(),
             };
             declare_queue(image, queue, quorum)
         }
@@ -248,11 +249,8 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
     }
     queue.kind = locator::locate(image, &queue, quorum)?;
     image.next_queue_id += 1;
-    let queue = Arc::new(queue);
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
-        Arc::make_mut(vhost)
-            .queues
-            .insert(Arc::clone(&queue.name), Arc::clone(&queue));
+        queues::insert(&mut Arc::make_mut(vhost).queues, queue);
     }
     Ok(Reply::Declared { created: true })
 }

@@ -51,7 +51,7 @@ fn queue(name: &str, quorum: bool, arguments: &[(&str, Value)]) -> Queue {
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: arguments.collect(),
+        arguments: Arc::new(arguments.collect()),
     }
 }
 

@@ -35,6 +35,7 @@ pub(super) enum Stored<'a> {
 }
 
 impl Backlog {
+    #[inline]
     pub(super) fn push(&mut self, message: Message) {
         self.note_age(&message);
         if self.blocks.is_empty() && self.tail.is_empty() && self.head.len() < BLOCK_MESSAGES {
@@ -48,11 +49,14 @@ impl Backlog {
         }
     }
 
+    #[inline]
     pub(super) fn pop(&mut self) -> Option<Message> {
         let message = self.head.pop_front()?;
         self.overtaken
             .pop_front_if(|(at, _)| *at == message.position);
-        self.refill();
+        if self.head.is_empty() {
+            self.refill();
+        }
         Some(message)
     }
 
@@ -97,6 +101,7 @@ impl Backlog {
         head.chain(packed).chain(self.tail.iter().map(Stored::Full))
     }
 
+    #[inline]
     fn note_age(&mut self, message: &Message) {
         let enqueued_ms = message.enqueued_ms;
         if enqueued_ms < std::mem::replace(&mut self.last_ms, enqueued_ms) {

@@ -83,6 +83,7 @@ impl Consumer {
         }
     }
 
+    #[inline]
     fn has_credit(&self) -> bool {
         let below = |max: u32, now: usize| max == 0 || now < max as usize;
         self.state == State::Consuming
@@ -91,6 +92,7 @@ impl Consumer {
             && (self.attach.window_bytes == 0 || self.window_used < self.attach.window_bytes)
     }
 
+    #[inline]
     fn count_in(&mut self, size: u32) {
         self.unwritten = self.unwritten.saturating_add(1);
         if self.attach.window_bytes > 0 {
@@ -242,12 +244,14 @@ impl Consumers {
     }
 
     /// Whose turn it is; taking a message for it is the caller's next step.
+    #[inline]
     pub(super) fn next(&mut self) -> Option<ConsumerKey> {
         let mut turns = self.waiting.values();
         turns.find_map(|turn| turn.front().copied())
     }
 
     /// `key` now holds `taken`. A key that is not attached becomes one that only holds.
+    #[inline]
     pub(super) fn hold(&mut self, key: ConsumerKey, taken: Taken) {
         let consumer = self.by_key.entry(key).or_insert_with(|| Consumer {
             state: State::Holding,
@@ -266,10 +270,11 @@ impl Consumers {
         self.taken += 1;
         if consumer.state != State::Holding {
             consumer.count_in(size);
-            self.take_turn(key);
+            take_turn(&mut self.waiting, consumer);
         }
     }
 
+    #[inline]
     pub(super) fn release(&mut self, key: ConsumerKey, position: u64) -> Option<Message> {
         let consumer = self.by_key.get_mut(&key)?;
         let taken = consumer.taken.remove(position)?;
@@ -424,27 +429,6 @@ impl Consumers {
         }
     }
 
-    /// Has got a message: to the end of its turn, or out of it without credit.
-    fn take_turn(&mut self, key: ConsumerKey) {
-        let Some(consumer) = self.by_key.get_mut(&key) else {
-            return;
-        };
-        let Some(turn) = self.waiting.get_mut(&Reverse(consumer.attach.priority)) else {
-            return;
-        };
-        if turn.front() == Some(&key) {
-            turn.pop_front();
-            if consumer.has_credit() {
-                turn.push_back(key);
-            } else {
-                consumer.waiting = false;
-            }
-            if turn.is_empty() {
-                self.waiting.remove(&Reverse(consumer.attach.priority));
-            }
-        }
-    }
-
     /// Brings `waiting` in line with whether the consumer may be served.
     fn refresh(&mut self, key: ConsumerKey) {
         let Some(consumer) = self.by_key.get_mut(&key) else {
@@ -466,5 +450,26 @@ impl Consumers {
                 self.waiting.remove(&priority);
             }
         }
+    }
+}
+
+/// Has got a message: to the end of its turn, or out of it without credit.
+#[inline]
+fn take_turn(waiting: &mut BTreeMap<Reverse<i32>, VecDeque<ConsumerKey>>, consumer: &mut Consumer) {
+    let priority = Reverse(consumer.attach.priority);
+    let Some(turn) = waiting.get_mut(&priority) else {
+        return;
+    };
+    if turn.front() != Some(&consumer.attach.key) {
+        return;
+    }
+    if !consumer.has_credit() {
+        turn.pop_front();
+        consumer.waiting = false;
+        if turn.is_empty() {
+            waiting.remove(&priority);
+        }
+    } else if turn.len() > 1 {
+        turn.rotate_left(1);
     }
 }

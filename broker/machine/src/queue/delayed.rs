@@ -50,6 +50,7 @@ impl Delayed {
         self.remove(key).is_some()
     }
 
+    #[inline]
     fn pop_due(&mut self, now_ms: i64) -> Option<Message> {
         let (key, _) = self.by_due.first_key_value()?;
         let key = Some(*key).filter(|(due_ms, _)| *due_ms <= now_ms)?;
@@ -65,6 +66,7 @@ impl Delayed {
 
 impl Machine {
     /// Makes ready what is due.
+    #[inline]
     pub(super) fn release_due(&mut self, now_ms: i64) {
         while let Some(message) = self.delayed.pop_due(now_ms) {
             if message.redelivered && self.config.kind == Kind::Quorum {

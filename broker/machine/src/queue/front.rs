@@ -20,6 +20,7 @@ impl Front {
         self.messages.push_back(message);
     }
 
+    #[inline]
     pub(super) fn pop(&mut self) -> Option<Message> {
         let message = self.messages.pop_front()?;
         self.oldest_ms.pop_front_if(|ms| *ms == message.enqueued_ms);

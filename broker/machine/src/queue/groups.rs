@@ -161,6 +161,7 @@ impl Groups {
 
 impl Machine {
     /// The next message that may be delivered.
+    #[inline]
     pub(super) fn pop_ready(&mut self) -> Option<Message> {
         for _ in 0..LOOKED_AT_MAX {
             let message = self.ready.pop()?;
@@ -178,6 +179,7 @@ impl Machine {
     }
 
     /// `message` is gone for good, by whatever way: the next one of its key may go.
+    #[inline]
     pub(super) fn gone(&mut self, message: &Message) {
         if message.group != 0
             && let Some(next) = self.groups.close(message)

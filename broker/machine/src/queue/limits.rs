@@ -3,6 +3,7 @@
 use super::{Effect, Kind, Machine, Message, Overflow, Reason};
 
 impl Machine {
+    #[inline]
     pub(super) fn would_overflow(&self, size: u32) -> bool {
         let over = |max: Option<u64>, expected: u64| max.is_some_and(|max| expected > max);
         let (len, bytes) = self.counted();
@@ -11,6 +12,7 @@ impl Machine {
     }
 
     /// Messages and bytes that limits count. What waits in a quorum queue for its time does, as in RabbitMQ.
+    #[inline]
     pub fn counted(&self) -> (u64, u64) {
         let (len, bytes) = (self.ready_len(), self.ready_bytes());
         match self.config.kind {
@@ -19,22 +21,26 @@ impl Machine {
         }
     }
 
+    #[inline]
     pub(super) fn expire(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
         self.expire_where(effects, |message| message.deadline_ms <= now_ms);
     }
 
+    #[inline]
     pub(super) fn expire_before(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
         self.expire_where(effects, |message| {
             message.deadline_ms <= now_ms && message.enqueued_ms != now_ms
         });
     }
 
+    #[inline]
     fn expire_where(&mut self, effects: &mut Vec<Effect>, dead: impl Fn(&Message) -> bool) {
         while let Some(message) = self.ready.pop_head_where(&dead) {
             self.die(&message, Reason::Expired, effects);
         }
     }
 
+    #[inline]
     pub(super) fn trim(&mut self, effects: &mut Vec<Effect>) {
         let length_max = self.config.length_max.unwrap_or(u64::MAX);
         let bytes_max = self.config.length_bytes_max.unwrap_or(u64::MAX);

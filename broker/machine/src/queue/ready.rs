@@ -34,8 +34,8 @@ pub struct Message {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Ready {
     front: Front,
-    /// By priority. Lanes appear with their first message and stay.
-    lanes: BTreeMap<u8, Lane>,
+    /// From the highest priority down. Lanes appear with their first message and stay.
+    lanes: Vec<Lane>,
     priority_max: u8,
     len: u64,
     bytes: u64,
@@ -45,6 +45,7 @@ pub(super) struct Ready {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Lane {
+    priority: u8,
     returned: BTreeMap<u64, Message>,
     fresh: Backlog,
 }
@@ -53,7 +54,7 @@ impl Ready {
     pub(super) fn new(priority_max: u8) -> Self {
         Self {
             front: Front::default(),
-            lanes: BTreeMap::new(),
+            lanes: Vec::new(),
             priority_max,
             len: 0,
             bytes: 0,
@@ -74,6 +75,7 @@ impl Ready {
     }
 
     /// A message that was never delivered (or, restored, may have been).
+    #[inline]
     pub(super) fn push(&mut self, message: Message) {
         self.count_in(&message);
         self.lane(message.priority).fresh.push(message);
@@ -98,17 +100,18 @@ impl Ready {
         self.lane(message.priority).fresh.push(message);
     }
 
+    #[inline]
     pub(super) fn pop(&mut self) -> Option<Message> {
         let popped = match self.front.pop() {
             Some(message) => Some(message),
-            None => self.lanes.values_mut().rev().find_map(Lane::pop),
+            None => self.lanes.iter_mut().find_map(Lane::pop),
         };
         popped.inspect(|message| self.count_out(message))
     }
 
     /// Takes a message out that was pushed and not taken since. Whether it was there.
     pub(super) fn withdraw(&mut self, position: u64) -> bool {
-        let mut lanes = self.lanes.values_mut();
+        let mut lanes = self.lanes.iter_mut();
         let withdrawn = lanes.find_map(|lane| lane.fresh.withdraw(position));
         if let Some(message) = &withdrawn {
             self.count_out(message);
@@ -117,6 +120,7 @@ impl Ready {
     }
 
     /// The first head that `dead` says yes to, taken out.
+    #[inline]
     pub(super) fn pop_head_where(&mut self, dead: impl Fn(&Message) -> bool) -> Option<Message> {
         if self.mortal == 0 {
             return None;
@@ -124,7 +128,7 @@ impl Ready {
         let popped = if self.front.head().is_some_and(&dead) {
             self.front.pop()
         } else {
-            let mut lanes = self.lanes.values_mut().rev();
+            let mut lanes = self.lanes.iter_mut();
             lanes.find(|lane| lane.head().is_some_and(&dead))?.pop()
         };
         popped.inspect(|message| self.count_out(message))
@@ -146,7 +150,7 @@ impl Ready {
     }
 
     pub(super) fn oldest_ms(&self) -> Option<i64> {
-        let lanes = self.lanes.values().filter_map(Lane::oldest_ms);
+        let lanes = self.lanes.iter().filter_map(Lane::oldest_ms);
         lanes.chain(self.front.oldest_ms()).min()
     }
 
@@ -157,7 +161,7 @@ impl Ready {
     /// Everything with where it waits, in the order of delivery.
     pub(super) fn messages(&self) -> impl Iterator<Item = (Place, Message)> + '_ {
         let front = self.front.iter().map(|message| (Place::Front, *message));
-        let lanes = self.lanes.values().rev().flat_map(|lane| {
+        let lanes = self.lanes.iter().flat_map(|lane| {
             let returned = lane.returned.values();
             let returned = returned.map(|message| (Place::Returned, *message));
             returned.chain(lane.fresh.iter().map(|message| (Place::Fresh, message)))
@@ -168,7 +172,7 @@ impl Ready {
     /// As [`Self::messages`], but nothing is unpacked.
     pub(super) fn stored(&self) -> impl Iterator<Item = (Place, Stored<'_>)> {
         let full = |place| move |message| (place, Stored::Full(message));
-        let lanes = self.lanes.values().rev().flat_map(move |lane| {
+        let lanes = self.lanes.iter().flat_map(move |lane| {
             let returned = lane.returned.values().map(full(Place::Returned));
             returned.chain(lane.fresh.stored().map(|stored| (Place::Fresh, stored)))
         });
@@ -188,22 +192,38 @@ impl Ready {
     }
 
     fn heads(&self) -> impl Iterator<Item = &Message> {
-        let lanes = self.lanes.values().filter_map(Lane::head);
+        let lanes = self.lanes.iter().filter_map(Lane::head);
         self.front.head().into_iter().chain(lanes)
     }
 
+    #[inline]
     fn lane(&mut self, priority: u8) -> &mut Lane {
-        self.lanes
-            .entry(priority.min(self.priority_max))
-            .or_default()
+        let priority = priority.min(self.priority_max);
+        let at = self.lanes.partition_point(|lane| lane.priority > priority);
+        if self
+            .lanes
+            .get(at)
+            .is_none_or(|lane| lane.priority != priority)
+        {
+            let lane = Lane {
+                priority,
+                ..Lane::default()
+            };
+            // Most queues have one.
+            self.lanes.reserve_exact(1);
+            self.lanes.insert(at, lane);
+        }
+        &mut self.lanes[at]
     }
 
+    #[inline]
     fn count_in(&mut self, message: &Message) {
         self.len += 1;
         self.bytes += u64::from(message.size);
         self.mortal += u64::from(message.deadline_ms != NEVER);
     }
 
+    #[inline]
     fn count_out(&mut self, message: &Message) {
         self.len -= 1;
         self.bytes -= u64::from(message.size);
@@ -220,11 +240,12 @@ pub(super) enum Place {
 }
 
 impl Lane {
+    #[inline]
     fn pop(&mut self) -> Option<Message> {
-        match self.returned.pop_first() {
-            Some((_, message)) => Some(message),
-            None => self.fresh.pop(),
+        if self.returned.is_empty() {
+            return self.fresh.pop();
         }
+        self.returned.pop_first().map(|(_, message)| message)
     }
 
     fn head(&self) -> Option<&Message> {

@@ -30,7 +30,7 @@ fn vhost(text: &str) -> Arc<Vhost> {
                     durable: true,
                     auto_delete: false,
                     exclusive: None,
-                    arguments: Table::new(),
+                    arguments: Arc::default(),
                 };
                 vhost.queues.insert((*name).into(), Arc::new(queue));
             }

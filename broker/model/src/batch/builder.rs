@@ -137,6 +137,11 @@ impl Builder {
         self
     }
 
+    /// Makes room for records of about so many bytes.
+    pub fn reserve(&mut self, bytes: usize) {
+        self.records.reserve(bytes);
+    }
+
     /// Records so far.
     pub fn len(&self) -> usize {
         usize::try_from(self.count).unwrap_or(0)
@@ -180,14 +185,17 @@ impl Builder {
     }
 }
 
+#[inline]
 fn size_len(len: usize) -> usize {
     varint::size_i64(i64::try_from(len).unwrap_or(i64::MAX))
 }
 
+#[inline]
 fn size_nullable(bytes: Option<&[u8]>) -> usize {
     bytes.map_or(1, |b| size_len(b.len()) + b.len())
 }
 
+#[inline]
 fn put_nullable(out: &mut BytesMut, bytes: Option<&[u8]>) {
     varint::write_len(out, bytes.map(<[u8]>::len));
     out.put_slice(bytes.unwrap_or_default());

@@ -1,5 +1,7 @@
 //! What queues say, on its way to the client: confirms, deliveries and cancelled consumers.
 
+use std::vec;
+
 use amqp_wire::method::basic;
 
 use super::{Connection, OUTPUT_BYTES_MAX};
@@ -7,6 +9,7 @@ use crate::amqp::channel::{Answer, Channel, Mode};
 use crate::amqp::confirms::Told;
 use crate::amqp::consume;
 use crate::amqp::direct_reply::Reply;
+use crate::amqp::metrics::Sent;
 use crate::amqp::reply_code::Error;
 use crate::amqp::transaction::{self, Committed};
 use crate::queue::{self, ChannelId, Confirm, Consumer, Delivery};
@@ -16,7 +19,7 @@ const FRAMES_BYTES: usize = 128;
 
 pub(super) enum Pending {
     Confirmed(ChannelId, Vec<Confirm>),
-    Delivery(ChannelId, Consumer, Delivery),
+    Delivered(ChannelId, Consumer, vec::IntoIter<Delivery>),
     Cancelled {
         channel: ChannelId,
         consumer: Consumer,
@@ -40,13 +43,12 @@ impl Connection {
                     deliveries,
                 } => {
                     // Growing step by step, the output would be copied as often.
-                    let framed = |delivery: &Delivery| delivery.message.size() + FRAMES_BYTES;
+                    let framed =
+                        |delivery: &Delivery| delivery.message.encoded().len() + FRAMES_BYTES;
                     let bytes: usize = deliveries.iter().map(framed).sum();
                     self.wire.output().reserve(bytes.min(OUTPUT_BYTES_MAX));
-                    let deliveries = deliveries.into_iter();
-                    self.pending.extend(
-                        deliveries.map(|delivery| Pending::Delivery(channel, consumer, delivery)),
-                    );
+                    let delivered = Pending::Delivered(channel, consumer, deliveries.into_iter());
+                    self.pending.push_back(delivered);
                 }
                 queue::Event::Cancelled {
                     channel,
@@ -77,8 +79,8 @@ impl Connection {
             };
             match pending {
                 Pending::Confirmed(channel, confirms) => self.confirmed(channel, &confirms),
-                Pending::Delivery(channel, consumer, delivery) => {
-                    self.deliver(channel, consumer, delivery);
+                Pending::Delivered(channel, consumer, deliveries) => {
+                    self.deliver(channel, consumer, deliveries);
                 }
                 Pending::Cancelled {
                     channel,
@@ -93,7 +95,13 @@ impl Connection {
         }
     }
 
-    fn deliver(&mut self, id: ChannelId, consumer: Consumer, delivery: Delivery) {
+    /// What the output has no room for is the next that is pending.
+    fn deliver(
+        &mut self,
+        id: ChannelId,
+        consumer: Consumer,
+        mut deliveries: vec::IntoIter<Delivery>,
+    ) {
         let Some((&number, channel)) = self.numbers.get(&id).and_then(|number| {
             let channel = self.channels.get_mut(number)?;
             Some((number, channel))
@@ -109,10 +117,28 @@ impl Connection {
         } else {
             channel
         };
-        let metrics = &self.metrics;
-        let sent = consume::deliver(&mut self.wire, number, channel, consumer, delivery, metrics);
-        if let Err(error) = sent {
-            self.fail(number, Error::from(error).exception());
+        let mut sent = Sent::default();
+        let mut outcome = Ok(());
+        while outcome.is_ok()
+            && self.wire.output().len() < OUTPUT_BYTES_MAX
+            && let Some(delivery) = deliveries.next()
+        {
+            outcome = consume::deliver(
+                &mut self.wire,
+                number,
+                channel,
+                consumer,
+                delivery,
+                &mut sent,
+            );
+        }
+        self.metrics.delivered(sent);
+        match outcome {
+            Err(error) => self.fail(number, Error::from(error).exception()),
+            Ok(()) if deliveries.as_slice().is_empty() => {}
+            Ok(()) => self
+                .pending
+                .push_front(Pending::Delivered(id, consumer, deliveries)),
         }
     }
 

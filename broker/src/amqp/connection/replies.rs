@@ -11,6 +11,7 @@ use super::events::Pending;
 use crate::amqp::channel::ReplyConsumer;
 use crate::amqp::consume::{self, Error};
 use crate::amqp::direct_reply::{Inbox, Reply};
+use crate::amqp::metrics::Sent;
 
 impl Connection {
     /// `basic.consume` on the pseudo queue.
@@ -73,6 +74,8 @@ impl Connection {
         };
         self.wire
             .send_content(number, &method, &message.properties, &message.body);
-        self.metrics.delivered(true, false);
+        let mut sent = Sent::default();
+        sent.count(true, false);
+        self.metrics.delivered(sent);
     }
 }

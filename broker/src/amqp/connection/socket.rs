@@ -1,14 +1,15 @@
 //! The socket of a connection and its input buffer.
 
 use std::cell::RefCell;
-use std::io;
+use std::io::{self, Read as _};
 use std::time::Duration;
 
 use bytes::{Buf, BytesMut};
+use tokio::io::Interest;
 use tokio::net::TcpStream;
 
 /// Bytes taken off a socket at once.
-const READ_LEN: usize = 64 * 1024;
+const READ_LEN: usize = 256 * 1024;
 
 /// How long a closed connection is drained, so that the client can read why.
 const DRAIN: Duration = Duration::from_millis(500);
@@ -54,15 +55,27 @@ impl Socket {
 
     /// Appends what is there to the input. Never waits.
     pub(super) fn try_read(&mut self) -> io::Result<Read> {
-        SCRATCH.with_borrow_mut(|scratch| match self.stream.try_read(scratch) {
-            Ok(0) => Ok(Read::End),
-            Ok(len) => {
-                self.input
-                    .extend_from_slice(scratch.get(..len).unwrap_or_default());
-                Ok(Read::Some)
+        SCRATCH.with_borrow_mut(|scratch| {
+            let mut len = None;
+            let read = self.stream.try_io(Interest::READABLE, || {
+                let got = (&*socket2::SockRef::from(&self.stream)).read(scratch)?;
+                len = Some(got);
+                if (1..scratch.len()).contains(&got) {
+                    // That was all. Saying so spares the call that would find nothing.
+                    return Err(io::ErrorKind::WouldBlock.into());
+                }
+                Ok(())
+            });
+            match (len, read) {
+                (Some(0), _) => Ok(Read::End),
+                (Some(len), _) => {
+                    self.input
+                        .extend_from_slice(scratch.get(..len).unwrap_or_default());
+                    Ok(Read::Some)
+                }
+                (None, Err(error)) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
+                (None, _) => Ok(Read::Nothing),
             }
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(Read::Nothing),
-            Err(error) => Err(error),
         })
     }
 
@@ -70,7 +83,7 @@ impl Socket {
     pub(super) fn trim_input(&mut self) {
         if self.input.is_empty() {
             self.input = BytesMut::new();
-        } else if self.input.len() < READ_LEN / 4 {
+        } else if self.input.len() < READ_LEN / 16 {
             self.input = BytesMut::from(&self.input[..]);
         }
     }

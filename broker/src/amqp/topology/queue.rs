@@ -125,7 +125,7 @@ async fn declare_active(
         durable: declare.durable && !declare.exclusive,
         auto_delete: declare.auto_delete,
         exclusive: declare.exclusive.then(|| client.owner.id()),
-        arguments,
+        arguments: arguments.into(),
     };
     // Even one that is there: who was given a name declares its queue passively, or a new one.
     if name.starts_with("amq.") {
@@ -144,7 +144,7 @@ async fn declare_active(
     check_topics(client, &asked.arguments)?;
     if stream {
         check_replicated(client, &asked, "rabbit_stream_queue")?;
-        return stream::declare(client, &name, asked.arguments).await;
+        return stream::declare(client, &name, Table::clone(&asked.arguments)).await;
     }
     arguments::check_queue(&client.vhost, &name, quorum, &asked.arguments)?;
     if quorum {
@@ -173,7 +173,7 @@ async fn declare_active(
         durable: asked.durable,
         auto_delete: asked.auto_delete,
         exclusive: asked.exclusive,
-        arguments: asked.arguments.clone(),
+        arguments: Table::clone(&asked.arguments),
     };
     if let Some(existing) = &existing {
         stranded::delete(client, existing, &asked).await?;

@@ -1,11 +1,9 @@
 //! What a host shows of a queue at once. The members of a shard must answer alike, so these bounds change only with
 //! a level.
 
-use std::sync::Arc;
-
 use machine::queue::{Machine, Message as Ready};
 
-use crate::queue::message::Message;
+use crate::queue::pack::Packed;
 use crate::queue::protocol::Delivered;
 
 /// Messages of a page.
@@ -27,14 +25,15 @@ pub(in crate::queue) fn choose(machine: &Machine, skip: u32, count: u32) -> Vec<
 /// The first of `body`.
 pub(in crate::queue) fn fill<E>(
     chosen: Vec<Ready>,
-    mut body: impl FnMut(u64) -> Result<Option<Arc<Message>>, E>,
+    mut body: impl FnMut(u64) -> Result<Option<Packed>, E>,
 ) -> Result<Vec<Delivered>, E> {
     let (mut page, mut bytes) = (Vec::new(), 0);
     for ready in chosen {
         let Some(message) = body(ready.position)? else {
             continue;
         };
-        bytes += message.size();
+        let (head, content) = message.open();
+        bytes += head.properties.len() + content.len();
         page.push(Delivered {
             position: ready.position,
             redelivered: ready.redelivered,

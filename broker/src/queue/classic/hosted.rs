@@ -24,9 +24,9 @@ use super::outage::Outage;
 use crate::queue::browse::page;
 use crate::queue::budget::Share;
 use crate::queue::host::{self, Answer, Window};
-use crate::queue::message::Message;
 use crate::queue::metrics::Labels;
 use crate::queue::outbox::Outbox;
+use crate::queue::pack::Packed;
 use crate::queue::policies;
 use crate::queue::protocol::{Delivered, Op, Reply, Response, SessionKey};
 use crate::queue::store::{self, Store};
@@ -46,7 +46,8 @@ pub(super) struct Hosted {
     effects: Vec<Effect>,
     /// What is not carried out yet, in order. Counts in the memory of the queues.
     pending: VecDeque<Effect>,
-    letters: Letters,
+    /// From the first on.
+    letters: Option<Box<Letters>>,
     /// Confirms that wait for the next sync.
     unsynced: Vec<Unsynced>,
     memory: Share,
@@ -54,7 +55,8 @@ pub(super) struct Hosted {
     counts: Counts,
     /// What policies ask for and the queue cannot go by.
     unfit: Vec<InvalidArgument>,
-    spent: TimeInQueue,
+    /// Between an acknowledgement and the end of the driver's turn.
+    spent: Option<Box<TimeInQueue>>,
     /// What the driver has set a timer for.
     pub(super) timer: i64,
 }
@@ -79,7 +81,7 @@ impl Hosted {
             labels: Labels::of(&queue),
             counts: Counts::default(),
             unfit,
-            spent: TimeInQueue::default(),
+            spent: None,
             queue,
             machine: Machine::new(config, now_ms),
             store: Store::new(store::Config {
@@ -95,7 +97,7 @@ impl Hosted {
             },
             effects: Vec::new(),
             pending: VecDeque::new(),
-            letters: Letters::new(context.links.budget()),
+            letters: None,
             unsynced: Vec::new(),
             memory: Share::of(context.links.budget()),
             timer: NEVER,
@@ -117,10 +119,13 @@ impl Hosted {
         outbox: &mut Outbox,
     ) {
         match op {
-            Op::Publish { publish, message } if self.outage.is_none() => {
-                self.publish(session, publish, message, now_ms, context, outbox);
+            Op::Publish { first, messages } if self.outage.is_none() => {
+                let cached = !context.links.budget().is_tight();
+                for (publish, message) in messages.numbers(first).zip(messages.iter()) {
+                    self.publish(session, publish, message, now_ms, cached, outbox);
+                }
             }
-            Op::Publish { publish, .. } => outbox.refuse(session, publish),
+            Op::Publish { first, messages } => outbox.refuse_all(session, messages.numbers(first)),
             // What it has is not known yet.
             Op::Consume(_, call)
             | Op::Get { call, .. }
@@ -206,19 +211,18 @@ impl Hosted {
         &mut self,
         session: SessionKey,
         publish: u64,
-        message: Arc<Message>,
+        message: Packed,
         now_ms: i64,
-        context: &Context,
+        cached: bool,
         outbox: &mut Outbox,
     ) {
         let position = self.store.next();
         let arrival = host::arrival(position, &message, self.machine.config());
         let enqueued = self.machine.enqueue(now_ms, arrival, &mut self.effects);
-        let cached = !context.links.budget().is_tight();
         match enqueued {
             Enqueued::Accepted => {
                 self.counts.published += 1;
-                let durable = self.queue.durable && message.persistent;
+                let durable = self.queue.durable && message.open().0.is_persistent();
                 self.store.put(now_ms, message, durable, cached);
                 if durable {
                     self.unsynced.push(Unsynced {
@@ -291,7 +295,9 @@ impl Hosted {
         let stats = host::stats(&self.machine, now_ms);
         let (metrics, oldest) = (&context.metrics, self.machine.oldest());
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
-        metrics.spent(Kind::Classic, &mut self.spent);
+        if let Some(mut spent) = self.spent.take() {
+            metrics.spent(Kind::Classic, &mut spent);
+        }
     }
 
     /// The queue is gone from the image: confirms what waits, tells its consumers, removes its files.

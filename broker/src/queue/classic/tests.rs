@@ -152,10 +152,10 @@ async fn rejected_message_goes_to_the_dead_letter_exchange_with_its_history() {
     client.bodies(1).await;
     let letter = &client.deliveries[0].message;
     assert_eq!(
-        (text(letter).as_str(), &*letter.routing_key),
+        (text(letter).as_str(), letter.open().0.routing_key()),
         ("poison", "dead")
     );
-    let headers = letter.deaths.as_ref().unwrap().headers();
+    let headers = letter.unpack().deaths.unwrap().headers();
     assert_eq!(
         headers["x-first-death-queue"],
         Value::String("q".to_owned())
@@ -203,7 +203,7 @@ async fn expired_message_is_dead_lettered_once_and_a_cycle_is_cut() {
     client.consume(&dead, 0).await;
     assert_eq!(client.bodies(1).await, ["old"]);
     let letter = &client.deliveries[0].message;
-    assert_eq!(letter.deaths.as_ref().unwrap().entries.len(), 1);
+    assert_eq!(letter.unpack().deaths.unwrap().entries.len(), 1);
     loop {
         let stats = client.session.stats(&circle).await.unwrap();
         if stats.ready == 0 && stats.unacked == 0 {

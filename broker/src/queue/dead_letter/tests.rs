@@ -8,13 +8,13 @@ use machine::metadata::command::Command;
 use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::queue::Reason;
 use machine::routing;
-use machine::value::{Table, Value};
+use machine::value::Value;
 use model::BrokerId;
 
 use super::Dead;
 use super::fate::{self, Fate};
 use super::letter::{cycles, letter};
-use crate::queue::testing::{Broker, Client, message, text};
+use crate::queue::testing::{Broker, Client, message};
 use crate::queue::{Death, Deaths, Message, Outcome};
 
 /// `message`, given up by a queue of that name for the exchange "dead".
@@ -27,13 +27,13 @@ fn dead(message: &Message, queue: &str, reason: Reason) -> Dead {
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: Table::new(),
+        arguments: Arc::default(),
     };
     Dead {
         queue: Arc::new(queue),
         exchange: Some("dead".into()),
         routing_key: None,
-        message: Arc::new(message.clone()),
+        message: message.clone(),
         reason,
         at_ms: 1,
         position: 1,
@@ -175,7 +175,7 @@ async fn parked(broker: &Broker, name: &str) -> Message {
     let mut client = broker.client();
     client.consume(&broker.find(name).unwrap(), 1).await;
     client.bodies(1).await;
-    Message::clone(&client.deliveries[0].message)
+    client.deliveries[0].message.unpack()
 }
 
 async fn reject(client: &mut Client, queue: &Arc<Queue>) {
@@ -195,7 +195,7 @@ async fn poison_without_a_dead_letter_exchange_is_parked_and_not_lost() {
     client.bodies(1).await;
     client.settle_all(Outcome::Fail);
     let parked = parked(&broker, "work.parked").await;
-    assert_eq!(text(&parked), "poison");
+    assert_eq!(parked.body, "poison");
     let death = &parked.deaths.as_ref().unwrap().entries[0];
     assert_eq!(
         (&*death.queue, death.reason),
@@ -215,7 +215,7 @@ async fn what_would_go_round_is_parked() {
             broker.declare("circle", true, &arguments).await
         };
         broker.client().put(&queue, message("round")).await;
-        assert_eq!(text(&parked(&broker, "circle.parked").await), "round");
+        assert_eq!(parked(&broker, "circle.parked").await.body, "round");
         for name in ["circle", "circle.parked"] {
             let delete = Command::DeleteQueue {
                 vhost: "/".to_owned(),
@@ -237,7 +237,7 @@ async fn a_dead_letter_exchange_that_is_not_there_loses_nothing() {
     let mut client = broker.client();
     client.put(&queue, message("kept")).await;
     reject(&mut client, &queue).await;
-    assert_eq!(text(&parked(&broker, "q.parked").await), "kept");
+    assert_eq!(parked(&broker, "q.parked").await.body, "kept");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -279,9 +279,9 @@ async fn what_is_parked_stays_whatever_policies_say() {
     broker.set_policy("", &round).await;
     let queue = broker.declare("work", true, &[]).await;
     broker.client().put(&queue, message("round")).await;
-    assert_eq!(text(&parked(&broker, "work.parked").await), "round");
+    assert_eq!(parked(&broker, "work.parked").await.body, "round");
     let parked = broker.find("work.parked").unwrap();
     let policies = broker.queues.links.policies();
     let goes_by = policies.arguments_of(&broker.metadata.image(), &parked);
-    assert_eq!(goes_by, parked.arguments);
+    assert_eq!(goes_by, *parked.arguments);
 }

@@ -11,7 +11,7 @@ use crate::queue::protocol::{Delivered, Response};
 fn deliveries_count_until_whoever_took_them_lets_go() {
     let budget = Arc::new(Budget::new(1 << 20));
     let mailbox = Mailbox::new(budget.clone());
-    let message = Arc::new(Message {
+    let message = crate::queue::Packed::from(&Message {
         body: Bytes::from(vec![0; 1_000]),
         ..Message::default()
     });

@@ -2,7 +2,7 @@
 //! without their bodies) as the key of a stored record.
 //!
 //! LEB128 varints, length-prefixed strings and bytes. A decoder allocates no more than what is there:
-//! strings and bodies are slices of the input, and a count is bounded by the bytes that follow it.
+//! what it copies it has read, and a count is bounded by the bytes that follow it.
 
 pub(crate) mod message;
 pub(crate) mod request;
@@ -22,6 +22,7 @@ pub(crate) struct Malformed;
 
 // === writing ===
 
+#[inline(always)]
 pub(crate) fn put_uint(out: &mut BytesMut, mut number: u64) {
     while number >= 0x80 {
         out.put_u8((number as u8) | 0x80);
@@ -30,11 +31,13 @@ pub(crate) fn put_uint(out: &mut BytesMut, mut number: u64) {
     out.put_u8(number as u8);
 }
 
+#[inline(always)]
 pub(crate) fn put_bytes(out: &mut BytesMut, bytes: &[u8]) {
     put_uint(out, bytes.len() as u64);
     out.put_slice(bytes);
 }
 
+#[inline(always)]
 fn put_optional(out: &mut BytesMut, number: Option<u64>) {
     put_uint(out, number.map_or(0, |number| number.saturating_add(1)));
 }
@@ -53,9 +56,18 @@ pub(crate) fn put_positions(out: &mut BytesMut, positions: &[u64]) {
 
 // === reading ===
 
-pub(crate) fn uint(input: &mut Bytes) -> Result<u64, Malformed> {
-    let mut number = 0_u64;
-    for shift in (0..64).step_by(7) {
+#[inline(always)]
+pub(crate) fn uint(input: &mut impl Buf) -> Result<u64, Malformed> {
+    match byte(input)? {
+        small @ 0..0x80 => Ok(small.into()),
+        first => rest_of_uint(first, input),
+    }
+}
+
+#[inline]
+fn rest_of_uint(first: u8, input: &mut impl Buf) -> Result<u64, Malformed> {
+    let mut number = u64::from(first & 0x7f);
+    for shift in (7..64).step_by(7) {
         let next = byte(input)?;
         number |= u64::from(next & 0x7f) << shift;
         if next < 0x80 {
@@ -65,7 +77,8 @@ pub(crate) fn uint(input: &mut Bytes) -> Result<u64, Malformed> {
     Err(Malformed)
 }
 
-pub(crate) fn byte(input: &mut Bytes) -> Result<u8, Malformed> {
+#[inline(always)]
+pub(crate) fn byte(input: &mut impl Buf) -> Result<u8, Malformed> {
     input.try_get_u8().map_err(|_| Malformed)
 }
 
@@ -74,9 +87,10 @@ fn uint32(input: &mut Bytes) -> Result<u32, Malformed> {
 }
 
 /// A count of things that take at least one byte each.
-pub(crate) fn count(input: &mut Bytes) -> Result<usize, Malformed> {
+#[inline(always)]
+pub(crate) fn count(input: &mut impl Buf) -> Result<usize, Malformed> {
     let count = usize::try_from(uint(input)?).map_err(|_| Malformed)?;
-    if count > input.len() {
+    if count > input.remaining() {
         return Err(Malformed);
     }
     Ok(count)
@@ -87,13 +101,20 @@ pub(crate) fn bytes(input: &mut Bytes) -> Result<Bytes, Malformed> {
     Ok(input.split_to(len))
 }
 
+#[inline(always)]
+pub(crate) fn slice<'a>(input: &mut &'a [u8]) -> Result<&'a [u8], Malformed> {
+    let len = count(input)?;
+    input.split_off(..len).ok_or(Malformed)
+}
+
 fn text(input: &mut Bytes) -> Result<Arc<str>, Malformed> {
     let bytes = bytes(input)?;
     let text = std::str::from_utf8(&bytes).map_err(|_| Malformed)?;
     Ok(text.into())
 }
 
-fn optional(input: &mut Bytes) -> Result<Option<u64>, Malformed> {
+#[inline(always)]
+fn optional(input: &mut impl Buf) -> Result<Option<u64>, Malformed> {
     Ok(uint(input)?.checked_sub(1))
 }
 
@@ -106,5 +127,11 @@ pub(crate) fn session(input: &mut Bytes) -> Result<SessionKey, Malformed> {
 
 pub(crate) fn positions(input: &mut Bytes) -> Result<Vec<u64>, Malformed> {
     let len = count(input)?;
-    (0..len).map(|_| uint(input)).collect()
+    let mut rest = &input[..];
+    let mut positions = Vec::with_capacity(len);
+    for _ in 0..len {
+        positions.push(uint(&mut rest)?);
+    }
+    input.advance(input.len() - rest.len());
+    Ok(positions)
 }

@@ -1,7 +1,6 @@
 //! What the sessions of one broker ask of the queues of a shard.
 
 use std::convert::Infallible;
-use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use machine::queue::{Effect, Enqueued, Got};
@@ -10,8 +9,8 @@ use super::command::{self, Batches, Origin};
 use super::{LEVEL_4, Last, Shard};
 use crate::queue::browse::page;
 use crate::queue::host::{self, Answer, UNLIMITED_PREFETCH, Window};
-use crate::queue::message::Message;
 use crate::queue::outbox::Outbox;
+use crate::queue::pack::Packed;
 use crate::queue::protocol::codec;
 use crate::queue::protocol::{Delivered, Op, QueueId, Reply, Response, Resume, SessionKey};
 
@@ -80,11 +79,19 @@ impl Shard {
         };
         let mut effects = Vec::new();
         match op {
-            Op::Publish { publish, message } => {
-                if self.enqueue(id, message, now_ms, &mut effects) {
-                    answers.confirm(session, publish);
-                } else {
-                    answers.refuse(session, publish);
+            Op::Publish { first, messages } => {
+                for (publish, message) in messages.numbers(first).zip(messages.iter()) {
+                    let before = effects.len();
+                    if self.enqueue(id, &message, now_ms, &mut effects) {
+                        answers.confirm(session, publish);
+                    } else {
+                        answers.refuse(session, publish);
+                    }
+                    // Members may pack differently: the next must find the state as if it had come by itself.
+                    let mut new = effects.iter().skip(before);
+                    if new.any(|effect| !matches!(effect, Effect::Deliver { .. })) {
+                        self.carry_effects(id, std::mem::take(&mut effects), now_ms);
+                    }
                 }
             }
             Op::Get { call, .. } if hosted.machine.config().single_active_consumer => {
@@ -117,7 +124,7 @@ impl Shard {
     fn enqueue(
         &mut self,
         id: QueueId,
-        mut message: Arc<Message>,
+        message: &Packed,
         now_ms: i64,
         effects: &mut Vec<Effect>,
     ) -> bool {
@@ -127,13 +134,9 @@ impl Shard {
         let Some(hosted) = self.state.queues.get_mut(&id) else {
             return false;
         };
-        if let Some(message) = Arc::get_mut(&mut message) {
-            // A command carries many.
-            message.detach(usize::MAX);
-        }
         let position = self.state.next;
         self.state.next += 1;
-        let arrival = host::arrival(position, &message, hosted.machine.config());
+        let arrival = host::arrival(position, message, hosted.machine.config());
         let enqueued = hosted.machine.enqueue(now_ms, arrival, effects);
         let is_taken = enqueued == Enqueued::Accepted;
         if is_taken {

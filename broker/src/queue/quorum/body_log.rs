@@ -4,20 +4,18 @@
 //! still needed and not here yet, each body once, and holds no bodies itself. A position is an offset. Files go
 //! from the head when no message there is needed any more.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use commitlog::{Log, Reader, Shutdown};
-use model::batch;
 use parking_lot::{Mutex, RwLock};
 
-use crate::queue::message::Message;
-use crate::queue::protocol::codec::message::Address;
+use crate::queue::cache::Cache;
+use crate::queue::pack::Packed;
 use crate::queue::store::read_ahead::{Extent, ReadAhead};
-use crate::queue::store::record::{Batches, Entry, Unwritten};
+use crate::queue::store::record::{self, Batches, Unwritten};
 use crate::queue::store::{offset, position};
 
 const SEGMENT_BYTES: u64 = 64 << 20;
@@ -51,7 +49,7 @@ struct Written {
 /// What a snapshot brings here.
 pub(super) struct Shelving {
     pub(super) generation: u64,
-    pub(super) bodies: Vec<(u64, Arc<Message>)>,
+    pub(super) bodies: Vec<(u64, Packed)>,
     /// Behind the last position that the shard has given.
     pub(super) reach: u64,
 }
@@ -128,12 +126,13 @@ impl BodyLog {
         while missing.peek().is_some() {
             let (mut batches, mut bytes) = (Batches::default(), 0);
             while let Some((at, message)) = missing.next_if(|_| bytes < APPEND_BYTES) {
-                bytes += message.size();
-                batches.message(&Unwritten {
+                bytes += message.encoded().len();
+                let unwritten = Unwritten {
                     at: *at,
                     time_ms: 0,
                     message: message.clone(),
-                });
+                };
+                batches.message(&unwritten, missing.size_hint().1.unwrap_or(0));
             }
             log.append(&batches.build()).map_err(failed)?;
         }
@@ -151,30 +150,13 @@ impl BodyLog {
     }
 
     /// Messages from `from` on, as far as one read brings them.
-    fn read(&self, from: u64, extent: Extent) -> io::Result<BTreeMap<u64, Arc<Message>>> {
+    fn read(&self, from: u64, extent: Extent) -> io::Result<Cache> {
         let reader = self.reader.read().clone();
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
-        let (mut messages, mut last) = (BTreeMap::new(), Address::default());
-        for run in reader.read(offset(from), extent.bytes).map_err(failed)? {
-            let whole = run.len();
-            for batch in batch::split(run).map_err(io::Error::other)? {
-                for record in batch.records() {
-                    let record = record.map_err(io::Error::other)?;
-                    let at = position(record.offset);
-                    if at < from {
-                        continue;
-                    }
-                    let entry = Entry::parse(&record, &mut last).map_err(io::Error::other)?;
-                    if let Entry::Message(mut message) = entry {
-                        message.detach(whole);
-                        messages.insert(at, Arc::new(message));
-                    }
-                    if messages.len() >= extent.messages {
-                        return Ok(messages);
-                    }
-                }
-            }
-        }
+        let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
+        let mut messages = Cache::default();
+        record::messages(runs, extent.messages, |at| at >= from, &mut messages)
+            .map_err(io::Error::other)?;
         Ok(messages)
     }
 
@@ -182,16 +164,16 @@ impl BodyLog {
     pub(super) fn read_all(
         &self,
         positions: &[u64],
-        mut each: impl FnMut(u64, &Message) -> io::Result<()>,
+        mut each: impl FnMut(u64, &Packed) -> io::Result<()>,
     ) -> io::Result<()> {
         let _whole = self.whole.read();
-        let mut run = BTreeMap::new();
+        let mut run = Cache::default();
         for position in positions {
-            if !run.contains_key(position) {
+            if !run.has(*position) {
                 run = self.read(*position, Extent::MAX)?;
             }
-            let message = run.get(position).ok_or_else(|| lost(*position))?;
-            each(*position, message)?;
+            let message = run.get(*position).ok_or_else(|| lost(*position))?;
+            each(*position, &message)?;
         }
         Ok(())
     }
@@ -237,21 +219,21 @@ impl BodyLog {
 /// Bodies that were read ahead, of the queues that are served.
 #[derive(Default)]
 pub(super) struct Ahead {
-    runs: VecDeque<BTreeMap<u64, Arc<Message>>>,
+    runs: VecDeque<Cache>,
     read_ahead: ReadAhead,
 }
 
 impl Ahead {
     /// The message at a position that the shard still has.
-    pub(super) fn take(&mut self, log: &BodyLog, position: u64) -> io::Result<Arc<Message>> {
-        let known = self.runs.iter_mut().find_map(|run| run.remove(&position));
+    pub(super) fn take(&mut self, log: &BodyLog, position: u64) -> io::Result<Packed> {
+        let known = self.runs.iter_mut().find_map(|run| run.take(position));
         if let Some(message) = known {
             self.read_ahead.hit();
             self.runs.retain(|run| !run.is_empty());
             return Ok(message);
         }
         let mut run = log.read(position, self.read_ahead.miss())?;
-        let message = run.remove(&position).ok_or_else(|| lost(position))?;
+        let message = run.take(position).ok_or_else(|| lost(position))?;
         if self.runs.len() >= RUNS_MAX {
             self.runs.pop_front();
         }

@@ -1,13 +1,11 @@
 //! What the machines of a shard's queues decide is done here: bodies are given up by every member, what can be seen
 //! from outside is done by the leader alone.
 
-use std::sync::Arc;
-
 use machine::queue::{ConsumerKey, Effect, Reason};
 
 use super::Shard;
 use crate::queue::host;
-use crate::queue::message::Message;
+use crate::queue::pack::Packed;
 use crate::queue::protocol::{Delivered, QueueId, Response};
 
 impl Shard {
@@ -86,13 +84,16 @@ impl Shard {
     /// The shard has no more use for a message.
     pub(super) fn release(&mut self, position: u64) {
         self.state.bodies.remove(position);
-        self.state.retention.recalled.remove(&position);
+        let recalled = &mut self.state.retention.recalled;
+        if !recalled.is_empty() {
+            recalled.remove(&position);
+        }
     }
 
     /// The body of a message that the shard has. Reads files when it has left memory.
-    pub(super) fn body(&mut self, position: u64) -> Option<Arc<Message>> {
+    pub(super) fn body(&mut self, position: u64) -> Option<Packed> {
         if let Some(message) = self.state.bodies.get(position) {
-            return Some(message.clone());
+            return Some(message);
         }
         match self.ahead.take(&self.log, position) {
             Ok(message) => Some(message),

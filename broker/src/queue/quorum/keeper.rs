@@ -266,7 +266,7 @@ pub(super) fn changes(
             Some(_) if known.level < LEVEL_4 => {}
             Some(declared) => {
                 let arguments = policies.arguments_of(image, queue);
-                if declared.arguments != arguments {
+                if *declared.arguments != arguments {
                     let queue = queue.id;
                     commands.push(Command::Configure { queue, arguments });
                 }

@@ -51,7 +51,7 @@ impl Shard {
             self.letters.publish(Dead::new(
                 &hosted.queue,
                 hosted.machine.config(),
-                message,
+                message.unpack(),
                 letter.reason,
                 letter.died_ms,
                 position,

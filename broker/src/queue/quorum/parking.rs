@@ -40,7 +40,7 @@ impl Shard {
         };
         parked.sort_unstable_by_key(|key| (key.since_ms, key.position));
         for key in parked.into_iter().take(DESCRIBED_MAX) {
-            let failed = self.body(key.position);
+            let failed = self.body(key.position).map(|message| message.unpack());
             let text = failed.as_ref().zip(of.as_ref());
             let text = text.and_then(|(message, of)| message.key(of));
             report.longest.push(ParkedKey {

@@ -37,7 +37,7 @@ impl Shard {
             durable: true,
             auto_delete: false,
             exclusive: None,
-            arguments,
+            arguments: arguments.into(),
         });
         let hosted = Hosted {
             labels: Labels::of(&queue),
@@ -69,7 +69,7 @@ impl Shard {
         };
         if let Some(arguments) = arguments {
             hosted.queue = Arc::new(Queue {
-                arguments,
+                arguments: arguments.into(),
                 ..Queue::clone(&hosted.queue)
             });
             self.outlook.declared(&hosted.queue);

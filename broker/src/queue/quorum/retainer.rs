@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::retention;
-use machine::value::Table;
 use tokio::sync::mpsc;
 
 use super::Shard;
@@ -36,7 +35,7 @@ pub(super) struct Retainer {
 struct Acknowledged {
     queue: Arc<Queue>,
     position: u64,
-    message: Arc<Message>,
+    message: Message,
 }
 
 impl Retainer {
@@ -80,7 +79,7 @@ impl Shard {
                 retainer.send(Acknowledged {
                     queue,
                     position,
-                    message,
+                    message: message.unpack(),
                 });
             }
         }
@@ -131,7 +130,6 @@ async fn append(
             if known.await.is_err() {
                 return;
             }
-            let message = Arc::unwrap_or_clone(message);
             session.publish(channel, Some(position), &[stream_of(&queue)], message);
         }
         session.flush();
@@ -165,7 +163,7 @@ fn stream_of(queue: &Queue) -> Arc<Queue> {
             topic: retention::topic_id(queue.id),
             owned: true,
         },
-        arguments: Table::new(),
+        arguments: Arc::default(),
         ..*queue
     })
 }

@@ -32,6 +32,7 @@ use super::retention::Retention;
 use super::{Hosted, LEVEL_4, Last, State, queues, source};
 use crate::queue::message::Message;
 use crate::queue::metrics::Labels;
+use crate::queue::pack::Packed;
 use crate::queue::protocol::codec::{self, Malformed};
 use crate::queue::traffic::Counts;
 
@@ -117,11 +118,9 @@ pub(super) fn complete(
     write_state(&state, layout(&state), to)?;
     let mut out = BytesMut::new();
     codec::put_uint(&mut out, WITH_BODIES);
-    let mut put = |position: u64, message: &Message| {
+    let mut put = |position: u64, message: &Packed| {
         codec::put_uint(&mut out, position + 1);
-        let mut body = BytesMut::new();
-        codec::message::put_message(&mut body, message);
-        codec::put_bytes(&mut out, &body);
+        codec::put_bytes(&mut out, message.encoded());
         if out.len() > CHUNK_BYTES {
             to.write_all(&out)?;
             out.clear();
@@ -136,7 +135,7 @@ pub(super) fn complete(
         }
         Bodies::Here(mut here) => {
             while let Some((position, message)) = here.next()? {
-                put(position, &message)?;
+                put(position, &(&message).into())?;
             }
         }
     }
@@ -244,7 +243,7 @@ fn in_chunks(machine: &Machine, layout: Layout, mut each: impl FnMut(&[u8])) -> 
     rest
 }
 
-fn write_2(state: &State, bodies: &[(u64, Arc<Message>)], to: &mut dyn Write) -> io::Result<()> {
+fn write_2(state: &State, bodies: &[(u64, Packed)], to: &mut dyn Write) -> io::Result<()> {
     let mut out = BytesMut::new();
     out.put_u8(2);
     put_head(&mut out, state);
@@ -258,7 +257,7 @@ fn write_2(state: &State, bodies: &[(u64, Arc<Message>)], to: &mut dyn Write) ->
     codec::put_uint(&mut out, bodies.len() as u64);
     for (position, message) in bodies {
         codec::put_uint(&mut out, *position);
-        codec::message::put_message(&mut out, message);
+        out.put_slice(message.encoded());
         if out.len() > CHUNK_BYTES {
             to.write_all(&out)?;
             out.clear();

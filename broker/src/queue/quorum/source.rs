@@ -19,6 +19,7 @@ use super::room::Room;
 use super::{LEVEL_4, Shard, State};
 use crate::queue::host;
 use crate::queue::message::Message;
+use crate::queue::pack::Packed;
 use crate::queue::protocol::QueueId;
 use crate::queue::protocol::codec::{self, Malformed};
 
@@ -115,7 +116,7 @@ impl Shard {
         let mut to = part.to;
         let recall_end = retention.ends.get(&id).copied();
         let is_beyond = |offset| recall_end.is_some_and(|end| offset >= end);
-        for (offset, mut message) in part.messages {
+        for (offset, message) in part.messages {
             if is_beyond(offset) {
                 break;
             }
@@ -123,9 +124,7 @@ impl Shard {
                 to = offset;
                 break;
             }
-            // A command carries many.
-            message.detach(usize::MAX);
-            let message = Arc::new(message);
+            let message = Packed::from(&message);
             let arrival = host::arrival(*next, &message, hosted.machine.config());
             let enqueued = hosted.machine.enqueue(now_ms, arrival, &mut effects);
             if let Enqueued::Refused { .. } = enqueued {
@@ -133,7 +132,7 @@ impl Shard {
                 to = offset;
                 break;
             }
-            bodies.insert(*next, message);
+            bodies.insert(*next, &message);
             if recall_end.is_some() {
                 retention.recalled.insert(*next);
             }

@@ -71,8 +71,8 @@ async fn poison_message_is_dead_lettered_after_its_limit() {
     assert_eq!(other.bodies(1).await, ["poison"]);
     let headers = other.deliveries[0]
         .message
+        .unpack()
         .deaths
-        .as_ref()
         .unwrap()
         .headers();
     let reason = Value::String("delivery_limit".to_owned());
@@ -219,8 +219,8 @@ fn batch(boot: u64, seq: u64, ops: Vec<Op>) -> Bytes {
 
 fn publish(publish: u64) -> Op {
     Op::Publish {
-        publish,
-        message: Arc::new(message(&publish.to_string())),
+        first: publish,
+        messages: (&message(&publish.to_string())).into(),
     }
 }
 
@@ -534,7 +534,7 @@ fn queue(id: u64) -> Arc<Queue> {
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: Table::new(),
+        arguments: Arc::default(),
     })
 }
 

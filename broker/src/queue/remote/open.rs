@@ -76,18 +76,17 @@ impl Open {
     pub(super) fn add(&mut self, batches: &Batches) {
         for (session, requests) in batches {
             for request in requests {
-                let Some(key) = key_of(*session, request) else {
-                    continue;
-                };
-                let known = self.sent.entry(key).and_modify(|publish| {
-                    publish.others.push(request.queue);
-                    publish.unanswered += 1;
-                });
-                known.or_insert(Publish {
-                    queue: request.queue,
-                    others: Vec::new(),
-                    unanswered: 1,
-                });
+                for key in keys_of(*session, request) {
+                    let known = self.sent.entry(key).and_modify(|publish| {
+                        publish.others.push(request.queue);
+                        publish.unanswered += 1;
+                    });
+                    known.or_insert(Publish {
+                        queue: request.queue,
+                        others: Vec::new(),
+                        unanswered: 1,
+                    });
+                }
             }
         }
     }
@@ -136,7 +135,8 @@ impl Open {
         let mut held = Gathered::default();
         for (session, requests) in &mut frame.batches {
             let waiting = requests.extract_if(.., |request| {
-                key_of(*session, request).is_some_and(|key| self.doubt_one(key, due))
+                let keys = keys_of(*session, request);
+                keys.filter(|key| self.doubt_one(*key, due)).count() > 0
             });
             held.batches.push((*session, waiting.collect()));
         }
@@ -196,7 +196,7 @@ impl Open {
         self.held.retain_mut(|frame| {
             frame.batches.retain_mut(|(session, requests)| {
                 requests.retain(|request| {
-                    key_of(*session, request).is_some_and(|key| self.doubted.contains_key(&key))
+                    keys_of(*session, request).all(|key| self.doubted.contains_key(&key))
                 });
                 !requests.is_empty()
             });
@@ -205,11 +205,13 @@ impl Open {
     }
 }
 
-fn key_of(session: u64, request: &Request) -> Option<Key> {
-    match request.op {
-        Op::Publish { publish, .. } => Some((session, publish)),
-        _ => None,
-    }
+/// Those of one request go to the same queues at the same time, and so fare alike.
+fn keys_of(session: u64, request: &Request) -> impl Iterator<Item = Key> + use<> {
+    let publishes = match &request.op {
+        Op::Publish { first, messages } => messages.numbers(*first),
+        _ => 0..0,
+    };
+    publishes.map(move |publish| (session, publish))
 }
 
 // === impl Publish ===

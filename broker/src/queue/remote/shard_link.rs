@@ -60,11 +60,6 @@ pub(super) async fn run(
         }
         let gathered = gather(first, &mut waiting);
         batches.extend(gathered.batches);
-        for (_, requests) in &mut batches {
-            // Quorum consumers are bounded by what they hold, not by what is unwritten.
-            requests.retain(|request| !matches!(request.op, Op::Written { .. }));
-        }
-        batches.retain(|(_, requests)| !requests.is_empty());
         if batches.is_empty() && !greeting {
             continue;
         }

@@ -61,7 +61,12 @@ async fn letters_go_back_to_the_queue_that_gave_them_up_and_the_others_stay() {
     let mut client = broker.client();
     client.consume(&origins[0], 0).await;
     assert_eq!(client.bodies(3).await, ["orders 0", "orders 1", "orders 2"]);
-    assert!(client.deliveries.iter().all(|d| d.message.deaths.is_none()));
+    assert!(
+        client
+            .deliveries
+            .iter()
+            .all(|d| !d.message.open().0.has_died())
+    );
     let mut client = broker.client();
     client.consume(&dead, 0).await;
     let left = client.bodies(3).await;
@@ -96,7 +101,7 @@ async fn a_letter_stays_whose_queue_was_deleted_while_it_was_under_way() {
         let mut replaying = Replaying::new(&broker.queues);
         let got = replaying.session.get(replaying.channel, &dead, false);
         let (delivery, _) = got.await.unwrap().unwrap();
-        let letter = Message::clone(&delivery.message);
+        let letter = delivery.message.unpack();
         replaying.send(&deleted, letter, delivery.receipt);
         replaying.hear(0).await.unwrap();
         let report = &replaying.report;

@@ -16,6 +16,8 @@ pub(super) struct Attached {
     /// How to attach again where the host has lost it; `holding` once its cancel is asked for.
     pub(super) resume: Resume,
     pub(super) cancelled: bool,
+    /// Deliveries that are written and of which its host does not know that, and their bytes.
+    pub(super) untold: (u32, u64),
     /// Positions delivered and not settled.
     held: Ring<()>,
     /// Settled ones of which the shard does not know yet, in order: it must not take them for lost.
@@ -46,6 +48,7 @@ impl Attached {
             queue,
             resume,
             cancelled: false,
+            untold: (0, 0),
             held: Ring::default(),
             settling: VecDeque::new(),
             host: if moves && fenced {

@@ -166,7 +166,7 @@ impl Session {
             match call.answer().await {
                 Ok(Reply::Got(None)) => Ok(None),
                 Ok(Reply::Got(Some((delivered, left)))) => {
-                    Ok(Some((delivery(consumer, delivered, None), left)))
+                    Ok(Some((delivery(consumer, delivered), left)))
                 }
                 Ok(Reply::SingleActiveConsumer) => {
                     Err(Error::SingleActiveConsumer(queue.name.clone()))

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use machine::metadata::image::QueueKind;
+use machine::metadata::image::{Queue, QueueKind};
 
 use super::{Consumer, Event, Shared, delivery};
 use crate::clock::{now, sleep_until};
@@ -24,6 +24,7 @@ pub struct Events {
 struct Unwritten {
     positions: Vec<u64>,
     count: u32,
+    bytes: u64,
 }
 
 impl Events {
@@ -75,10 +76,10 @@ impl Events {
         let mut batches: Vec<(Host, Vec<Request>)> = Vec::new();
         for (consumer, unwritten) in std::mem::take(&mut self.unwritten) {
             let (queue, op) = if unwritten.positions.is_empty() {
-                let consumers = self.shared.consumers.lock();
-                let queue = consumers.get(&consumer).map(|c| c.queue.clone());
-                let count = unwritten.count;
-                (queue, Op::Written { consumer, count })
+                let Some((queue, count)) = self.owed(consumer, &unwritten) else {
+                    continue;
+                };
+                (Some(queue), Op::Written { consumer, count })
             } else {
                 let queue = self.shared.settled(consumer, &unwritten.positions);
                 let op = Op::Settle {
@@ -111,6 +112,30 @@ impl Events {
                 },
             );
         }
+    }
+
+    /// How many deliveries the host of a consumer is to be told of now as written, if any.
+    fn owed(&self, consumer: u32, written: &Unwritten) -> Option<(Arc<Queue>, u32)> {
+        let mut consumers = self.shared.consumers.lock();
+        let attached = consumers.get_mut(&consumer)?;
+        let (count, bytes) = &mut attached.untold;
+        *count = count.saturating_add(written.count);
+        *bytes += written.bytes;
+        let config = self.links.config();
+        let is_due = match self.links.host(&attached.queue) {
+            // Its window is known here: it is not woken for a small part of that.
+            Host::Driver(_) => {
+                *count >= config.consumer_unwritten_max / 4
+                    || *bytes >= config.consumer_unwritten_bytes_max / 4
+            }
+            // Its consumers are bounded by what they hold.
+            Host::Shard(_) => false,
+            Host::Broker(_) | Host::Topic(_) => true,
+        };
+        is_due.then(|| {
+            let (count, _) = std::mem::take(&mut attached.untold);
+            (attached.queue.clone(), count)
+        })
     }
 
     fn translate(&mut self, responses: Vec<Waiting>) -> Vec<Event> {
@@ -187,17 +212,21 @@ impl Events {
         let served = self.shared.served(consumer)?;
         let unwritten = self.unwritten.entry(consumer).or_default();
         unwritten.count += u32::try_from(deliveries.len()).unwrap_or(u32::MAX);
+        unwritten.bytes += share.map_or(0, |share| share.bytes() as u64);
         if served.no_ack {
             let positions = deliveries.iter().map(|d| d.position);
             unwritten.positions.extend(positions);
         }
         let deliveries = deliveries.into_iter();
+        let deliveries = deliveries.map(|delivered| delivery(Consumer(consumer), delivered));
+        let mut deliveries: Vec<_> = deliveries.collect();
+        if let Some(last) = deliveries.last_mut() {
+            last._share = share.cloned();
+        }
         Some(Event::Delivered {
             channel: served.channel,
             consumer: Consumer(consumer),
-            deliveries: deliveries
-                .map(|delivered| delivery(Consumer(consumer), delivered, share.cloned()))
-                .collect(),
+            deliveries,
         })
     }
 }

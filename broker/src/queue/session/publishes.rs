@@ -85,6 +85,7 @@ impl Publishes {
     }
 
     /// The number of a new one.
+    #[inline]
     pub(super) fn open(&mut self, open: Open) -> u64 {
         self.open.push_back(Some(open));
         self.first + self.open.len() as u64 - 1
@@ -132,6 +133,7 @@ impl Publishes {
 }
 
 /// Has the channel hear of a publish, if it wants to.
+#[inline]
 fn tell(open: &Open, ack: bool, events: &mut Vec<Event>) {
     let Some(seq) = open.seq else { return };
     let confirm = Confirm { seq, ack };

@@ -42,7 +42,7 @@ fn delivered(position: u64) -> Delivered {
         redelivered: false,
         delivery_count: 0,
         acquired_count: 0,
-        message: Arc::default(),
+        message: (&Message::default()).into(),
     }
 }
 

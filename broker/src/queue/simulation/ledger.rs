@@ -105,7 +105,7 @@ impl Ledger {
         queue: Option<u64>,
         delivery: &Delivery,
     ) -> MessageId {
-        let body = &delivery.message.body;
+        let body = &delivery.message.unpack().body;
         let message = body.first_chunk().map(|first| u64::from_be_bytes(*first));
         let message = message.unwrap_or(u64::MAX);
         self.1.count("delivered");

@@ -11,6 +11,7 @@ pub(super) struct Live {
 const BUCKET_BITS: u32 = 5;
 
 impl Live {
+    #[inline]
     pub(super) fn add(&mut self, position: u64) {
         let bucket = position >> BUCKET_BITS;
         if self.counts.is_empty() {
@@ -28,6 +29,7 @@ impl Live {
         }
     }
 
+    #[inline]
     pub(super) fn remove(&mut self, position: u64) {
         let bucket = (position >> BUCKET_BITS).checked_sub(self.base);
         let at = bucket.and_then(|at| usize::try_from(at).ok());

@@ -34,6 +34,11 @@ impl ReadAhead {
         self.hits += 1;
     }
 
+    /// What to read before it is asked for, if what was read last has been of much use.
+    pub(in crate::queue) fn more(&mut self) -> Option<Extent> {
+        (self.hits * BYTES_EACH >= BYTES_MAX).then(|| self.miss())
+    }
+
     /// What to read now.
     pub(in crate::queue) fn miss(&mut self) -> Extent {
         let asked = std::mem::take(&mut self.hits) + 1;

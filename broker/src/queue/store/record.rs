@@ -2,18 +2,19 @@
 //! kind 1 and positions). A log that was closed in order ends with a settlement of nothing, whose value says how far
 //! messages were handed out; builds that do not know of that pass over it.
 
-use std::sync::Arc;
-
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use model::batch::{Builder, Record};
+use model::batch::{self, Builder, Record};
 
-use super::offset;
+use super::{Error, offset, position};
+use crate::queue::cache::Cache;
 use crate::queue::message::Message;
-use crate::queue::protocol::codec::message::Address;
+use crate::queue::pack::{Packed, Packs};
 use crate::queue::protocol::codec::{self, Malformed};
 
 /// A batch is closed beyond this, so that reading one message back does not read much more.
 const BATCH_BYTES_MAX: usize = 64 << 10;
+/// About what a record takes beside its message.
+const RECORD_BYTES: usize = 12;
 /// Positions of one settlement record.
 pub(super) const SETTLED_MAX: usize = 8_192;
 
@@ -25,7 +26,7 @@ pub(in crate::queue) struct Unwritten {
     /// Its place there.
     pub(in crate::queue) at: u64,
     pub(in crate::queue) time_ms: i64,
-    pub(in crate::queue) message: Arc<Message>,
+    pub(in crate::queue) message: Packed,
 }
 
 pub(in crate::queue) enum Entry {
@@ -38,11 +39,11 @@ pub(in crate::queue) enum Entry {
 }
 
 impl Entry {
-    pub(in crate::queue) fn parse(record: &Record, last: &mut Address) -> Result<Self, Malformed> {
+    pub(in crate::queue) fn parse(record: &Record) -> Result<Self, Malformed> {
         let mut key = record.key.clone().unwrap_or_default();
         match key.try_get_u8() {
             Ok(MESSAGE) => {
-                let mut message = codec::message::envelope(&mut key, last)?;
+                let mut message = codec::message::envelope(&mut key)?;
                 message.body = record.value.clone().unwrap_or_default();
                 Ok(Self::Message(message))
             }
@@ -57,6 +58,40 @@ impl Entry {
     }
 }
 
+/// Adds up to `count` of the messages in what a read gave to `messages`, of those whose places are `wanted`.
+pub(in crate::queue) fn messages(
+    runs: impl IntoIterator<Item = Bytes>,
+    count: usize,
+    wanted: impl Fn(u64) -> bool,
+    messages: &mut Cache,
+) -> Result<(), Error> {
+    let mut packs = Packs::default();
+    'read: for run in runs {
+        for batch in batch::split(run)? {
+            for record in batch.records() {
+                let record = record?;
+                let (at, mut key) = (position(record.offset), record.key.unwrap_or_default());
+                if !wanted(at) {
+                    continue;
+                }
+                match key.try_get_u8() {
+                    Ok(MESSAGE) => {
+                        key.truncate(codec::message::envelope_len(&key)?);
+                        packs.push(at, &key, record.value.as_deref().unwrap_or_default());
+                    }
+                    Ok(SETTLED) => {}
+                    _ => return Err(Malformed.into()),
+                }
+                if packs.len() >= count {
+                    break 'read;
+                }
+            }
+        }
+    }
+    packs.finish(|at, message| messages.insert(at, &message));
+    Ok(())
+}
+
 /// Batches of one append: neighbours share one while it is small.
 #[derive(Default)]
 pub(in crate::queue) struct Batches {
@@ -68,15 +103,23 @@ pub(in crate::queue) struct Batches {
 }
 
 impl Batches {
-    /// Places ascend.
-    pub(in crate::queue) fn message(&mut self, unwritten: &Unwritten) {
-        if self.expected != Some(unwritten.at) || self.builder.size_bytes() > BATCH_BYTES_MAX {
+    /// Places ascend. `behind`: how many more are to follow.
+    pub(in crate::queue) fn message(&mut self, unwritten: &Unwritten, behind: usize) {
+        let follows = self.expected == Some(unwritten.at);
+        if !follows || self.builder.size_bytes() > BATCH_BYTES_MAX {
+            let goes_on = follows || self.expected.is_none();
             self.end_batch(unwritten.at);
+            if goes_on {
+                // Growing step by step, it would be copied as often. Behind a gap there may be many more gaps.
+                let each = unwritten.message.encoded().len() + RECORD_BYTES;
+                self.builder
+                    .reserve(each + BATCH_BYTES_MAX.min(each * behind));
+            }
         }
         self.key.clear();
         self.key.put_u8(MESSAGE);
-        codec::message::put_envelope(&mut self.key, &unwritten.message);
-        let body = &unwritten.message.body;
+        let (envelope, body) = unwritten.message.split();
+        self.key.put_slice(envelope);
         self.builder
             .push(unwritten.time_ms, Some(&self.key), Some(body));
         self.expected = Some(unwritten.at + 1);

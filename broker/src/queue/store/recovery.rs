@@ -10,7 +10,6 @@
 //! confirmed lies before the recovery point, since it is moved before a confirm leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use commitlog::{Log, Shutdown};
 use machine::queue::{Config, NEVER};
@@ -22,7 +21,7 @@ use super::read_ahead::Extent;
 use super::record::{Entry, Unwritten};
 use super::{Error, Store, offset, position};
 use crate::queue::message::Message;
-use crate::queue::protocol::codec::message::Address;
+use crate::queue::pack::Packed;
 
 /// A message, and when it is due if it was published for later.
 type Restored = (machine::queue::Message, Option<i64>);
@@ -104,7 +103,7 @@ impl Store {
         let needed = needed.map(|position| self.place(position));
         let needed: BTreeSet<u64> = needed.filter(|at| *at >= sure).collect();
         let unwritten = self.unwritten.iter();
-        let mut again: BTreeMap<u64, (i64, Arc<Message>)> = unwritten
+        let mut again: BTreeMap<u64, (i64, Packed)> = unwritten
             .map(|u| (u.at, (u.time_ms, u.message.clone())))
             .collect();
         let mut settled: BTreeSet<u64> = self.settled.iter().copied().collect();
@@ -114,17 +113,15 @@ impl Store {
                 if needed.contains(&at) {
                     again
                         .entry(at)
-                        .or_insert_with(|| (record.timestamp, Arc::new(message)));
+                        .or_insert_with(|| (record.timestamp, Packed::from(&message)));
                 }
             }
             Entry::Settled(positions) => settled.extend(positions),
             Entry::Closed { .. } => {}
         })?;
         for at in needed {
-            if let Some(kept) = self.memory.get(at).filter(|kept| kept.logged) {
-                again
-                    .entry(at)
-                    .or_insert_with(|| (now_ms, kept.message.clone()));
+            if let Some(message) = self.logged.get(at) {
+                again.entry(at).or_insert((now_ms, message));
             }
         }
         // What lies before is from a try that knew of less: it is on the disk.
@@ -144,7 +141,6 @@ impl Store {
 /// Every entry from `from` on, in order.
 fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result<(), Error> {
     let mut from = from.max(log.start_offset());
-    let mut address = Address::default();
     while from < log.end_offset() {
         let mut last = from;
         for run in log.read(from, Extent::MAX.bytes)? {
@@ -152,7 +148,7 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
                 last = batch.header.next_offset();
                 for record in batch.records() {
                     let record = record?;
-                    each(&record, Entry::parse(&record, &mut address)?);
+                    each(&record, Entry::parse(&record)?);
                 }
             }
         }

@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
-use std::sync::Arc;
 
 use commitlog::Shutdown;
 
@@ -28,7 +27,7 @@ fn opened(dir: &Path, opened_after: Shutdown) -> (Store, Vec<machine::queue::Mes
 
 fn put(store: &mut Store, message: Message) {
     let durable = message.persistent;
-    store.put(1, Arc::new(message), durable, false);
+    store.put(1, (&message).into(), durable, false);
 }
 
 fn sync(store: &mut Store) -> Result<(), commitlog::Error> {
@@ -107,7 +106,7 @@ fn a_body_that_left_memory_is_read_from_its_new_place_until_it_is_settled() {
     let dir = tempfile::tempdir().unwrap();
     let mut queue = store(&dir.path().join("q"));
     for body in ["0", "1", "2"] {
-        queue.put(1, Arc::new(transient(body)), false, true);
+        queue.put(1, (&transient(body)).into(), false, true);
     }
     assert!(queue.evict(1) > 0);
     check(&mut queue, &[(0, "0"), (2, "2")]);
@@ -156,10 +155,29 @@ fn much_is_read_ahead_only_for_who_asks_in_order() {
     let mut most_ahead = |positions: Vec<u64>| {
         let ahead = positions.into_iter().map(|position| {
             check(&mut queue, &[(position, &position.to_string())]);
-            queue.ahead.len()
+            queue.ahead.since(0).count()
         });
         ahead.max().unwrap()
     };
     assert!(most_ahead((0..100).rev().collect()) < 16);
     assert!(most_ahead((100..4_000).collect()) > 1_000);
+}
+
+#[test]
+fn a_backlog_that_is_drained_is_read_before_it_is_asked_for_within_a_bound() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut queue = store(dir.path());
+    for number in 0..40_000 {
+        put(&mut queue, message(&number.to_string()));
+    }
+    queue.append().unwrap();
+    for position in 0..40_000 {
+        assert!(position < 1_000 || queue.ahead.has(position), "{position}");
+        check(&mut queue, &[(position, &position.to_string())]);
+        if position % 100 == 0 {
+            queue.read_on();
+            assert!(queue.held_bytes() < 2 << 20);
+        }
+    }
+    assert_eq!(queue.held_bytes(), 0);
 }

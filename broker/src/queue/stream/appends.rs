@@ -33,7 +33,7 @@ const BATCH_BYTES_MAX: usize = 384 << 10;
 pub(super) struct Parcel {
     pub(super) session: SessionKey,
     pub(super) publish: u64,
-    pub(super) message: Arc<Message>,
+    pub(super) message: Message,
     /// Given back when all that came with it is stored: that bounds what a session has under way.
     pub(super) _permit: Arc<Permit>,
 }

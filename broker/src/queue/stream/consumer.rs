@@ -150,7 +150,7 @@ impl Consumer {
             && let Some((partition, record)) = reader.next()
         {
             let place = reader.place(partition, &record);
-            let message = Arc::new(record::message(record, place));
+            let message = record::message(record, place);
             if filter.is_some_and(|filter| !filter.admits(&message.headers())) {
                 continue;
             }
@@ -161,7 +161,7 @@ impl Consumer {
                 redelivered: false,
                 delivery_count: 0,
                 acquired_count: 0,
-                message,
+                message: (&message).into(),
             });
         }
         if !deliveries.is_empty() {

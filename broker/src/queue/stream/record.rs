@@ -17,7 +17,6 @@ use super::start::STREAM_OFFSET;
 use crate::amqp::values;
 use crate::queue::message::Message;
 use crate::queue::protocol::codec;
-use crate::queue::protocol::codec::message::Address;
 
 /// Header of a record with everything of a message but its body; the first byte is the version.
 pub(super) const ENVELOPE: &str = "millrace-amqp";
@@ -141,7 +140,7 @@ fn envelope(mut bytes: Bytes) -> Option<(Message, Properties)> {
     if codec::byte(&mut bytes).ok()? != VERSION {
         return None;
     }
-    let mut message = codec::message::envelope(&mut bytes, &mut Address::default()).ok()?;
+    let mut message = codec::message::envelope(&mut bytes).ok()?;
     if message.properties.len() > PROPERTIES_BYTES_MAX {
         return None;
     }

@@ -17,8 +17,9 @@ use super::super::types::{Entry, LogId, Vote, log_id, term};
 use super::Files;
 use super::record::{Kind, Record};
 
-/// Payload bytes of one group kept in memory once they are on disk.
+/// Payload bytes of one group kept in memory once they are on disk, and entries.
 const CACHED_BYTES_MAX: usize = 4 << 20;
+const CACHED_ENTRIES_MAX: u64 = 512;
 
 #[derive(Debug, Default)]
 pub(in crate::raft) struct Log {
@@ -202,7 +203,9 @@ impl Log {
     }
 
     fn evict(&mut self) {
-        while self.cached_bytes > CACHED_BYTES_MAX {
+        let last = self.last().map_or(0, |last| last.index);
+        while self.cached_bytes > CACHED_BYTES_MAX || self.cached_from + CACHED_ENTRIES_MAX <= last
+        {
             let from = self.cached_from.max(self.first_index());
             let Some(slot) = self
                 .position_of(from)

@@ -12,7 +12,6 @@ use super::super::image::{Image, Queue, QueueKind};
 use super::super::topic;
 use super::{SHARD_REPLICAS_MAX, stream};
 use crate::routing::recent_history::BODY_BYTES_MAX;
-use crate::value::Table;
 
 /// Bytes that are kept at least, if there are so many: the exchange remembers fewer messages where those that it
 /// should are larger together.
@@ -67,7 +66,7 @@ pub(super) fn begin(image: &mut Image, vhost: &str, exchange: &Arc<str>) -> Resu
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: Table::new(),
+        arguments: Arc::default(),
     };
     if let Some(vhost) = image.vhosts.get_mut(vhost) {
         let histories = &mut Arc::make_mut(vhost).histories;

@@ -39,7 +39,7 @@ pub(super) fn declare(
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments,
+        arguments: arguments.into(),
     };
     if let Some(present) = present {
         equivalence::queues(&present, &queue, false)?;

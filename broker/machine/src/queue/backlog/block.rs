@@ -27,17 +27,18 @@ impl Block {
         let positions = messages.iter().map(|message| message.position);
         let span = (positions.clone().min()?, positions.max()?);
         let rows: Vec<Row> = messages.iter().zip(0..).map(row).collect();
-        let mut differences = (0..FIELDS)
-            .flat_map(|field| differences(&rows, field))
-            .peekable();
-        let mut bytes = Vec::new();
-        while let Some(difference) = differences.next() {
-            put_signed(&mut bytes, difference);
-            if difference == 0 {
-                let more = std::iter::from_fn(|| differences.next_if_eq(&0)).count();
-                put(&mut bytes, more as u64);
+        let (mut bytes, mut zeros) = (Vec::new(), 0);
+        for field in 0..FIELDS {
+            for difference in differences(&rows, field) {
+                if difference == 0 {
+                    zeros += 1;
+                } else {
+                    put_zeros(&mut bytes, std::mem::take(&mut zeros));
+                    put_signed(&mut bytes, difference);
+                }
             }
         }
+        put_zeros(&mut bytes, zeros);
         Some(Self {
             span,
             len: messages.len(),
@@ -79,6 +80,13 @@ impl Block {
     #[cfg(test)]
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<Self>() + self.bytes.len()
+    }
+}
+
+fn put_zeros(bytes: &mut Vec<u8>, zeros: u64) {
+    if let Some(more) = zeros.checked_sub(1) {
+        put_signed(bytes, 0);
+        put(bytes, more);
     }
 }
 
@@ -146,6 +154,7 @@ impl<'a> Differences<'a> {
 impl Iterator for Differences<'_> {
     type Item = i64;
 
+    #[inline]
     fn next(&mut self) -> Option<i64> {
         if self.zeros > 0 {
             self.zeros -= 1;

@@ -11,7 +11,7 @@ fn queue(kind: QueueKind) -> Queue {
         durable: true,
         auto_delete: false,
         exclusive: None,
-        arguments: machine::value::Table::new(),
+        arguments: Default::default(),
     }
 }
 

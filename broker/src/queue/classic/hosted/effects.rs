@@ -3,6 +3,7 @@
 use machine::queue::{Effect, Outcome};
 
 use super::Hosted;
+use super::letters::Letters;
 use crate::queue::classic::Context;
 use crate::queue::dead_letter::NO_EXCHANGE;
 use crate::queue::host;
@@ -18,7 +19,11 @@ impl Hosted {
         outbox: &mut Outbox,
     ) {
         loop {
-            self.pending.extend(self.effects.drain(..));
+            if self.pending.is_empty() {
+                // Neither is copied.
+                let spare = Vec::from(std::mem::take(&mut self.pending));
+                self.pending = std::mem::replace(&mut self.effects, spare).into();
+            }
             let Some(effect) = self.pending.pop_front() else {
                 return;
             };
@@ -49,6 +54,7 @@ impl Hosted {
                     }
                     Err(error) => {
                         self.pending.push_front(effect);
+                        self.pending.extend(self.effects.drain(..));
                         return self.fail(&error, now_ms);
                     }
                 },
@@ -56,7 +62,9 @@ impl Hosted {
                     position,
                     enqueued_ms,
                 } => {
-                    self.spent.count(enqueued_ms, now_ms);
+                    self.spent
+                        .get_or_insert_default()
+                        .count(enqueued_ms, now_ms);
                     self.store.settle(position);
                 }
                 Effect::Purged { positions } => {
@@ -66,7 +74,10 @@ impl Hosted {
                 }
                 Effect::Died { position, reason } => {
                     if self.machine.config().passes_on(reason) {
-                        self.letters.add(position, reason, now_ms);
+                        let new = || Box::new(Letters::new(context.links.budget()));
+                        self.letters
+                            .get_or_insert_with(new)
+                            .add(position, reason, now_ms);
                     } else {
                         context.metrics.dropped(&self.labels, reason, NO_EXCHANGE);
                         self.store.settle(position);

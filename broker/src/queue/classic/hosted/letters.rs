@@ -66,41 +66,44 @@ impl Letters {
 impl Hosted {
     /// Hands over what has died, as far as there is room among what is under way.
     pub(in crate::queue::classic) fn send_letters(&mut self, now_ms: i64, publisher: &Publisher) {
-        while self.letters.under_way.is_below_bound()
-            && let Some(died) = self.letters.waiting.front().copied()
+        while let Some(letters) = &mut self.letters
+            && letters.under_way.is_below_bound()
+            && let Some(died) = letters.waiting.front().copied()
         {
-            match self.store.get(died.position) {
-                Ok(Some(message)) => {
-                    let permit = self.letters.under_way.take(message.memory_bytes());
-                    let mut dead = Dead::new(
-                        &self.queue,
-                        self.machine.config(),
-                        message,
-                        died.reason,
-                        died.at_ms,
-                        died.position,
-                    );
-                    dead.permit = Some(permit);
-                    publisher.publish(dead);
-                    self.letters.sent.insert(died.position);
-                }
-                Ok(None) => {
-                    self.report_lost(died.position);
-                    self.store.settle(died.position);
-                }
+            let message = match self.store.get(died.position) {
+                Ok(message) => message,
                 Err(error) => return self.fail(&error, now_ms),
+            };
+            letters.waiting.pop_front();
+            if letters.waiting.is_empty() {
+                // Whatever has expired at once gives its room back.
+                letters.waiting = VecDeque::new();
             }
-            self.letters.waiting.pop_front();
-        }
-        if self.letters.waiting.is_empty() {
-            // Whatever has expired at once gives its room back.
-            self.letters.waiting = VecDeque::new();
+            let Some(message) = message else {
+                self.report_lost(died.position);
+                self.store.settle(died.position);
+                continue;
+            };
+            let message = message.unpack();
+            let permit = letters.under_way.take(message.memory_bytes());
+            let mut dead = Dead::new(
+                &self.queue,
+                self.machine.config(),
+                message,
+                died.reason,
+                died.at_ms,
+                died.position,
+            );
+            dead.permit = Some(permit);
+            publisher.publish(dead);
+            letters.sent.insert(died.position);
         }
     }
 
     /// A dead letter is safe where it went.
     pub(in crate::queue::classic) fn buried(&mut self, position: u64) {
-        if self.letters.sent.remove(&position) {
+        let letters = self.letters.as_mut();
+        if letters.is_some_and(|letters| letters.sent.remove(&position)) {
             self.store.settle(position);
         }
     }

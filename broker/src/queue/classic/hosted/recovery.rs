@@ -51,7 +51,7 @@ impl Hosted {
                 _ => None,
             });
             let needed = self.machine.positions().chain(pending);
-            let needed = needed.chain(self.letters.positions());
+            let needed = needed.chain(self.letters.iter().flat_map(|letters| letters.positions()));
             self.store.reopen(now_ms, needed)?;
         }
         self.store.append()?;
@@ -59,7 +59,7 @@ impl Hosted {
             // The body that the disk did not give; until it does nothing goes on.
             self.store.get(*position)?;
         }
-        if let Some(position) = self.letters.next() {
+        if let Some(position) = self.letters.as_ref().and_then(|letters| letters.next()) {
             self.store.get(position)?;
         }
         Ok(())

@@ -44,7 +44,7 @@ fn queue() -> Arc<Queue> {
         durable: false,
         auto_delete: false,
         exclusive: None,
-        arguments: machine::value::Table::new(),
+        arguments: Arc::default(),
     })
 }
 
@@ -72,8 +72,8 @@ fn a_get_passes_over_a_message_that_has_lost_its_body() {
     let mut hosted = Hosted::open(queue(), dir.path().join("1"), &image, &context, 1);
     for (publish, body) in [(1, "lost"), (2, "kept"), (3, "lost, too")] {
         let publish = Op::Publish {
-            publish,
-            message: Arc::new(transient(body)),
+            first: publish,
+            messages: (&transient(body)).into(),
         };
         hosted.take(SESSION, publish, 1, &context, &mut Outbox::default());
     }

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use machine::queue::Effect;
 
 use super::Hosted;
+use crate::queue::budget::Budget;
 use crate::queue::classic::outage::Outage;
 use crate::queue::outbox::Outbox;
 use crate::queue::store;
@@ -18,6 +19,7 @@ impl Hosted {
     pub(in crate::queue::classic) fn write(
         &mut self,
         now_ms: i64,
+        budget: &Budget,
         outbox: &mut Outbox,
     ) -> Option<Job> {
         if self.outage.is_some() {
@@ -53,6 +55,9 @@ impl Hosted {
                 None
             }
         };
+        if self.outage.is_none() && self.machine.consumer_count() > 0 && !budget.is_tight() {
+            self.store.read_on();
+        }
         self.count_memory();
         job
     }
@@ -62,7 +67,14 @@ impl Hosted {
         if self.pending.is_empty() && self.pending.capacity() > PENDING_KEPT {
             self.pending = VecDeque::new();
         }
-        let pending = self.pending.capacity() * size_of::<Effect>() + self.letters.memory_bytes();
+        if self.effects.is_empty() && self.effects.capacity() > PENDING_KEPT {
+            self.effects = Vec::new();
+        }
+        let letters = self
+            .letters
+            .as_ref()
+            .map_or(0, |letters| letters.memory_bytes());
+        let pending = self.pending.capacity() * size_of::<Effect>() + letters;
         self.memory.set(self.store.held_bytes() + pending);
     }
 

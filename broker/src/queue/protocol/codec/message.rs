@@ -5,29 +5,117 @@ use std::sync::Arc;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use super::{
-    Malformed, byte, bytes, count, optional, put_bytes, put_optional, put_uint, text, uint,
+    Malformed, byte, bytes, count, optional, put_bytes, put_optional, put_uint, slice, text, uint,
 };
 use crate::queue::message::{Death, Deaths, Message, Reason};
 
 /// Bytes that a death takes at least.
 const DEATH_BYTES_MIN: usize = 14;
 
+// Flags. The last two are of level 4 of the metadata: nobody makes them before.
+const PERSISTENT: u8 = 1;
+const DEATHS: u8 = 2;
+const DELAY: u8 = 4;
+const BLIND_COPIES: u8 = 8;
+
+/// The beginning of an envelope, and all of most: borrowed from where it is read.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Head<'a> {
+    flags: u8,
+    exchange: &'a [u8],
+    routing_key: &'a [u8],
+    /// See [`Message::properties`].
+    pub properties: &'a [u8],
+    pub expiration: Option<u64>,
+    pub priority: Option<u8>,
+}
+
+impl<'a> Head<'a> {
+    /// Of a message that has no more than this, and does not expire.
+    pub fn new(
+        exchange: &'a str,
+        routing_key: &'a str,
+        properties: &'a [u8],
+        plain: amqp_wire::properties::Plain,
+    ) -> Self {
+        Self {
+            flags: if plain.persistent { PERSISTENT } else { 0 },
+            exchange: exchange.as_bytes(),
+            routing_key: routing_key.as_bytes(),
+            properties,
+            expiration: None,
+            priority: plain.priority,
+        }
+    }
+
+    fn of(message: &'a Message) -> Self {
+        let flag = |is: bool, flag: u8| if is { flag } else { 0 };
+        Self {
+            flags: flag(message.persistent, PERSISTENT)
+                | flag(message.deaths.is_some(), DEATHS)
+                | flag(message.delay_ms.is_some(), DELAY)
+                | flag(message.blind_copies.is_some(), BLIND_COPIES),
+            exchange: message.exchange.as_bytes(),
+            routing_key: message.routing_key.as_bytes(),
+            properties: &message.properties,
+            expiration: message.expiration,
+            priority: message.priority,
+        }
+    }
+
+    pub fn exchange(&self) -> &'a str {
+        str::from_utf8(self.exchange).unwrap_or_default()
+    }
+
+    pub fn routing_key(&self) -> &'a str {
+        str::from_utf8(self.routing_key).unwrap_or_default()
+    }
+
+    pub fn is_persistent(&self) -> bool {
+        self.flags & PERSISTENT != 0
+    }
+
+    pub fn has_died(&self) -> bool {
+        self.flags & DEATHS != 0
+    }
+
+    pub fn is_delayed(&self) -> bool {
+        self.flags & DELAY != 0
+    }
+
+    /// Bytes of its names and properties.
+    pub(crate) fn size(&self) -> usize {
+        self.exchange.len() + self.routing_key.len() + self.properties.len()
+    }
+
+    #[inline]
+    pub(crate) fn put(&self, out: &mut BytesMut) {
+        out.put_u8(self.flags);
+        put_bytes(out, self.exchange);
+        put_bytes(out, self.routing_key);
+        put_bytes(out, self.properties);
+        put_optional(out, self.expiration);
+        put_optional(out, self.priority.map(u64::from));
+    }
+
+    #[inline(always)]
+    pub(crate) fn read(input: &mut &'a [u8]) -> Result<Self, Malformed> {
+        Ok(Self {
+            flags: byte(input)?,
+            exchange: slice(input)?,
+            routing_key: slice(input)?,
+            properties: slice(input)?,
+            expiration: optional(input)?,
+            priority: optional(input)?
+                .map(|priority| u8::try_from(priority).map_err(|_| Malformed))
+                .transpose()?,
+        })
+    }
+}
+
 /// Everything but the body.
 pub(crate) fn put_envelope(out: &mut BytesMut, message: &Message) {
-    // The last two are of level 4 of the metadata: nobody makes them before.
-    let flags = [
-        message.persistent,
-        message.deaths.is_some(),
-        message.delay_ms.is_some(),
-        message.blind_copies.is_some(),
-    ];
-    let flags = flags.into_iter().rev();
-    out.put_u8(flags.fold(0, |flags, flag| (flags << 1) | u8::from(flag)));
-    put_bytes(out, message.exchange.as_bytes());
-    put_bytes(out, message.routing_key.as_bytes());
-    put_bytes(out, &message.properties);
-    put_optional(out, message.expiration);
-    put_optional(out, message.priority.map(u64::from));
+    Head::of(message).put(out);
     if let Some(deaths) = &message.deaths {
         put_deaths(out, deaths);
     }
@@ -70,49 +158,58 @@ pub(crate) fn put_message(out: &mut BytesMut, message: &Message) {
 
 // === reading ===
 
-/// Exchange and routing key of the message that was read last. Neighbours mostly have the same, and share them.
-#[derive(Default)]
-pub(crate) struct Address {
-    exchange: Arc<str>,
-    routing_key: Arc<str>,
-}
-
-fn shared_text(input: &mut Bytes, last: &mut Arc<str>) -> Result<Arc<str>, Malformed> {
-    let len = count(input)?;
-    let text = input.get(..len).ok_or(Malformed)?;
-    if text != last.as_bytes() {
-        *last = str::from_utf8(text).map_err(|_| Malformed)?.into();
+/// Bytes of the envelope that `input` begins with: [`envelope`] can read them.
+#[inline]
+pub(crate) fn envelope_len(input: &Bytes) -> Result<usize, Malformed> {
+    let mut rest = &input[..];
+    let head = Head::read(&mut rest)?;
+    let is_text = |name: &[u8]| name.is_ascii() || str::from_utf8(name).is_ok();
+    if head.flags <= PERSISTENT && is_text(head.exchange) && is_text(head.routing_key) {
+        return Ok(input.len() - rest.len());
     }
-    input.advance(len);
-    Ok(last.clone())
+    let mut rest = input.clone();
+    envelope(&mut rest)?;
+    Ok(input.len() - rest.len())
 }
 
-pub(crate) fn envelope(input: &mut Bytes, last: &mut Address) -> Result<Message, Malformed> {
-    let flags = byte(input)?;
-    Ok(Message {
-        exchange: shared_text(input, &mut last.exchange)?,
-        routing_key: shared_text(input, &mut last.routing_key)?,
-        properties: bytes(input)?,
-        expiration: optional(input)?,
-        priority: match optional(input)? {
-            None => None,
-            Some(priority) => Some(u8::try_from(priority).map_err(|_| Malformed)?),
-        },
-        deaths: match flags & 2 {
-            0 => None,
-            _ => Some(Arc::new(deaths(input)?)),
-        },
-        delay_ms: match flags & 4 {
-            0 => None,
-            _ => Some(uint(input)?),
-        },
-        blind_copies: match flags & 8 {
-            0 => None,
-            _ => Some(texts(input)?.into()),
-        },
-        persistent: flags & 1 != 0,
-        body: Bytes::new(),
-    })
+/// Takes a message off `input`, and shows its envelope and its body to `take`.
+#[inline]
+pub(super) fn pass<T>(
+    input: &mut Bytes,
+    take: impl FnOnce(&[u8], &[u8]) -> T,
+) -> Result<T, Malformed> {
+    let (envelope, mut rest) = input.split_at(envelope_len(input)?);
+    let taken = take(envelope, slice(&mut rest)?);
+    input.advance(input.len() - rest.len());
+    Ok(taken)
+}
+
+/// A message without its body. Its properties are a slice of the input.
+pub(crate) fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
+    let mut rest = &input[..];
+    let head = Head::read(&mut rest)?;
+    let name = |name| str::from_utf8(name).map(Arc::from).map_err(|_| Malformed);
+    let mut message = Message {
+        exchange: name(head.exchange)?,
+        routing_key: name(head.routing_key)?,
+        properties: input.slice_ref(head.properties),
+        expiration: head.expiration,
+        priority: head.priority,
+        persistent: head.is_persistent(),
+        ..Message::default()
+    };
+    let flags = head.flags;
+    input.advance(input.len() - rest.len());
+    if flags & DEATHS != 0 {
+        message.deaths = Some(Arc::new(deaths(input)?));
+    }
+    if flags & DELAY != 0 {
+        message.delay_ms = Some(uint(input)?);
+    }
+    if flags & BLIND_COPIES != 0 {
+        message.blind_copies = Some(texts(input)?.into());
+    }
+    Ok(message)
 }
 
 fn texts(input: &mut Bytes) -> Result<Vec<Arc<str>>, Malformed> {
@@ -150,12 +247,7 @@ fn deaths(input: &mut Bytes) -> Result<Deaths, Malformed> {
 }
 
 pub(crate) fn message(input: &mut Bytes) -> Result<Message, Malformed> {
-    next_message(input, &mut Address::default())
-}
-
-/// One of many.
-pub(super) fn next_message(input: &mut Bytes, last: &mut Address) -> Result<Message, Malformed> {
-    let mut message = envelope(input, last)?;
+    let mut message = envelope(input)?;
     message.body = bytes(input)?;
     Ok(message)
 }

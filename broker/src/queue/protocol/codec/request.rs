@@ -1,27 +1,46 @@
 //! What sessions ask.
 
-use std::sync::Arc;
-
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use super::message::{Address, next_message, put_message};
-use super::{Malformed, byte, count, positions, put_positions, put_uint, uint, uint32};
-use crate::queue::protocol::{Op, Outcome, Request, Resume};
+use super::{Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32};
+use crate::queue::pack::Packer;
+use crate::queue::protocol::{Op, Outcome, QueueId, Request, Resume};
 
+const PUBLISH: u8 = 1;
+
+/// Bytes of a publish beside its message, at most.
+const PUBLISH_BYTES: usize = 21;
+
+/// Each message of a pack is a request of its own here.
 pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request]) {
-    put_uint(out, requests.len() as u64);
+    let (mut count, mut bytes) = (0, 0);
     for request in requests {
-        put_uint(out, request.queue);
-        put_op(out, &request.op);
+        if let Op::Publish { messages, .. } = &request.op {
+            count += messages.len();
+            bytes += messages.encoded_len() + messages.len() * PUBLISH_BYTES;
+        } else {
+            count += 1;
+        }
+    }
+    out.reserve(bytes);
+    put_uint(out, count as u64);
+    for request in requests {
+        put_request(out, request);
     }
 }
 
-fn put_op(out: &mut BytesMut, op: &Op) {
+fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
+    put_uint(out, *queue);
     match op {
-        Op::Publish { publish, message } => {
-            out.put_u8(1);
-            put_uint(out, *publish);
-            put_message(out, message);
+        Op::Publish { first, messages } => {
+            for (publish, message) in messages.numbers(*first).zip(messages.encoded()) {
+                if publish != *first {
+                    put_uint(out, *queue);
+                }
+                out.put_u8(PUBLISH);
+                put_uint(out, publish);
+                out.put_slice(message);
+            }
         }
         Op::Consume(attach, call) => {
             out.put_u8(2);
@@ -113,23 +132,62 @@ fn put_resume(out: &mut BytesMut, attach: &Resume) {
 
 // === reading ===
 
+/// Publishes that follow each other to one queue are packed together.
 pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
-    let (mut requests, mut last) = (Vec::new(), Address::default());
+    let mut read = Read::default();
     for _ in 0..count(input)? {
-        requests.push(Request {
-            queue: uint(input)?,
-            op: op(input, &mut last)?,
-        });
+        let queue = uint(input)?;
+        match byte(input)? {
+            PUBLISH => {
+                // None is numbered so: there would be no number behind it.
+                let publish = Some(uint(input)?).filter(|publish| *publish < u64::MAX);
+                let publish = publish.ok_or(Malformed)?;
+                message::pass(input, |envelope, body| {
+                    read.publish(queue, publish, envelope, body);
+                })?;
+            }
+            kind => {
+                read.seal();
+                let op = op(kind, input)?;
+                read.requests.push(Request { queue, op });
+            }
+        }
     }
-    Ok(requests)
+    read.seal();
+    Ok(read.requests)
 }
 
-fn op(input: &mut Bytes, last: &mut Address) -> Result<Op, Malformed> {
-    Ok(match byte(input)? {
-        1 => Op::Publish {
-            publish: uint(input)?,
-            message: Arc::new(next_message(input, last)?),
-        },
+/// Requests so far, and the publishes behind them.
+#[derive(Default)]
+struct Read {
+    requests: Vec<Request>,
+    packer: Packer,
+    queue: QueueId,
+    first: u64,
+}
+
+impl Read {
+    fn publish(&mut self, queue: QueueId, publish: u64, envelope: &[u8], body: &[u8]) {
+        let follows = queue == self.queue && publish == self.first + self.packer.len() as u64;
+        if !follows || !self.packer.has_room(envelope.len() + body.len()) {
+            self.seal();
+            (self.queue, self.first) = (queue, publish);
+        }
+        self.packer.push_encoded(envelope, body);
+    }
+
+    fn seal(&mut self) {
+        let (queue, first) = (self.queue, self.first);
+        if let Some(messages) = self.packer.seal() {
+            self.first += messages.len() as u64;
+            let op = Op::Publish { first, messages };
+            self.requests.push(Request { queue, op });
+        }
+    }
+}
+
+fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
+    Ok(match kind {
         2 => Op::Consume(resume(input)?, uint(input)?),
         3 => Op::Resume(resume(input)?, positions(input)?),
         4 => Op::Cancel {

@@ -1,12 +1,13 @@
 //! What hosts answer.
 
-use std::sync::Arc;
-
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::message::{Address, next_message, put_message};
-use super::{Malformed, byte, count, positions, put_positions, put_uint, uint, uint32};
+use super::{Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32};
+use crate::queue::pack::Packs;
 use crate::queue::protocol::{Delivered, Reply, Response, Stats};
+
+/// Bytes of a delivery beside its message, at most.
+const DELIVERY_BYTES: usize = 21;
 
 pub(crate) fn put_responses(out: &mut BytesMut, responses: &[Response]) {
     put_uint(out, responses.len() as u64);
@@ -27,6 +28,8 @@ pub(crate) fn put_responses(out: &mut BytesMut, responses: &[Response]) {
                 out.put_u8(3);
                 put_uint(out, u64::from(*consumer));
                 put_uint(out, deliveries.len() as u64);
+                let messages = deliveries.iter().map(|d| d.message.encoded().len());
+                out.reserve(messages.sum::<usize>() + deliveries.len() * DELIVERY_BYTES);
                 for delivered in deliveries {
                     put_delivered(out, delivered);
                 }
@@ -67,7 +70,7 @@ fn put_delivered(out: &mut BytesMut, delivered: &Delivered) {
     if acquired {
         put_uint(out, u64::from(delivered.acquired_count));
     }
-    put_message(out, &delivered.message);
+    out.put_slice(delivered.message.encoded());
 }
 
 fn put_reply(out: &mut BytesMut, reply: &Reply) {
@@ -131,11 +134,8 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
             },
             3 => {
                 let consumer = uint32(input)?;
-                let mut last = Address::default();
-                let mut deliveries = Vec::new();
-                for _ in 0..count(input)? {
-                    deliveries.push(delivered(input, &mut last)?);
-                }
+                let count = count(input)?;
+                let deliveries = deliveries(input, count)?;
                 Response::Deliver {
                     consumer,
                     deliveries,
@@ -163,19 +163,32 @@ pub(crate) fn responses(input: &mut Bytes) -> Result<Vec<Response>, Malformed> {
     Ok(responses)
 }
 
-fn delivered(input: &mut Bytes, last: &mut Address) -> Result<Delivered, Malformed> {
-    let position = uint(input)?;
-    let flags = byte(input)?;
-    Ok(Delivered {
-        position,
-        redelivered: flags & 1 != 0,
-        delivery_count: uint32(input)?,
-        acquired_count: match flags & 2 {
+fn deliveries(input: &mut Bytes, count: usize) -> Result<Vec<Delivered>, Malformed> {
+    let mut packs = Packs::default();
+    for _ in 0..count {
+        let position = uint(input)?;
+        let flags = byte(input)?;
+        let delivery_count = uint32(input)?;
+        let acquired_count = match flags & 2 {
             0 => 0,
             _ => uint32(input)?,
+        };
+        let beside = (position, flags & 1 != 0, delivery_count, acquired_count);
+        message::pass(input, |envelope, body| packs.push(beside, envelope, body))?;
+    }
+    let mut deliveries = Vec::with_capacity(packs.len());
+    packs.finish(
+        |(position, redelivered, delivery_count, acquired_count), message| {
+            deliveries.push(Delivered {
+                position,
+                redelivered,
+                delivery_count,
+                acquired_count,
+                message,
+            });
         },
-        message: Arc::new(next_message(input, last)?),
-    })
+    );
+    Ok(deliveries)
 }
 
 fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
@@ -185,7 +198,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         3 => Reply::SingleActiveConsumer,
         4 => Reply::Got(None),
         5 => {
-            let delivered = delivered(input, &mut Address::default())?;
+            let delivered = deliveries(input, 1)?.pop().ok_or(Malformed)?;
             Reply::Got(Some((delivered, uint(input)?)))
         }
         6 => Reply::Purged(uint(input)?),
@@ -212,8 +225,8 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
         9 => Reply::Unavailable,
         10 => Reply::Crashed,
         13 => {
-            let page = (0..count(input)?).map(|_| delivered(input, &mut Address::default()));
-            Reply::Browsed(page.collect::<Result<_, _>>()?)
+            let count = count(input)?;
+            Reply::Browsed(deliveries(input, count)?)
         }
         _ => return Err(Malformed),
     })

@@ -1,8 +1,7 @@
-//! What the ring has, against a map that has all.
+//! What memory has, against a map that has all.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::Bodies;
 use crate::queue::testing::{message, text};
@@ -24,7 +23,7 @@ fn whatever_comes_goes_and_leaves_the_rest_is_where_it_was() {
             0..5 => {
                 next += 1 + below(3);
                 let body = next.to_string();
-                bodies.insert(next, Arc::new(message(&body)));
+                bodies.insert(next, &(&message(&body)).into());
                 all.insert(next, body);
             }
             5..9 => {
@@ -48,7 +47,7 @@ fn whatever_comes_goes_and_leaves_the_rest_is_where_it_was() {
         for (position, body) in &all {
             match bodies.get(*position) {
                 Some(message) => {
-                    assert_eq!(text(message), *body);
+                    assert_eq!(text(&message), *body);
                     in_memory += 1;
                 }
                 None => assert!(*position < logged_to, "{position} is in no log"),
@@ -64,5 +63,5 @@ fn whatever_comes_goes_and_leaves_the_rest_is_where_it_was() {
     for position in all.into_keys() {
         bodies.remove(position);
     }
-    assert_eq!((bodies.len(), bodies.bytes), (0, 0));
+    assert_eq!((bodies.len(), bodies.bytes()), (0, 0));
 }

@@ -18,7 +18,7 @@ fn queue(ready: u64, delayed: u64) -> Machine {
             delay_ms: (position >= ready).then_some(60_000),
             ..message("small")
         };
-        let arrival = host::arrival(position, &message, machine.config());
+        let arrival = host::arrival(position, &(&message).into(), machine.config());
         machine.enqueue(0, arrival, &mut Vec::new());
     }
     assert_eq!(machine.ready_len(), ready);

@@ -125,8 +125,8 @@ impl<'a> History<'a> {
                     message.delay_ms = dice.some(6).then(|| dice.below(300));
                 }
                 Op::Publish {
-                    publish: self.published,
-                    message: Arc::new(message),
+                    first: self.published,
+                    messages: (&message).into(),
                 }
             }
             5 => {

@@ -30,8 +30,8 @@ impl Fixture {
         let requests = queues.iter().map(|name| Request {
             queue: self.home.find(name).expect("declared").id,
             op: Op::Publish {
-                publish,
-                message: Arc::new(message("m")),
+                first: publish,
+                messages: (&message("m")).into(),
             },
         });
         let batches = vec![(SESSION, requests.collect())];

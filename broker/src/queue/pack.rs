@@ -1,0 +1,317 @@
+//! Messages as queues keep and pass them: encoded, and those that came together in one piece of memory.
+//!
+//! The encoding is that of the mesh, of the shards' commands and of the queues' logs (`protocol::codec::message`), so a
+//! message goes from one to the other by a copy of its bytes, and costs no allocation of its own. Whatever is in a pack was
+//! written by [`Packer`] from a [`Message`] or a [`Head`], or has passed `codec::message::envelope_len`: it can be read.
+//!
+//! One message keeps its whole pack in memory. Who keeps messages for long counts that ([`Cache`](super::cache::Cache)).
+
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::{BufMut, Bytes, BytesMut};
+
+use super::message::Message;
+use super::protocol::codec;
+pub use super::protocol::codec::message::Head;
+
+/// Messages of one pack, and about their bytes; a larger message is alone.
+pub(super) const MESSAGES_MAX: usize = 64;
+const BYTES_MAX: usize = 16 << 10;
+
+/// What a pack takes in memory beside its messages, and each of those beside its bytes: its places in the queue and in
+/// what carries it to and fro.
+const PACK_BYTES: usize = 256;
+const MESSAGE_BYTES: usize = 64;
+
+/// Room for the lengths and numbers of an envelope.
+const NUMBERS_BYTES: usize = 32;
+
+/// Some messages, at least one. Cheap to clone.
+#[derive(Clone, PartialEq)]
+pub struct Pack(Arc<Contents>);
+
+#[derive(PartialEq)]
+struct Contents {
+    bytes: Bytes,
+    places: Box<[Place]>,
+}
+
+/// Of one message in the bytes of its pack. It ends where the next begins.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Place {
+    start: u32,
+    envelope_end: u32,
+}
+
+/// One message of a pack. Cheap to clone.
+#[derive(Clone)]
+pub struct Packed {
+    pack: Pack,
+    index: usize,
+}
+
+/// Makes one pack after another.
+#[derive(Default)]
+pub(crate) struct Packer {
+    bytes: BytesMut,
+    places: Vec<Place>,
+}
+
+/// Packs any number of encoded messages, each with something beside it.
+pub(super) struct Packs<T> {
+    sealed: Vec<Pack>,
+    packer: Packer,
+    beside: Vec<T>,
+}
+
+// === impl Pack ===
+
+impl Pack {
+    #[inline]
+    pub(crate) fn len(&self) -> usize {
+        self.0.places.len()
+    }
+
+    /// A number for each message, from `first` on.
+    pub(crate) fn numbers(&self, first: u64) -> Range<u64> {
+        first..first.saturating_add(self.len() as u64)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Packed> {
+        (0..self.len()).map(|index| self.get(index))
+    }
+
+    #[inline]
+    pub(super) fn get(&self, index: usize) -> Packed {
+        let pack = self.clone();
+        Packed { pack, index }
+    }
+
+    /// The bytes of each message.
+    pub(crate) fn encoded(&self) -> impl Iterator<Item = &[u8]> {
+        (0..self.len()).map(|index| self.slice(self.span(index)))
+    }
+
+    pub(crate) fn encoded_len(&self) -> usize {
+        self.0.bytes.len()
+    }
+
+    /// What it takes in memory.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        PACK_BYTES + self.len() * MESSAGE_BYTES + self.encoded_len()
+    }
+
+    /// Whether they are one in memory.
+    #[inline]
+    pub(super) fn is(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    #[inline]
+    fn span(&self, index: usize) -> Range<usize> {
+        let start = |index: usize| self.0.places.get(index).map(|place| place.start as usize);
+        let end = self.encoded_len();
+        start(index).unwrap_or(end)..start(index + 1).unwrap_or(end)
+    }
+
+    #[inline]
+    fn slice(&self, range: Range<usize>) -> &[u8] {
+        self.0.bytes.get(range).unwrap_or_default()
+    }
+}
+
+impl From<&Message> for Pack {
+    fn from(message: &Message) -> Self {
+        let mut packer = Packer::default();
+        packer.push(message);
+        packer.pack()
+    }
+}
+
+impl fmt::Debug for Pack {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        to.debug_list().entries(self.iter()).finish()
+    }
+}
+
+// === impl Packed ===
+
+impl Packed {
+    /// Its pack, and where it is there.
+    #[inline]
+    pub(super) fn place(&self) -> (&Pack, usize) {
+        (&self.pack, self.index)
+    }
+
+    /// Envelope, length of the body, body.
+    #[inline]
+    pub(crate) fn encoded(&self) -> &[u8] {
+        self.pack.slice(self.pack.span(self.index))
+    }
+
+    /// Its envelope, encoded, and its body.
+    #[inline(always)]
+    pub(crate) fn split(&self) -> (&[u8], &[u8]) {
+        let Range { start, end } = self.pack.span(self.index);
+        let place = self.pack.0.places.get(self.index).copied();
+        let middle = place.unwrap_or_default().envelope_end as usize;
+        let body = codec::slice(&mut self.pack.slice(middle..end));
+        (self.pack.slice(start..middle), body.unwrap_or_default())
+    }
+
+    /// What most who handle it need to know, and its body. Allocates nothing.
+    #[inline(always)]
+    pub fn open(&self) -> (Head<'_>, &[u8]) {
+        let (mut envelope, body) = self.split();
+        (Head::read(&mut envelope).unwrap_or_default(), body)
+    }
+
+    /// All of it. Properties and body are slices of the pack.
+    pub fn unpack(&self) -> Message {
+        let mut encoded = self.pack.0.bytes.slice(self.pack.span(self.index));
+        codec::message::message(&mut encoded).unwrap_or_default()
+    }
+
+    /// What it takes in memory, the others of its pack aside.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let alone = if self.pack.len() == 1 { PACK_BYTES } else { 0 };
+        alone + MESSAGE_BYTES + self.pack.span(self.index).len()
+    }
+}
+
+impl From<&Message> for Packed {
+    fn from(message: &Message) -> Self {
+        let pack = message.into();
+        Self { pack, index: 0 }
+    }
+}
+
+impl PartialEq for Packed {
+    fn eq(&self, other: &Self) -> bool {
+        self.encoded() == other.encoded()
+    }
+}
+
+impl fmt::Debug for Packed {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.unpack().fmt(to)
+    }
+}
+
+// === impl Packer ===
+
+impl Packer {
+    /// Messages since the last [`Self::seal`].
+    #[inline]
+    pub(crate) fn len(&self) -> usize {
+        self.places.len()
+    }
+
+    /// For a message of about so many bytes. Asked before each push.
+    #[inline]
+    pub(crate) fn has_room(&self, bytes: usize) -> bool {
+        self.len() < MESSAGES_MAX && (self.len() == 0 || self.bytes.len() + bytes <= BYTES_MAX)
+    }
+
+    pub(crate) fn push(&mut self, message: &Message) {
+        let names = message.exchange.len() + message.routing_key.len();
+        self.put(names + message.properties.len(), &message.body, |out| {
+            codec::message::put_envelope(out, message);
+        });
+    }
+
+    /// A message of which `head` says all.
+    #[inline]
+    pub(crate) fn push_plain(&mut self, head: &Head<'_>, body: &[u8]) {
+        self.put(head.size(), body, |out| head.put(out));
+    }
+
+    /// `envelope` has passed `codec::message::envelope_len`.
+    #[inline]
+    pub(crate) fn push_encoded(&mut self, envelope: &[u8], body: &[u8]) {
+        self.put(envelope.len(), body, |out| out.put_slice(envelope));
+    }
+
+    #[inline]
+    fn put(&mut self, envelope_bytes: usize, body: &[u8], envelope: impl FnOnce(&mut BytesMut)) {
+        if self.len() == 1 {
+            // Where a second comes, more do.
+            self.bytes.reserve(BYTES_MAX);
+            self.places.reserve(MESSAGES_MAX - 1);
+        }
+        self.bytes
+            .reserve(NUMBERS_BYTES + envelope_bytes + body.len());
+        // A message begins below `BYTES_MAX`, and its envelope is bounded by a frame.
+        let here = |bytes: &BytesMut| u32::try_from(bytes.len()).unwrap_or(u32::MAX);
+        let start = here(&self.bytes);
+        envelope(&mut self.bytes);
+        let envelope_end = here(&self.bytes);
+        self.bytes.reserve(NUMBERS_BYTES + body.len());
+        codec::put_bytes(&mut self.bytes, body);
+        self.places.push(Place {
+            start,
+            envelope_end,
+        });
+    }
+
+    /// What was pushed since the last time, if anything.
+    pub(crate) fn seal(&mut self) -> Option<Pack> {
+        (self.len() > 0).then(|| self.pack())
+    }
+
+    /// Takes no more memory than it counts.
+    fn pack(&mut self) -> Pack {
+        let bytes = if self.len() == 1 && self.bytes.len() > BYTES_MAX {
+            let bytes = Vec::from(std::mem::take(&mut self.bytes));
+            Bytes::from(bytes.into_boxed_slice())
+        } else {
+            Bytes::copy_from_slice(&self.bytes)
+        };
+        let places = self.places.as_slice().into();
+        self.bytes.clear();
+        self.places.clear();
+        Pack(Arc::new(Contents { bytes, places }))
+    }
+}
+
+// === impl Packs ===
+
+impl<T> Packs<T> {
+    #[inline]
+    pub(super) fn len(&self) -> usize {
+        self.beside.len()
+    }
+
+    /// See [`Packer::push_encoded`].
+    pub(super) fn push(&mut self, beside: T, envelope: &[u8], body: &[u8]) {
+        if !self.packer.has_room(envelope.len() + body.len()) {
+            self.sealed.extend(self.packer.seal());
+        }
+        self.packer.push_encoded(envelope, body);
+        self.beside.push(beside);
+    }
+
+    /// Gives all to `each`, in order.
+    pub(super) fn finish(mut self, mut each: impl FnMut(T, Packed)) {
+        self.sealed.extend(self.packer.seal());
+        let messages = self.sealed.iter().flat_map(Pack::iter);
+        for (beside, message) in self.beside.into_iter().zip(messages) {
+            each(beside, message);
+        }
+    }
+}
+
+impl<T> Default for Packs<T> {
+    fn default() -> Self {
+        Self {
+            sealed: Vec::new(),
+            packer: Packer::default(),
+            beside: Vec::new(),
+        }
+    }
+}
