@@ -39,6 +39,7 @@ mod pressure;
 mod quorum;
 mod remote;
 mod rewind;
+mod shared_store;
 #[cfg(test)]
 mod simulation;
 mod store;
@@ -217,12 +218,14 @@ impl Queues {
             parts.dir.join("shards"),
         ));
         let syncer = sync::Syncer::start(links.clone(), &dir)?;
+        let shared = Arc::new(shared_store::SharedStore::open(dir.join("shared"))?);
         let (mut inboxes, mut threads) = (Vec::new(), Vec::new());
         for index in 0..links.config().drivers.max(1) {
             let context = classic::Context {
                 links: links.clone(),
                 metrics: parts.metrics.clone(),
                 syncer: syncer.clone(),
+                shared: shared.clone(),
                 dir: dir.clone(),
                 opened_after: parts.opened_after,
                 index,

@@ -37,6 +37,15 @@ def resident_mb(pid: int, part: str = "VmRSS") -> float:
     return int(found[1]) / 1024 if found else 0.0
 
 
+def written_bytes(pids: list[int]) -> int:
+    """What the processes have given the disk to write so far, in whole pages."""
+    total = 0
+    for pid in pids:
+        with open(f"/proc/{pid}/io") as f:
+            total += int(re.search(r"^write_bytes: (\d+)", f.read(), re.MULTILINE)[1])
+    return total
+
+
 class Meter:
     """`with Meter(pids) as m: ...; m.cpu_s` - CPU seconds that the processes used inside the block."""
 

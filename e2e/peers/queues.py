@@ -4,7 +4,7 @@ A run that does not get back what it put in does not count: it raises."""
 
 import statistics
 
-from meter import Meter, resident_mb
+from meter import Meter, resident_mb, written_bytes
 from servers import last_json, script, wait_for
 
 # Publishes ahead of their confirms, and prefetch, of each queue. What is in flight shares a sync and a wake-up.
@@ -54,8 +54,13 @@ def quorum(server, scale: float) -> dict:
 
 
 def copies(server, scale: float) -> dict:
-    r = abench(server, "fanout", "-queue", "copy", "-queues", 100, "-size", 100, "-records", int(5_000 * scale))
-    return {"A3 fan-out to 100 queues": {"deliveries/s": r["deliveries_s"]}}
+    found, queues = {}, 100
+    for size, records in ((100, int(5_000 * scale)), (10_000, int(500 * scale))):
+        before = written_bytes(server.pids())
+        r = abench(server, "fanout", "-queue", f"copy{size}", "-queues", queues, "-size", size, "-records", records)
+        each = (written_bytes(server.pids()) - before) / records / queues
+        found[f"A3 fan-out to {queues} queues, {size:,} B"] = {"deliveries/s": r["deliveries_s"], "B to the disk for each copy": each}
+    return found
 
 
 def routes(server, scale: float) -> dict:

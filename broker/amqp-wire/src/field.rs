@@ -196,7 +196,7 @@ impl<'a> Writer<'a> {
         }
         let out = self.put();
         out.put_u8(u8::try_from(text.len()).unwrap_or(u8::MAX));
-        // An empty string may lie nowhere, which some processors are slow to find out.
+        // An empty string's pointer dangles, and copying from it is slow on some processors.
         if !text.is_empty() {
             out.put_slice(text.as_bytes());
         }

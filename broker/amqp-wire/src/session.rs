@@ -246,7 +246,7 @@ impl Session {
                     Some(false) => return Some(self.closed(Closed::WrongProtocol, 0)),
                     None => return None,
                 },
-                Phase::Running if self.holds_publishes && begins_with_publish(input) => {
+                Phase::Running if self.holds_publishes && peek::begins_with_publish(input) => {
                     return Some(Event::PublishHeld);
                 }
                 _ => match frame::split(input, self.frame_max()) {
@@ -311,13 +311,6 @@ impl Session {
         }
         None
     }
-}
-
-fn begins_with_publish(input: &[u8]) -> bool {
-    /// Class 60, method 40.
-    const IDS: [u8; 4] = [0, 60, 0, 40];
-    let payload = input.get(frame::HEADER_LEN..).unwrap_or_default();
-    input.first() == Some(&(frame::Kind::Method as u8)) && payload.starts_with(&IDS)
 }
 
 #[cfg(test)]

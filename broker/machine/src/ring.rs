@@ -82,12 +82,6 @@ impl<T> Ring<T> {
         self.numbers().next()
     }
 
-    /// The greatest number.
-    pub fn last(&self) -> Option<u64> {
-        let late = self.late.last_key_value().map(|(number, _)| *number);
-        self.slots.back().map(|(number, _)| *number).max(late)
-    }
-
     /// In ascending order.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &T)> {
         let slots = self.slots.iter();

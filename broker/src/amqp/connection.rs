@@ -249,7 +249,12 @@ impl Connection {
                 Woken::Readable(ready) => {
                     ready?;
                     let before = self.socket.input.len();
-                    match self.socket.try_read()? {
+                    let read = if self.session.is_short() {
+                        self.socket.try_read_little()
+                    } else {
+                        self.socket.try_read()
+                    };
+                    match read? {
                         Read::Some => {
                             self.received_bytes += (self.socket.input.len() - before) as u64;
                             self.wire.received(self.clock.now_ms());

@@ -26,7 +26,7 @@ pub struct Shown {
     pub redelivered: bool,
     /// Deliveries that failed, where the queue counts (quorum).
     pub delivery_count: u32,
-    pub message: Arc<Message>,
+    pub message: Message,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -66,7 +66,7 @@ impl Queues {
             place,
             redelivered: ready.redelivered,
             delivery_count: ready.delivery_count,
-            message: Arc::new(ready.message.unpack()),
+            message: ready.message.unpack(),
         });
         Ok(shown.collect())
     }
@@ -103,7 +103,7 @@ impl Queues {
                 place: record.offset.0,
                 redelivered: false,
                 delivery_count: 0,
-                message: Arc::new(stream::published(record)),
+                message: stream::published(record),
             }));
         }
         Ok(shown)

@@ -9,7 +9,7 @@ mod outage;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -29,6 +29,7 @@ use super::metrics::Metrics;
 use super::outbox::Outbox;
 use super::policies::Both;
 use super::protocol::QueueId;
+use super::shared_store::SharedStore;
 use super::sync::{Syncer, Unsynced};
 
 /// Inputs handled before the queues are written and sessions answered.
@@ -36,6 +37,9 @@ const BATCHES_MAX: usize = 1_024;
 
 /// Bytes of bodies that leave the caches at one wake-up while memory is tight.
 const SHRINK_BYTES: usize = 4 << 20;
+
+/// Queues that keep the buffers of their last turn for the next.
+const BUSY_MAX: usize = 4;
 
 /// What a driver is told.
 pub(crate) enum Input {
@@ -63,6 +67,7 @@ pub(crate) struct Context {
     pub(crate) links: Arc<Links>,
     pub(crate) metrics: Metrics,
     pub(crate) syncer: Syncer,
+    pub(crate) shared: Arc<SharedStore>,
     /// `DIR/queues`: one directory per durable queue that ever had a record.
     pub(crate) dir: PathBuf,
     pub(crate) opened_after: Shutdown,
@@ -91,6 +96,8 @@ struct Driver {
     /// Next look at a queue's clock.
     timers: BTreeSet<(i64, QueueId)>,
     touched: BTreeSet<QueueId>,
+    /// Those that had a turn last, [`BUSY_MAX`] at most.
+    busy: VecDeque<QueueId>,
     /// Whose caches have still to give way.
     shrinking: Vec<QueueId>,
     outbox: Outbox,
@@ -114,6 +121,7 @@ impl Driver {
             queues: BTreeMap::new(),
             timers: BTreeSet::new(),
             touched: BTreeSet::new(),
+            busy: VecDeque::new(),
             shrinking: Vec::new(),
             outbox: Outbox::default(),
             context,
@@ -375,6 +383,22 @@ impl Driver {
                 }
             }
             queue.observe(&self.context, now_ms);
+            self.had_turn(id);
+        }
+    }
+
+    fn had_turn(&mut self, id: QueueId) {
+        if self.busy.contains(&id) {
+            return;
+        }
+        self.busy.push_back(id);
+        if self.busy.len() > BUSY_MAX
+            && let Some(queue) = self
+                .busy
+                .pop_front()
+                .and_then(|id| self.queues.get_mut(&id))
+        {
+            queue.free_buffers();
         }
     }
 

@@ -123,10 +123,14 @@ pub(crate) fn timed_out(consumer: ConsumerKey, after_ms: u64) -> Response {
 /// unless the host is sure of that (`deleted`), it refuses: the queue may live, and this host be late.
 pub(crate) fn missing(session: SessionKey, op: &Op, deleted: bool, outbox: &mut Outbox) {
     match op {
-        Op::Publish { first, messages } if deleted => {
+        Op::Publish {
+            first, messages, ..
+        } if deleted => {
             outbox.confirm_all(session, messages.numbers(*first));
         }
-        Op::Publish { first, messages } => outbox.refuse_all(session, messages.numbers(*first)),
+        Op::Publish {
+            first, messages, ..
+        } => outbox.refuse_all(session, messages.numbers(*first)),
         Op::Consume(_, call)
         | Op::Get { call, .. }
         | Op::Purge { call }

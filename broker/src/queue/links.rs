@@ -358,7 +358,9 @@ impl Links {
 /// The answers of a host that cannot be reached.
 pub(crate) fn unavailable(requests: Vec<Request>) -> Vec<Response> {
     let answers = requests.into_iter().filter_map(|request| match request.op {
-        Op::Publish { first, messages } => Some(Response::Refused {
+        Op::Publish {
+            first, messages, ..
+        } => Some(Response::Refused {
             publishes: messages.numbers(first).collect(),
         }),
         Op::Consume(_, call)

@@ -7,7 +7,12 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use super::budget::{Budget, Share};
-use super::protocol::{Reply, Response};
+use super::pack::{Packs, kept_bytes};
+use super::protocol::{Delivered, Reply, Response};
+
+/// Deliveries that would keep so many times their size in memory are copied: consumers that take turns each get a few
+/// messages of many packs.
+const SPARSE: usize = 4;
 
 /// Bounded by what the session asked for: confirms by its publishes in flight, deliveries by the
 /// windows of its consumers. Deliveries count in the budget until they are written.
@@ -52,8 +57,8 @@ impl Mailbox {
         for response in responses {
             match response {
                 Response::Called { call, reply } => self.answer(call, reply),
-                response => {
-                    let share = self.share_of(&response);
+                mut response => {
+                    let share = self.share_of(&mut response);
                     waiting.push(Waiting { response, share });
                 }
             }
@@ -64,12 +69,19 @@ impl Mailbox {
         }
     }
 
-    fn share_of(&self, response: &Response) -> Option<Arc<Share>> {
+    fn share_of(&self, response: &mut Response) -> Option<Arc<Share>> {
         let Response::Deliver { deliveries, .. } = response else {
             return None;
         };
+        let kept = |deliveries: &[Delivered]| kept_bytes(deliveries.iter().map(|d| &d.message));
+        let mut bytes = kept(deliveries);
+        let own: usize = deliveries.iter().map(|d| d.message.memory_bytes()).sum();
+        if bytes > own * SPARSE {
+            repack(deliveries);
+            bytes = kept(deliveries);
+        }
         let mut share = Share::of(&self.budget);
-        share.set(deliveries.iter().map(|d| d.message.memory_bytes()).sum());
+        share.set(bytes);
         Some(Arc::new(share))
     }
 
@@ -114,6 +126,16 @@ impl Mailbox {
     pub(crate) fn try_take(&self) -> Vec<Waiting> {
         std::mem::take(&mut *self.waiting.lock())
     }
+}
+
+fn repack(deliveries: &mut [Delivered]) {
+    let mut packs = Packs::default();
+    for delivered in deliveries {
+        let message = delivered.message.clone();
+        let (envelope, body) = message.split();
+        packs.push(&mut delivered.message, envelope, body);
+    }
+    packs.finish(|place, message| *place = message);
 }
 
 #[cfg(test)]

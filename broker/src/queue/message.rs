@@ -16,8 +16,8 @@ use uuid::Uuid;
 
 use crate::amqp::values;
 
-/// What a message takes in memory beside its bytes and names: itself, its places in the queue and among
-/// the bodies, and what the allocator adds.
+/// What a message takes in memory beside its bytes and names: itself, what carries it, and what the
+/// allocator adds.
 const OVERHEAD_BYTES: usize = 384;
 
 /// What an entry of a death history takes beside its routing keys, and each of those.

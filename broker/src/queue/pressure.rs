@@ -51,7 +51,7 @@ impl Shortage {
         }
     }
 
-    fn has_memory(self) -> bool {
+    pub(crate) fn has_memory(self) -> bool {
         self != Self::Disk
     }
 

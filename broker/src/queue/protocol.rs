@@ -3,10 +3,13 @@
 
 pub(crate) mod codec;
 
+use std::sync::Arc;
+
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
 use super::pack::{Pack, Packed};
+use super::shared_store::Copies;
 
 /// One connection, over all brokers and all restarts: each life of a broker numbers its own from a place that is
 /// drawn at random.
@@ -71,6 +74,8 @@ pub enum Op {
     Publish {
         first: u64,
         messages: Pack,
+        /// Where they go to several classic queues of this broker. Not on the mesh.
+        copies: Option<Arc<Copies>>,
     },
     /// Attaches; the answer goes to the call of that number.
     Consume(Resume, u64),

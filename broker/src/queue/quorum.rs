@@ -23,6 +23,7 @@ mod letters;
 pub(crate) mod membership;
 pub(crate) mod parking;
 mod queues;
+pub(crate) mod relief;
 mod retainer;
 pub(crate) mod retention;
 mod room;
@@ -35,6 +36,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use machine::metadata::image::Queue;
@@ -209,6 +211,10 @@ impl Shard {
             CACHED_BYTES_MAX
         };
         self.state.bodies.leave(self.log.reach(), kept);
+        let has_unlogged = self.state.level >= LEVEL_4 && self.state.bodies.has_unlogged();
+        self.outlook
+            .has_unlogged
+            .store(has_unlogged, Ordering::Relaxed);
         self.tell_feeders(&touched);
         self.memory.set(self.state.bodies.bytes());
         if self.leading {

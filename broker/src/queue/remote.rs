@@ -9,6 +9,7 @@
 mod announcer;
 mod boot;
 mod broker_link;
+mod copies;
 mod doubts;
 mod frame;
 mod open;
@@ -282,7 +283,8 @@ impl Remote {
     fn take(&self, from: BrokerId, batches: Batches) -> oneshot::Receiver<()> {
         let links = &self.0.links;
         let (arrived, taken) = Arrived::new(links.budget().clone());
-        for (number, requests) in batches {
+        for (number, mut requests) in batches {
+            copies::unite(&mut requests);
             let session = SessionKey {
                 broker: from,
                 number,

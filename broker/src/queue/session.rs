@@ -68,7 +68,7 @@ pub struct Delivery {
     /// For the `x-acquired-count` header: 0 = leave it out.
     pub acquired_count: u32,
     /// With the last of those that came together: they count in the memory of the queues until that is written.
-    _share: Option<Arc<Share>>,
+    share: Option<Arc<Share>>,
 }
 
 #[derive(Clone, Debug)]
@@ -250,12 +250,17 @@ impl Session {
         let hosts = routed.len() + later.map_or(0, |later| later.queues.len());
         let publish = self.number(channel, seq, hosts);
         if let Some(later) = later {
+            self.seal();
             let delayed = message.clone().delayed(later.delay_ms);
             self.packer(publish, &later.queues, delayed.size())
                 .push(&delayed);
         }
         if !routed.is_empty() {
             self.packer(publish, routed, message.size()).push(&message);
+        }
+        if later.is_some() {
+            // It has more queues than the next one, and may fare otherwise.
+            self.seal();
         }
     }
 
@@ -297,9 +302,9 @@ impl Session {
     fn open_publishes(&mut self) {
         if !self.opened.is_empty() {
             let mut publishes = self.shared.publishes.lock();
-            for open in std::mem::take(&mut self.opened) {
-                publishes.open(open);
-            }
+            let opened = std::mem::take(&mut self.opened).into_iter();
+            let last = opened.fold(0, |_, open| publishes.open(open));
+            debug_assert_eq!(last, self.last_publish, "both halves count alike");
         }
     }
 
@@ -617,6 +622,6 @@ fn delivery(consumer: Consumer, delivered: Delivered) -> Delivery {
         redelivered: delivered.redelivered,
         delivery_count: delivered.delivery_count,
         acquired_count: delivered.acquired_count,
-        _share: None,
+        share: None,
     }
 }

@@ -27,6 +27,7 @@ use self::record::{Batches, Unwritten};
 use super::cache::Cache;
 use super::pack::Packed;
 use super::protocol::codec;
+use super::shared_store::{self, HardLinks, Reference, Stored};
 
 /// Bytes of a segment of a queue's log.
 const SEGMENT_BYTES: u64 = 32 << 20;
@@ -83,6 +84,8 @@ pub(crate) struct Store {
     unwritten: Vec<Unwritten>,
     settled: Vec<u64>,
     live: Live,
+    /// From the first shared body on.
+    links: Option<Box<HardLinks>>,
     /// Bytes appended since the head was last looked at.
     untrimmed: u64,
 }
@@ -104,6 +107,7 @@ impl Store {
             unwritten: Vec::new(),
             settled: Vec::new(),
             live: Live::default(),
+            links: None,
             untrimmed: 0,
         }
     }
@@ -168,7 +172,36 @@ impl Store {
                 at,
                 time_ms: now_ms,
                 message,
+                reference: None,
             });
+        }
+    }
+
+    /// Keeps these bodies for the next messages that are put, one for each reference at most.
+    pub(super) fn refer_to(&mut self, stored: &Stored) -> Result<(), Error> {
+        if self.closed {
+            return Err(Error::Closed);
+        }
+        if self.log.is_none() {
+            // Before there is a directory, which it would take for that of an earlier life.
+            self.log = Some(self.open_log()?);
+        }
+        let (dir, last) = (
+            &self.config.dir,
+            self.next + stored.references.len() as u64 - 1,
+        );
+        let linked = self
+            .links
+            .get_or_insert_default()
+            .refer(dir, &stored.file, last);
+        Ok(linked.map_err(commitlog::Error::io("link shared bodies into", dir))?)
+    }
+
+    /// If the message that was put last, at `position`, is to be logged: then without its body, which is among those of
+    /// [`Self::refer_to`].
+    pub(super) fn log_reference(&mut self, position: u64, reference: Reference) {
+        if let Some(last) = self.unwritten.last_mut().filter(|last| last.at == position) {
+            last.reference = Some(reference);
         }
     }
 
@@ -238,7 +271,7 @@ impl Store {
             _ => return Ok(()),
         };
         let wanted = |at| at >= from && !self.logged.has(at) && !self.unlogged.has(at);
-        record::messages(runs, extent.messages, wanted, &mut self.ahead)
+        record::messages(runs, extent, wanted, &self.config.dir, &mut self.ahead)
     }
 
     /// The message at `position` is done with.
@@ -287,6 +320,7 @@ impl Store {
                     at,
                     time_ms: 0,
                     message,
+                    reference: None,
                 });
             }
         }
@@ -311,6 +345,9 @@ impl Store {
         }
         self.unwritten.clear();
         self.settled.clear();
+        if let Some(links) = &mut self.links {
+            links.trim(&self.config.dir, self.live.first().unwrap_or(u64::MAX));
+        }
         self.untrimmed += batches.iter().map(|batch| batch.len() as u64).sum::<u64>();
         if self.untrimmed > SEGMENT_BYTES {
             self.untrimmed = 0;
@@ -320,6 +357,12 @@ impl Store {
             }
         }
         Ok(true)
+    }
+
+    /// Gives back the room that the largest append needed.
+    pub(crate) fn free_buffers(&mut self) {
+        self.unwritten.shrink_to_fit();
+        self.settled.shrink_to_fit();
     }
 
     fn batches(&mut self) -> Vec<Bytes> {
@@ -359,8 +402,15 @@ impl Store {
         }
     }
 
+    /// What goes before the sync of the log.
+    pub(super) fn begin_sync_of_bodies(&mut self) -> shared_store::SyncTask {
+        let links = self.links.as_deref_mut();
+        links.map(HardLinks::begin_sync).unwrap_or_default()
+    }
+
     pub(crate) fn close(mut self) -> Result<(), Error> {
         self.append()?;
+        self.begin_sync_of_bodies().run()?;
         match self.log {
             Some(mut log) => {
                 let mut last = Batches::default();

@@ -100,7 +100,9 @@ impl Streams {
         let mut others = Vec::new();
         for request in batch.requests {
             match request.op {
-                Op::Publish { first, messages } => {
+                Op::Publish {
+                    first, messages, ..
+                } => {
                     let numbered = messages.numbers(first).zip(messages.iter());
                     publishes.extend(numbered.map(|(publish, message)| Parcel {
                         session,

@@ -13,6 +13,7 @@ use super::classic::Input;
 use super::links::Links;
 use super::outbox::Outbox;
 use super::protocol::{QueueId, SessionKey};
+use super::shared_store;
 
 /// So many logs of one round are synced with one call, as those of a fan-out are.
 const TOGETHER_MIN: usize = 6;
@@ -20,6 +21,8 @@ const TOGETHER_MIN: usize = 6;
 /// One log to sync, and the publishes that wait for it.
 pub(crate) struct Job {
     pub(crate) queue: QueueId,
+    /// Of the shared bodies that the log refers to: it goes first.
+    pub(super) bodies: shared_store::SyncTask,
     pub(crate) task: SyncTask,
     pub(crate) waiting: Vec<Unsynced>,
 }
@@ -56,10 +59,19 @@ fn run(jobs: &Receiver<Job>, links: &Links, file_system: &FileSystem) {
     while let Ok(first) = jobs.recv() {
         let mut outbox = Outbox::default();
         let round = std::iter::once(first).chain(jobs.try_iter());
-        let round = gather(round).into_iter();
-        let (tasks, owners): (Vec<_>, Vec<_>) = round
-            .map(|job| (job.task, (job.queue, job.waiting)))
-            .unzip();
+        let (mut tasks, mut owners) = (Vec::new(), Vec::new());
+        for job in gather(round) {
+            match job.bodies.run() {
+                Ok(()) => {
+                    tasks.push(job.task);
+                    owners.push((job.queue, job.waiting));
+                }
+                Err(error) => {
+                    tracing::error!(queue = job.queue, %error, "shared bodies were not synced: their publishes are refused");
+                    not_synced(links, job.queue, job.waiting, error, &mut outbox);
+                }
+            }
+        }
         let outcomes = if tasks.len() >= TOGETHER_MIN && file_system.is_synced_whole() {
             commitlog::run_all(tasks, file_system)
         } else {
@@ -94,6 +106,7 @@ fn gather(jobs: impl Iterator<Item = Job>) -> Vec<Job> {
         match before {
             Some(before) if job.task.includes(&before.task) => {
                 before.waiting.append(&mut job.waiting);
+                before.bodies.merge(job.bodies);
                 before.task = job.task;
             }
             _ => {
@@ -155,6 +168,7 @@ mod tests {
         }];
         Job {
             queue,
+            bodies: shared_store::SyncTask::default(),
             task: log.begin_sync().unwrap().unwrap(),
             waiting,
         }

@@ -172,6 +172,15 @@ impl Group {
         self.voters.clone()
     }
 
+    /// Has a snapshot taken here, unless one is being taken; does not wait for it. Nothing for a group in memory.
+    pub async fn begin_snapshot(&self) -> Result<(), ProposeError> {
+        let Some(replicated) = &self.replicated else {
+            return Ok(());
+        };
+        let begun = replicated.raft.trigger().snapshot().await;
+        begun.map_err(|_fatal| ProposeError::Stopped)
+    }
+
     /// Index of the last entry applied here; for a group in memory always 0. Closed when the machine is gone.
     pub fn applied(&self) -> watch::Receiver<u64> {
         match &self.replicated {

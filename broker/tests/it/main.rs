@@ -13,5 +13,6 @@ mod metadata;
 mod parked;
 mod qos;
 mod shards;
+mod shortage;
 mod stranded;
 mod streams;

@@ -21,6 +21,9 @@ READERS = 2
 # By the type of queue: those that fill up, and those that workers empty meanwhile.
 QUEUES = {"quorum": "quorum", "classic": "classic"}
 WORKED = {"worked-quorum": "quorum", "worked-classic": "classic"}
+# A classic queue of the same broker that gets each message too, and fills up. The bodies are large enough to be stored once.
+TWINS = {"worked-classic": "twin-classic"}
+TWIN_BODY_BYTES = 256
 WORKERS = 2
 # The queue that may be asked to retain what was acknowledged.
 RETAINING = "worked-quorum"
@@ -194,12 +197,16 @@ class Publishing(Client):
         try:
             channel = connection.channel()
             channel.confirm_delivery()
+            twins = [TWINS[self.queue]] if self.queue in TWINS else []
+            properties = pika.BasicProperties(delivery_mode=2, headers={"CC": twins} if twins else None)
             while not self.ended.wait(TURN_S):
                 self.sent += 1
-                self.history.add("publish", self.queue, self.sent)
-                channel.basic_publish("", self.queue, b"%d" % self.sent, pika.BasicProperties(delivery_mode=2),
+                for queue in (self.queue, *twins):
+                    self.history.add("publish", queue, self.sent)
+                channel.basic_publish("", self.queue, (b"%d" % self.sent).ljust(TWIN_BODY_BYTES if twins else 0), properties,
                                       mandatory=True)
-                self.history.add("confirm", self.queue, self.sent)
+                for queue in (self.queue, *twins):
+                    self.history.add("confirm", queue, self.sent)
                 self.confirmed += 1
                 self.last_ack = time.monotonic()
         finally:

@@ -32,8 +32,8 @@ import faults
 import replicas
 from brokers import Brokers, Failure, wait_for
 from history import History
-from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, WORKED, WORKERS,
-                  Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
+from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
+                  WORKERS, Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
 
 
 def prepare(brokers: Brokers, retain: bool) -> None:
@@ -42,7 +42,7 @@ def prepare(brokers: Brokers, retain: bool) -> None:
     new = NewTopic(TOPIC, PARTITIONS, brokers.count, config=config)
     admin.create_topics([new])[TOPIC].result(20)
     connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(0)))
-    for queue, kind in {**QUEUES, **WORKED}.items():
+    for queue, kind in {**QUEUES, **WORKED, **dict.fromkeys(TWINS.values(), "classic")}.items():
         more = {"x-retain": "7D"} if retain and queue == RETAINING else {}
         connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **more})
     connection.close()
@@ -79,7 +79,7 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     wait_for("all brokers are dead", 5, lambda: brokers.deaths >= deaths + brokers.count)
     wait_for("everything serves again after the last death", a.heal, brokers.whole)
     found = read_to_the_end(brokers, history)
-    delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED)}
+    delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED, *TWINS.values())}
     if a.retain:
         history.add("retains", RETAINING)
         read_retained(brokers, history)
@@ -103,6 +103,8 @@ def tell(producing, publishing, working, found, delivered, inflicted, brokers) -
         settled = sum(w.settled for w in working if w.queue == p.queue)
         print(f"{p.queue}: {p.sent} sent, {p.confirmed} confirmed, {settled} settled by workers, {delivered[p.queue]} left in the "
               f"end, failures {dict(p.failures)}")
+    for queue, twin in TWINS.items():
+        print(f"{twin}, which gets what {queue} does: {delivered[twin]} left in the end")
     print(f"{sum(map(len, inflicted.gaps.values()))} faults, {brokers.deaths} deaths; "
           "longest time in which some partition acknowledged nothing, in seconds:")
     for name, gaps in sorted(inflicted.gaps.items()):

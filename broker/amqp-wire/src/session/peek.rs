@@ -92,3 +92,10 @@ fn ack(arguments: &[u8]) -> Option<basic::Ack> {
         multiple: bits & 1 == 1,
     })
 }
+
+/// Whole or not.
+pub(super) fn begins_with_publish(input: &[u8]) -> bool {
+    let ids = [basic::CLASS_ID, basic::Publish::METHOD_ID].map(u16::to_be_bytes);
+    let payload = input.get(frame::HEADER_LEN..).unwrap_or_default();
+    input.first() == Some(&(Kind::Method as u8)) && payload.starts_with(ids.as_flattened())
+}

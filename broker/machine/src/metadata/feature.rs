@@ -14,7 +14,8 @@
 //! Level 5 has shards whose members change, and queues that are placed by `x-queue-leader-locator`, are deleted by
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
 //! From level 7 on policies bound streams, queues filter the topic that they are fed from, and are placed by a
-//! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`.
+//! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`. Level 8 adds no command: classic queues share
+//! bodies on disk.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -38,7 +39,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 7 };
+    pub const BUILD: Self = Self { min: 1, max: 8 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)

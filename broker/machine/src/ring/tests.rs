@@ -22,7 +22,6 @@ proptest! {
             prop_assert!(ring.iter().eq(tree.iter().map(|(number, value)| (*number, value))));
             prop_assert_eq!(ring.len(), tree.len());
             prop_assert_eq!(ring.values_mut().count(), tree.len());
-            prop_assert_eq!(ring.last(), tree.keys().next_back().copied());
         }
     }
 }

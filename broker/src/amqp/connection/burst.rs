@@ -26,6 +26,7 @@ struct Burst<'a> {
     /// Exchange and routing key of the last publish, and where it went.
     last: Option<(&'a str, &'a str, &'a Routed)>,
     published: u64,
+    settled: u64,
     /// Not given to the session yet.
     acknowledged: Vec<Receipt>,
 }
@@ -40,6 +41,7 @@ impl Connection {
             vhost: None,
             last: None,
             published: 0,
+            settled: 0,
             acknowledged: Vec::new(),
         };
         let mut input = &self.socket.input[..];
@@ -53,11 +55,9 @@ impl Connection {
         if taken == 0 {
             return;
         }
-        let (published, acknowledged) = (burst.published, burst.acknowledged);
-        self.metrics.messages_published.inc_by(published);
-        let count = acknowledged.len() as u64;
-        self.metrics.messages_acknowledged.inc_by(count);
-        self.session.settle(acknowledged, Outcome::Ack);
+        burst.settle();
+        self.metrics.messages_published.inc_by(burst.published);
+        self.metrics.messages_acknowledged.inc_by(burst.settled);
         self.socket.input.advance(taken);
     }
 }
@@ -79,11 +79,8 @@ impl<'a> Burst<'a> {
     fn publish(&mut self, channel: &mut Channel, publish: &Publish<'a>) -> Option<()> {
         let plain = Plain::parse(publish.properties)?;
         let routed = self.route(publish.exchange, publish.routing_key)?;
-        if !self.acknowledged.is_empty() {
-            // They may make room for it.
-            self.session
-                .settle(self.acknowledged.drain(..), Outcome::Ack);
-        }
+        // They may make room for it.
+        self.settle();
         let seq = match &mut channel.mode {
             Mode::Confirm(confirms) => Some(confirms.number()),
             Mode::Plain | Mode::Transaction(_) => None,
@@ -118,7 +115,16 @@ impl<'a> Burst<'a> {
         Some(routed)
     }
 
-    /// What the channel holds back would have to go out after it.
+    #[inline]
+    fn settle(&mut self) {
+        if !self.acknowledged.is_empty() {
+            self.settled += self.acknowledged.len() as u64;
+            self.session
+                .settle(self.acknowledged.drain(..), Outcome::Ack);
+        }
+    }
+
+    /// False also while the channel holds deliveries back: the ack would have to release them.
     #[inline]
     fn ack(&mut self, channel: &mut Channel, ack: &basic::Ack) -> bool {
         let each = |_, receipt| self.acknowledged.push(receipt);

@@ -67,7 +67,7 @@ impl Connection {
     /// Counts what has come in part.
     pub(super) fn count_contents(&mut self) {
         self.socket.trim_input();
-        // One read at most. Blocked publishers must not use up the room that consumers need to end the shortage.
+        // One small read, or one that met the beginning of the shortage. Blocked publishers must not use up the room that consumers need to end the shortage.
         let input = if self.publish_held {
             0
         } else {

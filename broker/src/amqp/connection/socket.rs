@@ -11,6 +11,9 @@ use tokio::net::TcpStream;
 /// Bytes taken off a socket at once.
 const READ_LEN: usize = 256 * 1024;
 
+/// The same where what is read may have to stay in the input, uncounted.
+const SHORT_READ_LEN: usize = 16 * 1024;
+
 /// How long a closed connection is drained, so that the client can read why.
 const DRAIN: Duration = Duration::from_millis(500);
 
@@ -55,7 +58,17 @@ impl Socket {
 
     /// Appends what is there to the input. Never waits.
     pub(super) fn try_read(&mut self) -> io::Result<Read> {
+        self.try_read_at_most(READ_LEN)
+    }
+
+    /// As [`Self::try_read`], for while memory is short.
+    pub(super) fn try_read_little(&mut self) -> io::Result<Read> {
+        self.try_read_at_most(SHORT_READ_LEN)
+    }
+
+    fn try_read_at_most(&mut self, bytes: usize) -> io::Result<Read> {
         SCRATCH.with_borrow_mut(|scratch| {
+            let scratch = scratch.get_mut(..bytes).unwrap_or_default();
             let mut len = None;
             let read = self.stream.try_io(Interest::READABLE, || {
                 let got = (&*socket2::SockRef::from(&self.stream)).read(scratch)?;

@@ -175,3 +175,32 @@ async fn acknowledgements_before_a_wrong_one_count() {
     other.ask(consume("q")).await;
     assert_eq!(other.delivery().await.1.body, "second");
 }
+
+#[tokio::test]
+async fn acknowledgements_between_publishes_are_counted() {
+    let fixture = Fixture::new().await;
+    let mut client = fixture.client().await;
+    declare(&mut client, "q").await;
+    client.ask(consume("q")).await;
+    client.raw(&twice("q")).await;
+    let mut out = BytesMut::new();
+    for _ in 0..2 {
+        let ack = basic::Ack {
+            delivery_tag: client.delivery().await.0.delivery_tag,
+            multiple: false,
+        };
+        amqp_wire::method::write(&mut out, 1, &ack);
+        publish(&mut out, "q", &Properties::default(), "again");
+    }
+    client.raw(&out).await;
+    client.delivery().await;
+    client.delivery().await;
+    let metrics = &fixture.front.metrics;
+    assert_eq!(
+        (
+            metrics.messages_published.get(),
+            metrics.messages_acknowledged.get()
+        ),
+        (4, 2)
+    );
+}

@@ -67,6 +67,11 @@ async fn a_publisher_is_told_that_it_waits_and_is_not_read_until_consumers_have_
         heard[1],
         Method::Queue(queue::Method::DeclareOk(_))
     ));
+    let last = consumer.ask(get).await;
+    assert!(
+        matches!(last, Method::Basic(basic::Method::GetOk(_))),
+        "{last:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

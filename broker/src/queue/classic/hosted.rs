@@ -26,9 +26,10 @@ use crate::queue::budget::Share;
 use crate::queue::host::{self, Answer, Window};
 use crate::queue::metrics::Labels;
 use crate::queue::outbox::Outbox;
-use crate::queue::pack::Packed;
+use crate::queue::pack::{Pack, Packed};
 use crate::queue::policies;
 use crate::queue::protocol::{Delivered, Op, Reply, Response, SessionKey};
+use crate::queue::shared_store::{self, Copies, Reference};
 use crate::queue::store::{self, Store};
 use crate::queue::sync::Unsynced;
 use crate::queue::time_in_queue::TimeInQueue;
@@ -46,7 +47,7 @@ pub(super) struct Hosted {
     effects: Vec<Effect>,
     /// What is not carried out yet, in order. Counts in the memory of the queues.
     pending: VecDeque<Effect>,
-    /// From the first on.
+    /// `None` until a message has died: most queues never have one.
     letters: Option<Box<Letters>>,
     /// Confirms that wait for the next sync.
     unsynced: Vec<Unsynced>,
@@ -119,13 +120,25 @@ impl Hosted {
         outbox: &mut Outbox,
     ) {
         match op {
-            Op::Publish { first, messages } if self.outage.is_none() => {
+            Op::Publish {
+                first,
+                messages,
+                copies,
+            } if self.outage.is_none() => {
                 let cached = !context.links.budget().is_tight();
+                let shared = copies
+                    .as_deref()
+                    .and_then(|copies| self.share(copies, &messages, context));
+                let mut references = shared.unwrap_or_default().iter().copied();
                 for (publish, message) in messages.numbers(first).zip(messages.iter()) {
-                    self.publish(session, publish, message, now_ms, cached, outbox);
+                    let reference = references.next().flatten();
+                    let publish = (session, publish);
+                    self.publish(publish, message, reference, now_ms, cached, outbox);
                 }
             }
-            Op::Publish { first, messages } => outbox.refuse_all(session, messages.numbers(first)),
+            Op::Publish {
+                first, messages, ..
+            } => outbox.refuse_all(session, messages.numbers(first)),
             // What it has is not known yet.
             Op::Consume(_, call)
             | Op::Get { call, .. }
@@ -207,11 +220,29 @@ impl Hosted {
         }
     }
 
+    /// What the queue may log in the place of the bodies of `messages`, which are the next that it gets.
+    fn share<'a>(
+        &mut self,
+        copies: &'a Copies,
+        messages: &Pack,
+        context: &Context,
+    ) -> Option<&'a [Option<Reference>]> {
+        if !self.queue.durable || context.links.image().level < shared_store::LEVEL {
+            return None;
+        }
+        let stored = context.shared.store(copies, messages)?;
+        if let Err(error) = self.store.refer_to(stored) {
+            tracing::debug!(queue = %self.queue.name, %error, "a queue stores shared bodies itself");
+            return None;
+        }
+        Some(&stored.references)
+    }
+
     fn publish(
         &mut self,
-        session: SessionKey,
-        publish: u64,
+        (session, publish): (SessionKey, u64),
         message: Packed,
+        reference: Option<Reference>,
         now_ms: i64,
         cached: bool,
         outbox: &mut Outbox,
@@ -224,6 +255,9 @@ impl Hosted {
                 self.counts.published += 1;
                 let durable = self.queue.durable && message.open().0.is_persistent();
                 self.store.put(now_ms, message, durable, cached);
+                if let Some(reference) = reference {
+                    self.store.log_reference(position, reference);
+                }
                 if durable {
                     self.unsynced.push(Unsynced {
                         session,

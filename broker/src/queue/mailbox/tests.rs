@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::Mailbox;
+use super::{Mailbox, Waiting, kept_bytes};
 use crate::queue::budget::Budget;
 use crate::queue::message::Message;
 use crate::queue::protocol::{Delivered, Response};
@@ -23,7 +23,11 @@ fn deliveries_count_until_whoever_took_them_lets_go() {
         delivery_count: 0,
         message,
     };
-    let deliveries = vec![delivered.clone(), delivered];
+    let other = Delivered {
+        message: (&delivered.message.unpack()).into(),
+        ..delivered
+    };
+    let deliveries = vec![delivered, other];
     mailbox.put([Response::Deliver {
         consumer: 1,
         deliveries,
@@ -33,4 +37,40 @@ fn deliveries_count_until_whoever_took_them_lets_go() {
     assert_eq!(budget.used_bytes(), 2 * bytes);
     drop(taken);
     assert_eq!(budget.used_bytes(), 0);
+}
+
+#[test]
+fn a_small_delivery_does_not_keep_a_large_neighbour_uncounted() {
+    let budget = Arc::new(Budget::new(1 << 20));
+    let mailbox = Mailbox::new(budget.clone());
+    let mut packer = crate::queue::pack::Packer::default();
+    for bytes in [10, 16_000] {
+        packer.push(&crate::queue::testing::message(&"x".repeat(bytes)));
+    }
+    let small = packer.seal().into_iter().map(|pack| pack.get(0));
+    let deliveries = small.map(|message| Delivered {
+        acquired_count: 0,
+        position: 0,
+        redelivered: false,
+        delivery_count: 0,
+        message,
+    });
+    mailbox.put([Response::Deliver {
+        consumer: 1,
+        deliveries: deliveries.collect(),
+    }]);
+    let [
+        Waiting {
+            response: Response::Deliver { deliveries, .. },
+            ..
+        },
+    ] = &mailbox.try_take()[..]
+    else {
+        panic!("one delivery waits");
+    };
+    let kept = kept_bytes(deliveries.iter().map(|d| &d.message));
+    assert!(
+        (10..1_000).contains(&kept) && kept == budget.used_bytes(),
+        "{kept}"
+    );
 }

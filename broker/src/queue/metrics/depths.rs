@@ -72,7 +72,7 @@ impl Collector for Depths {
 }
 
 impl Depths {
-    /// They are not written out while their hosts wait.
+    /// Copied, so that no host waits for the lock while they are written out.
     fn queues(&self) -> Vec<(Labels, Stats, bool)> {
         let known = self.0.known.lock();
         let queues = known.iter();

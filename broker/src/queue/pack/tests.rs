@@ -35,7 +35,11 @@ fn with_everything() -> Message {
 
 fn publish(queue: u64, first: u64, message: &Message) -> Request {
     let messages = message.into();
-    let op = Op::Publish { first, messages };
+    let op = Op::Publish {
+        first,
+        messages,
+        copies: None,
+    };
     Request { queue, op }
 }
 
@@ -87,7 +91,9 @@ fn publishes_are_packed_while_they_follow_each_other_to_one_queue_and_are_the_sa
     let whole = bytes.clone();
     let read = requests(&mut bytes).unwrap();
     let packs = read.iter().filter_map(|request| match &request.op {
-        Op::Publish { first, messages } => Some(messages.numbers(*first)),
+        Op::Publish {
+            first, messages, ..
+        } => Some(messages.numbers(*first)),
         _ => None,
     });
     let expected = [1..65, 65..71, 71..72, 73..74, 74..75, 75..76, 76..77];

@@ -79,7 +79,9 @@ impl Shard {
         };
         let mut effects = Vec::new();
         match op {
-            Op::Publish { first, messages } => {
+            Op::Publish {
+                first, messages, ..
+            } => {
                 for (publish, message) in messages.numbers(first).zip(messages.iter()) {
                     let before = effects.len();
                     if self.enqueue(id, &message, now_ms, &mut effects) {

@@ -47,6 +47,10 @@ impl Bodies {
         self.cache.remove(position);
     }
 
+    pub(super) fn has_unlogged(&self) -> bool {
+        self.cache.last().is_some_and(|last| last >= self.logged_to)
+    }
+
     /// What is not in the log yet, in order.
     pub(super) fn unlogged(&self) -> Vec<(u64, Packed)> {
         self.cache.since(self.logged_to).collect()

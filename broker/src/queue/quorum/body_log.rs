@@ -131,6 +131,7 @@ impl BodyLog {
                     at: *at,
                     time_ms: 0,
                     message: message.clone(),
+                    reference: None,
                 };
                 batches.message(&unwritten, missing.size_hint().1.unwrap_or(0));
             }
@@ -155,7 +156,7 @@ impl BodyLog {
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
         let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
         let mut messages = Cache::default();
-        record::messages(runs, extent.messages, |at| at >= from, &mut messages)
+        record::messages(runs, extent, |at| at >= from, &self.dir, &mut messages)
             .map_err(io::Error::other)?;
         Ok(messages)
     }

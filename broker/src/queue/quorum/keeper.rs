@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -43,6 +44,8 @@ type Vhosts = OrdMap<Arc<str>, Arc<Vhost>>;
 pub(crate) struct Outlook {
     known: Mutex<Known>,
     changed: Notify,
+    /// A snapshot would let some bodies leave memory.
+    pub(super) has_unlogged: AtomicBool,
     /// Queues that are fed from a topic.
     pub(super) fed: watch::Sender<Fed>,
     /// The last digest of the state that was asked for, behind the index at which it was taken.

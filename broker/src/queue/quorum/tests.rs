@@ -221,6 +221,7 @@ fn publish(publish: u64) -> Op {
     Op::Publish {
         first: publish,
         messages: (&message(&publish.to_string())).into(),
+        copies: None,
     }
 }
 
@@ -236,6 +237,48 @@ fn consume(consumer: u32, prefetch: u32) -> Op {
         timeout_ms: None,
     };
     Op::Consume(resume, 1)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publishes_have_the_same_effect_in_one_pack_and_each_by_itself() {
+    let broker = Broker::new();
+    let states = [40, 1].map(|together| {
+        let arguments = [
+            ("x-max-length", Value::Int(5)),
+            ("x-dead-letter-exchange", Value::String("dead".to_owned())),
+        ];
+        let declare = Command::Declare {
+            queue: 7,
+            vhost: "/".to_owned(),
+            name: "q".to_owned(),
+            arguments: arguments
+                .map(|(name, value)| (name.to_owned(), value))
+                .into(),
+        };
+        let origin = Origin {
+            broker: BrokerId(2),
+            boot: 1,
+            seq: 2,
+        };
+        let requests: Vec<_> = (1..=40)
+            .map(|n| Request {
+                queue: 7,
+                op: publish(n),
+            })
+            .collect();
+        let batches = requests.chunks(together).map(|part| (5, part.to_vec()));
+        let commands = vec![
+            Command::Adopt { level: 5 }.encode(),
+            declare.encode(),
+            batch(1, 1, vec![consume(1, 3)]),
+            encode_batch(origin, &batches.collect()),
+        ];
+        let mut shard = shard(&broker);
+        let replies = shard.apply(&entry(1, commands)).unwrap();
+        assert_eq!((counts(&shard), shard.state.letters.len()), ((5, 3), 32));
+        (replies, bytes_of(&shard))
+    });
+    assert_eq!(states[0], states[1]);
 }
 
 fn counts(shard: &Shard) -> (u64, u64) {

@@ -52,7 +52,7 @@ pub(super) async fn run(
             Woken::Batch(first) => {
                 let mut frame = gather(Some(first), &mut waiting);
                 doubts.open().add(&frame.batches);
-                // Nothing overtakes what is held.
+                // No publish to transient queues overtakes one that is held.
                 if holds_some || !alive.borrow().is_alive(broker) {
                     doubts.hold(&links, &mut frame);
                 }

@@ -135,8 +135,11 @@ impl Open {
         let mut held = Gathered::default();
         for (session, requests) in &mut frame.batches {
             let waiting = requests.extract_if(.., |request| {
-                let keys = keys_of(*session, request);
-                keys.filter(|key| self.doubt_one(*key, due)).count() > 0
+                let mut is_held = false;
+                for key in keys_of(*session, request) {
+                    is_held |= self.doubt_one(key, due);
+                }
+                is_held
             });
             held.batches.push((*session, waiting.collect()));
         }
@@ -208,7 +211,9 @@ impl Open {
 /// Those of one request go to the same queues at the same time, and so fare alike.
 fn keys_of(session: u64, request: &Request) -> impl Iterator<Item = Key> + use<> {
     let publishes = match &request.op {
-        Op::Publish { first, messages } => messages.numbers(*first),
+        Op::Publish {
+            first, messages, ..
+        } => messages.numbers(*first),
         _ => 0..0,
     };
     publishes.map(move |publish| (session, publish))

@@ -134,13 +134,40 @@ pub(super) struct Answer {
 
 /// What is to be tried in place of a batch that no leader can take, the last first. A single request is refused.
 fn divide(links: &Links, shard: ShardId, batches: Batches) -> Vec<Batches> {
-    match halves(batches) {
+    let batches = batches.into_iter();
+    let batches = batches.map(|(session, requests)| (session, one_by_one(requests)));
+    match halves(batches.collect()) {
         Ok((first, second)) => vec![second, first],
         Err(single) => {
             refuse(links, shard, single);
             Vec::new()
         }
     }
+}
+
+/// Each publish as a request of its own.
+fn one_by_one(requests: Vec<Request>) -> Vec<Request> {
+    let mut single = Vec::new();
+    for request in requests {
+        match &request.op {
+            Op::Publish {
+                first, messages, ..
+            } if messages.len() > 1 => {
+                for (first, message) in messages.numbers(*first).zip(messages.iter()) {
+                    let messages = (&message.unpack()).into();
+                    let (queue, copies) = (request.queue, None);
+                    let op = Op::Publish {
+                        first,
+                        messages,
+                        copies,
+                    };
+                    single.push(Request { queue, op });
+                }
+            }
+            _ => single.push(request),
+        }
+    }
+    single
 }
 
 /// Two parts of about as many requests, in order; or what has one request only.

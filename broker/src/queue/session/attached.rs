@@ -8,6 +8,7 @@ use machine::ring::Ring;
 use model::BrokerId;
 
 use super::ChannelId;
+use crate::queue::Config;
 use crate::queue::protocol::{Op, Resume};
 
 pub(super) struct Attached {
@@ -16,8 +17,7 @@ pub(super) struct Attached {
     /// How to attach again where the host has lost it; `holding` once its cancel is asked for.
     pub(super) resume: Resume,
     pub(super) cancelled: bool,
-    /// Deliveries that are written and of which its host does not know that, and their bytes.
-    pub(super) untold: (u32, u64),
+    pub(super) untold: Untold,
     /// Positions delivered and not settled.
     held: Ring<()>,
     /// Settled ones of which the shard does not know yet, in order: it must not take them for lost.
@@ -26,6 +26,23 @@ pub(super) struct Attached {
     /// Its host has heard of it. Of a shard it is known when: what has not come there yet is not to be resumed,
     /// since it would be attached after that, perhaps for nobody.
     is_known: bool,
+}
+
+/// Deliveries that are written, of which their host does not know that.
+#[derive(Default)]
+pub(super) struct Untold {
+    pub(super) count: u32,
+    /// No fewer than the host counts.
+    pub(super) bytes: u64,
+}
+
+impl Untold {
+    /// Whether they are worth waking a host of that config. They are before they fill its window, or it would stay shut.
+    pub(super) fn matter_to(&self, host: &Config) -> bool {
+        const PARTS: u32 = 4;
+        self.count >= host.consumer_unwritten_max / PARTS
+            || self.bytes >= host.consumer_unwritten_bytes_max / u64::from(PARTS)
+    }
 }
 
 /// Whose deliveries count.
@@ -48,7 +65,7 @@ impl Attached {
             queue,
             resume,
             cancelled: false,
-            untold: (0, 0),
+            untold: Untold::default(),
             held: Ring::default(),
             settling: VecDeque::new(),
             host: if moves && fenced {

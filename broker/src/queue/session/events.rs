@@ -118,24 +118,17 @@ impl Events {
     fn owed(&self, consumer: u32, written: &Unwritten) -> Option<(Arc<Queue>, u32)> {
         let mut consumers = self.shared.consumers.lock();
         let attached = consumers.get_mut(&consumer)?;
-        let (count, bytes) = &mut attached.untold;
-        *count = count.saturating_add(written.count);
-        *bytes += written.bytes;
-        let config = self.links.config();
+        let untold = &mut attached.untold;
+        untold.count = untold.count.saturating_add(written.count);
+        untold.bytes += written.bytes;
         let is_due = match self.links.host(&attached.queue) {
-            // Its window is known here: it is not woken for a small part of that.
-            Host::Driver(_) => {
-                *count >= config.consumer_unwritten_max / 4
-                    || *bytes >= config.consumer_unwritten_bytes_max / 4
-            }
+            // Only its window is known here.
+            Host::Driver(_) => untold.matter_to(self.links.config()),
             // Its consumers are bounded by what they hold.
             Host::Shard(_) => false,
             Host::Broker(_) | Host::Topic(_) => true,
         };
-        is_due.then(|| {
-            let (count, _) = std::mem::take(&mut attached.untold);
-            (attached.queue.clone(), count)
-        })
+        is_due.then(|| (attached.queue.clone(), std::mem::take(untold).count))
     }
 
     fn translate(&mut self, responses: Vec<Waiting>) -> Vec<Event> {
@@ -221,7 +214,7 @@ impl Events {
         let deliveries = deliveries.map(|delivered| delivery(Consumer(consumer), delivered));
         let mut deliveries: Vec<_> = deliveries.collect();
         if let Some(last) = deliveries.last_mut() {
-            last._share = share.cloned();
+            last.share = share.cloned();
         }
         Some(Event::Delivered {
             channel: served.channel,

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use machine::metadata::image::Queue;
 
 use super::Session;
+use crate::queue::links::Host;
 use crate::queue::pack::Packer;
 use crate::queue::protocol::Op;
+use crate::queue::shared_store::Copies;
 
 /// Publishes that are not among the gathered requests yet.
 #[derive(Default)]
@@ -51,9 +53,20 @@ impl Session {
             return;
         };
         let (first, queues) = (self.packing.first, std::mem::take(&mut self.packing.queues));
+        let is_here = |queue: &&Arc<Queue>| {
+            queue.durable && matches!(self.links.host(queue), Host::Driver(_))
+        };
+        let copies = Copies::among(queues.iter().filter(is_here).map(|queue| queue.id));
         for queue in &queues {
             let messages = messages.clone();
-            self.gather(queue, Op::Publish { first, messages });
+            self.gather(
+                queue,
+                Op::Publish {
+                    first,
+                    messages,
+                    copies: copies.clone(),
+                },
+            );
         }
     }
 }

@@ -1,15 +1,20 @@
-//! What a queue's log holds: a message (key: kind 0 and envelope, value: body) or a settlement (key:
-//! kind 1 and positions). A log that was closed in order ends with a settlement of nothing, whose value says how far
+//! What a queue's log holds: a message (key: kind 0 and envelope, value: body), one whose body is shared (kind 2, and
+//! a reference for a value) or a settlement (key: kind 1 and positions).
+//! A log that was closed in order ends with a settlement of nothing, whose value says how far
 //! messages were handed out; builds that do not know of that pass over it.
+
+use std::path::Path;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::batch::{self, Builder, Record};
 
+use super::read_ahead::Extent;
 use super::{Error, offset, position};
 use crate::queue::cache::Cache;
 use crate::queue::message::Message;
 use crate::queue::pack::{Packed, Packs};
 use crate::queue::protocol::codec::{self, Malformed};
+use crate::queue::shared_store::{Reader, Reference};
 
 /// A batch is closed beyond this, so that reading one message back does not read much more.
 const BATCH_BYTES_MAX: usize = 64 << 10;
@@ -20,6 +25,7 @@ pub(super) const SETTLED_MAX: usize = 8_192;
 
 const MESSAGE: u8 = 0;
 const SETTLED: u8 = 1;
+const SHARED: u8 = 2;
 
 /// A message that the log shall hold.
 pub(in crate::queue) struct Unwritten {
@@ -27,10 +33,13 @@ pub(in crate::queue) struct Unwritten {
     pub(in crate::queue) at: u64,
     pub(in crate::queue) time_ms: i64,
     pub(in crate::queue) message: Packed,
+    /// To be logged in the place of its body.
+    pub(in crate::queue) reference: Option<Reference>,
 }
 
 pub(in crate::queue) enum Entry {
-    Message(Message),
+    /// With a reference it has no body.
+    Message(Message, Option<Reference>),
     Settled(Vec<u64>),
     /// No message from this position on had been handed out when the log was closed.
     Closed {
@@ -45,7 +54,12 @@ impl Entry {
             Ok(MESSAGE) => {
                 let mut message = codec::message::envelope(&mut key)?;
                 message.body = record.value.clone().unwrap_or_default();
-                Ok(Self::Message(message))
+                Ok(Self::Message(message, None))
+            }
+            Ok(SHARED) => {
+                let message = codec::message::envelope(&mut key)?;
+                let reference = Reference::parse(record.value.as_deref().unwrap_or_default())?;
+                Ok(Self::Message(message, Some(reference)))
             }
             Ok(SETTLED) => Ok(match record.value.clone() {
                 None => Self::Settled(codec::positions(&mut key)?),
@@ -58,14 +72,16 @@ impl Entry {
     }
 }
 
-/// Adds up to `count` of the messages in what a read gave to `messages`, of those whose places are `wanted`.
+/// Adds the messages in what a read gave to `messages`, of those whose places are `wanted` and within `extent`. Shared
+/// bodies are read in `dir`; who has lost one is left out.
 pub(in crate::queue) fn messages(
     runs: impl IntoIterator<Item = Bytes>,
-    count: usize,
+    extent: Extent,
     wanted: impl Fn(u64) -> bool,
+    dir: &Path,
     messages: &mut Cache,
 ) -> Result<(), Error> {
-    let mut packs = Packs::default();
+    let (mut packs, mut shared, mut shared_bytes) = (Packs::default(), Reader::new(dir), 0);
     'read: for run in runs {
         for batch in batch::split(run)? {
             for record in batch.records() {
@@ -74,15 +90,22 @@ pub(in crate::queue) fn messages(
                 if !wanted(at) {
                     continue;
                 }
-                match key.try_get_u8() {
-                    Ok(MESSAGE) => {
-                        key.truncate(codec::message::envelope_len(&key)?);
-                        packs.push(at, &key, record.value.as_deref().unwrap_or_default());
+                let value = record.value.as_deref().unwrap_or_default();
+                let body = match key.try_get_u8() {
+                    Ok(MESSAGE) => Some(value),
+                    Ok(SHARED) => {
+                        let reference = Reference::parse(value)?;
+                        shared_bytes += reference.len;
+                        shared.read(reference)?
                     }
-                    Ok(SETTLED) => {}
+                    Ok(SETTLED) => None,
                     _ => return Err(Malformed.into()),
+                };
+                if let Some(body) = body {
+                    key.truncate(codec::message::envelope_len(&key)?);
+                    packs.push(at, &key, body);
                 }
-                if packs.len() >= count {
+                if packs.len() >= extent.messages || shared_bytes >= extent.bytes as u64 {
                     break 'read;
                 }
             }
@@ -100,28 +123,41 @@ pub(in crate::queue) struct Batches {
     /// Place behind the last message.
     expected: Option<u64>,
     key: BytesMut,
+    reference: BytesMut,
 }
 
 impl Batches {
     /// Places ascend. `behind`: how many more are to follow.
     pub(in crate::queue) fn message(&mut self, unwritten: &Unwritten, behind: usize) {
+        let (envelope, body) = unwritten.message.split();
+        let (kind, value_bytes) = match unwritten.reference {
+            None => (MESSAGE, body.len()),
+            Some(_) => (SHARED, Reference::BYTES_MAX),
+        };
         let follows = self.expected == Some(unwritten.at);
         if !follows || self.builder.size_bytes() > BATCH_BYTES_MAX {
             let goes_on = follows || self.expected.is_none();
             self.end_batch(unwritten.at);
             if goes_on {
                 // Growing step by step, it would be copied as often. Behind a gap there may be many more gaps.
-                let each = unwritten.message.encoded().len() + RECORD_BYTES;
+                let each = envelope.len() + value_bytes + RECORD_BYTES;
                 self.builder
                     .reserve(each + BATCH_BYTES_MAX.min(each * behind));
             }
         }
         self.key.clear();
-        self.key.put_u8(MESSAGE);
-        let (envelope, body) = unwritten.message.split();
+        self.key.put_u8(kind);
         self.key.put_slice(envelope);
+        let value = match unwritten.reference {
+            None => body,
+            Some(reference) => {
+                self.reference.clear();
+                reference.put(&mut self.reference);
+                &self.reference
+            }
+        };
         self.builder
-            .push(unwritten.time_ms, Some(&self.key), Some(body));
+            .push(unwritten.time_ms, Some(&self.key), Some(value));
         self.expected = Some(unwritten.at + 1);
     }
 

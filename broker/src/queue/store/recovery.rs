@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use commitlog::{Log, Shutdown};
 use machine::queue::{Config, NEVER};
 use model::Offset;
@@ -22,6 +23,7 @@ use super::record::{Entry, Unwritten};
 use super::{Error, Store, offset, position};
 use crate::queue::message::Message;
 use crate::queue::pack::Packed;
+use crate::queue::shared_store::{HardLinks, Reader, Reference};
 
 /// A message, and when it is due if it was published for later.
 type Restored = (machine::queue::Message, Option<i64>);
@@ -54,13 +56,27 @@ impl Store {
             let delivered_to = delivered_to.filter(|_| self.config.opened_after == Shutdown::Clean);
             self.delivered_to = delivered_to.unwrap_or(self.next);
             let first = positions.min().unwrap_or(self.next);
+            let mut shared = BTreeMap::new();
             scan(&log, offset(first), |record, entry| {
-                if let Entry::Message(message) = entry
-                    && positions.contains(position(record.offset))
+                let at = position(record.offset);
+                if let Entry::Message(message, reference) = entry
+                    && positions.contains(at)
                 {
-                    restore(restored(record, &message, config, self.delivered_to));
+                    shared.extend(reference.map(|reference| (reference.file, at)));
+                    restore(restored(
+                        record,
+                        &message,
+                        reference,
+                        config,
+                        self.delivered_to,
+                    ));
                 }
+                Ok(())
             })?;
+            let dir = &self.config.dir;
+            let links = HardLinks::restore(dir, shared);
+            let links = links.map_err(commitlog::Error::io("remove shared bodies from", dir))?;
+            self.links = (!links.is_empty()).then(|| Box::new(links));
             for position in positions {
                 self.live.add(position);
             }
@@ -107,17 +123,25 @@ impl Store {
             .map(|u| (u.at, (u.time_ms, u.message.clone())))
             .collect();
         let mut settled: BTreeSet<u64> = self.settled.iter().copied().collect();
-        scan(log, offset(sure), |record, entry| match entry {
-            Entry::Message(message) => {
-                let at = position(record.offset);
-                if needed.contains(&at) {
+        let mut shared = Reader::new(&self.config.dir);
+        scan(log, offset(sure), |record, entry| {
+            let at = position(record.offset);
+            match entry {
+                Entry::Message(mut message, reference) if needed.contains(&at) => {
+                    if let Some(reference) = reference {
+                        let Some(body) = shared.read(reference)? else {
+                            return Ok(());
+                        };
+                        message.body = Bytes::copy_from_slice(body);
+                    }
                     again
                         .entry(at)
                         .or_insert_with(|| (record.timestamp, Packed::from(&message)));
                 }
+                Entry::Settled(positions) => settled.extend(positions),
+                Entry::Message(..) | Entry::Closed { .. } => {}
             }
-            Entry::Settled(positions) => settled.extend(positions),
-            Entry::Closed { .. } => {}
+            Ok(())
         })?;
         for at in needed {
             if let Some(message) = self.logged.get(at) {
@@ -131,6 +155,7 @@ impl Store {
                 at,
                 time_ms,
                 message,
+                reference: None,
             })
             .collect();
         self.settled = settled.into_iter().collect();
@@ -139,7 +164,11 @@ impl Store {
 }
 
 /// Every entry from `from` on, in order.
-fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result<(), Error> {
+fn scan(
+    log: &Log,
+    from: Offset,
+    mut each: impl FnMut(&Record, Entry) -> Result<(), Error>,
+) -> Result<(), Error> {
     let mut from = from.max(log.start_offset());
     while from < log.end_offset() {
         let mut last = from;
@@ -148,7 +177,7 @@ fn scan(log: &Log, from: Offset, mut each: impl FnMut(&Record, Entry)) -> Result
                 last = batch.header.next_offset();
                 for record in batch.records() {
                     let record = record?;
-                    each(&record, Entry::parse(&record)?);
+                    each(&record, Entry::parse(&record)?)?;
                 }
             }
         }
@@ -165,10 +194,10 @@ fn left_in(log: &Log) -> Result<Left, Error> {
     scan(log, log.start_offset(), |record, entry| {
         left.delivered_to = None;
         match entry {
-            Entry::Message(message) if message.persistent => {
+            Entry::Message(message, _) if message.persistent => {
                 left.positions.insert(position(record.offset));
             }
-            Entry::Message(_) => {}
+            Entry::Message(..) => {}
             Entry::Settled(positions) => {
                 for position in positions {
                     left.positions.remove(position);
@@ -176,21 +205,31 @@ fn left_in(log: &Log) -> Result<Left, Error> {
             }
             Entry::Closed { delivered_to } => left.delivered_to = Some(delivered_to),
         }
+        Ok(())
     })?;
     Ok(left)
 }
 
-fn restored(record: &Record, message: &Message, config: &Config, delivered_to: u64) -> Restored {
+fn restored(
+    record: &Record,
+    message: &Message,
+    reference: Option<Reference>,
+    config: &Config,
+    delivered_to: u64,
+) -> Restored {
     let after = |ms: u64| {
         let ms = i64::try_from(ms).unwrap_or(NEVER);
         record.timestamp.saturating_add(ms)
     };
+    let shared_bytes = reference.map_or(0, |reference| {
+        u32::try_from(reference.len).unwrap_or(u32::MAX)
+    });
     let delay_ms = message.delay_ms.unwrap_or(0);
     let expiration = message.expiration;
     let deadline_ms = expiration.map_or(NEVER, |ttl| after(ttl.saturating_add(delay_ms)));
     let restored = machine::queue::Message {
         position: position(record.offset),
-        size: message.limited_size(config),
+        size: message.limited_size(config).saturating_add(shared_bytes),
         enqueued_ms: record.timestamp,
         deadline_ms,
         priority: message.priority.unwrap_or(0),

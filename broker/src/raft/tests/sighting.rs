@@ -20,7 +20,7 @@ pub(super) struct Sighting {
     pub(super) snapshot: Option<u64>,
     pub(super) applied: Option<u64>,
     pub(super) last: Option<u64>,
-    /// Two sets while they change. None while the entry that names them is not committed: what is was counted
+    /// Two sets while they change. None while the entry that names them is not committed: what is committed was counted
     /// among others.
     pub(super) voters: Vec<BTreeSet<BrokerId>>,
     pub(super) stored: Stored,

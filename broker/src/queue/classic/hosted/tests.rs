@@ -13,6 +13,7 @@ use crate::queue::classic::Context;
 use crate::queue::links::Links;
 use crate::queue::outbox::Outbox;
 use crate::queue::protocol::{Op, Reply, Response, SessionKey};
+use crate::queue::shared_store::SharedStore;
 use crate::queue::sync::Syncer;
 use crate::queue::testing::{text, transient};
 use crate::queue::{Config, Metrics};
@@ -27,6 +28,7 @@ fn context(dir: &Path) -> Context {
     let links = Arc::new(Links::new(HERE, Config::default(), None));
     Context {
         syncer: Syncer::start(links.clone(), dir).unwrap(),
+        shared: Arc::new(SharedStore::open(dir.join("shared")).unwrap()),
         links,
         metrics: Metrics::default(),
         dir: dir.to_owned(),
@@ -74,6 +76,7 @@ fn a_get_passes_over_a_message_that_has_lost_its_body() {
         let publish = Op::Publish {
             first: publish,
             messages: (&transient(body)).into(),
+            copies: None,
         };
         hosted.take(SESSION, publish, 1, &context, &mut Outbox::default());
     }

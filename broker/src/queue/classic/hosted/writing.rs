@@ -39,6 +39,7 @@ impl Hosted {
         let job = match written {
             Ok(Some(task)) => Some(Job {
                 queue: self.queue.id,
+                bodies: self.store.begin_sync_of_bodies(),
                 task,
                 waiting: std::mem::take(&mut self.unsynced),
             }),
@@ -60,6 +61,14 @@ impl Hosted {
         }
         self.count_memory();
         job
+    }
+
+    /// Gives back the room that its largest turn needed.
+    pub(in crate::queue::classic) fn free_buffers(&mut self) {
+        self.effects.shrink_to_fit();
+        self.pending.shrink_to_fit();
+        self.store.free_buffers();
+        self.count_memory();
     }
 
     /// Bodies, and what is not carried out yet: that is much where dead letters find no room for long.

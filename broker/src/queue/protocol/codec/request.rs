@@ -32,7 +32,9 @@ pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request]) {
 fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
     put_uint(out, *queue);
     match op {
-        Op::Publish { first, messages } => {
+        Op::Publish {
+            first, messages, ..
+        } => {
             for (publish, message) in messages.numbers(*first).zip(messages.encoded()) {
                 if publish != *first {
                     put_uint(out, *queue);
@@ -134,7 +136,7 @@ fn put_resume(out: &mut BytesMut, attach: &Resume) {
 
 /// Publishes that follow each other to one queue are packed together.
 pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
-    let mut read = Read::default();
+    let mut read = Decoded::default();
     for _ in 0..count(input)? {
         let queue = uint(input)?;
         match byte(input)? {
@@ -159,14 +161,14 @@ pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
 
 /// Requests so far, and the publishes behind them.
 #[derive(Default)]
-struct Read {
+struct Decoded {
     requests: Vec<Request>,
     packer: Packer,
     queue: QueueId,
     first: u64,
 }
 
-impl Read {
+impl Decoded {
     fn publish(&mut self, queue: QueueId, publish: u64, envelope: &[u8], body: &[u8]) {
         let follows = queue == self.queue && publish == self.first + self.packer.len() as u64;
         if !follows || !self.packer.has_room(envelope.len() + body.len()) {
@@ -180,7 +182,11 @@ impl Read {
         let (queue, first) = (self.queue, self.first);
         if let Some(messages) = self.packer.seal() {
             self.first += messages.len() as u64;
-            let op = Op::Publish { first, messages };
+            let op = Op::Publish {
+                first,
+                messages,
+                copies: None,
+            };
             self.requests.push(Request { queue, op });
         }
     }

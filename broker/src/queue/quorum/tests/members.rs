@@ -127,6 +127,7 @@ impl<'a> History<'a> {
                 Op::Publish {
                     first: self.published,
                     messages: (&message).into(),
+                    copies: None,
                 }
             }
             5 => {

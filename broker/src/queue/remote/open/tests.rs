@@ -32,6 +32,7 @@ impl Fixture {
             op: Op::Publish {
                 first: publish,
                 messages: (&message("m")).into(),
+                copies: None,
             },
         });
         let batches = vec![(SESSION, requests.collect())];

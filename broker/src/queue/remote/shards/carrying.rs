@@ -18,7 +18,7 @@ use crate::peer::Mesh;
 use crate::queue::links::Links;
 use crate::queue::quorum::keeper::{Keeper, Outlook};
 use crate::queue::quorum::membership::Membership;
-use crate::queue::quorum::{Shard, feeder};
+use crate::queue::quorum::{Shard, feeder, relief};
 use crate::queue::remote::{Remote, pusher};
 use crate::raft::{Group, GroupId, Members, Remains};
 
@@ -128,6 +128,7 @@ impl Carrier {
         for task in [
             keeper.run(self.images.clone(), self.mesh.alive()).boxed(),
             feeder::run(outlook.clone(), group.clone(), links.clone()).boxed(),
+            relief::run(outlook.clone(), group.clone(), links.clone()).boxed(),
             membership.run(self.images.clone()).boxed(),
             announce(shard, group.leader(), links.clone(), self.mesh.clone()).boxed(),
         ] {
