@@ -126,6 +126,7 @@ async fn open(
         leaving: None,
         input_cut: false,
         publish_held: false,
+        session_full: false,
         metrics: front.metrics.clone(),
         clock,
         peer,
@@ -166,6 +167,8 @@ struct Connection {
     input_cut: bool,
     /// The input was left before a publish, because some broker is short of memory or disk.
     publish_held: bool,
+    /// The input was left because too much that the client published is under way.
+    session_full: bool,
     metrics: Metrics,
     clock: Clock,
     peer: SocketAddr,
@@ -359,7 +362,8 @@ impl Connection {
         let room = self.wire.output().len() < OUTPUT_BYTES_MAX;
         let capacity = self.session.capacity().now_or_never().is_some();
         let contents = self.contents.has_room();
-        let read = room && capacity && contents && self.hears() && !self.waits_too_much();
+        let left = self.publish_held || self.session_full;
+        let read = room && capacity && !left && contents && self.hears() && !self.waits_too_much();
         let ending = self.is_ending();
         let operations = !self.operations.is_empty();
         let replies = async {
@@ -381,8 +385,8 @@ impl Connection {
             Some(over) = self.operations.next(), if operations && room => Woken::Operation(over),
             arrived = replies, if deliver => Woken::Replies(arrived),
             Some(control) = self.tracked.controls.recv(), if !ending => Woken::Control(control),
-            // The shortage that holds a publish may be over already.
-            () = self.session.capacity(), if !capacity || self.publish_held => Woken::Capacity,
+            // What the input was left for may be over already.
+            () = self.session.capacity(), if !capacity || left => Woken::Capacity,
             () = self.contents.admit(), if !contents => Woken::Capacity,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
@@ -393,6 +397,7 @@ impl Connection {
     fn input(&mut self) -> Option<Closed> {
         self.input_cut = false;
         self.publish_held = false;
+        self.session_full = false;
         self.wire.hold_publishes(self.session.is_short());
         loop {
             if self.wire.output().len() >= OUTPUT_BYTES_MAX {
@@ -403,6 +408,10 @@ impl Connection {
                 return None;
             }
             self.burst();
+            if self.session.is_full() && !self.socket.input.is_empty() {
+                self.session_full = true;
+                return None;
+            }
             let before = self.socket.input.len();
             match self.wire.receive(&mut self.socket.input)? {
                 WireEvent::ChannelOpened { channel } => self.open_channel(channel),

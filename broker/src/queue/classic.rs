@@ -34,6 +34,8 @@ use super::sync::{Syncer, Unsynced};
 
 /// Inputs handled before the queues are written and sessions answered.
 const BATCHES_MAX: usize = 1_024;
+/// The same in bytes of messages, which count nowhere between being taken and being written.
+const TURN_BYTES_MAX: usize = 8 << 20;
 
 /// Bytes of bodies that leave the caches at one wake-up while memory is tight.
 const SHRINK_BYTES: usize = 4 << 20;
@@ -147,9 +149,13 @@ impl Driver {
                 Err(RecvTimeoutError::Disconnected) => return self.close(),
             };
             let inputs = first.into_iter().chain(inbox.try_iter());
+            let mut bytes = 0;
             for input in inputs.take(BATCHES_MAX) {
                 match input {
-                    Input::Batch(batch) => self.take(batch, now_ms),
+                    Input::Batch(batch) => {
+                        bytes += batch.permit.bytes();
+                        self.take(batch, now_ms);
+                    }
                     Input::Follow(image) => self.follow(&image),
                     Input::Gone(broker) => self.gone(broker, now_ms),
                     Input::NotSynced {
@@ -160,6 +166,9 @@ impl Driver {
                     Input::Buried(letters) => self.buried(letters),
                     Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
                     Input::Stop => stop = true,
+                }
+                if bytes >= TURN_BYTES_MAX {
+                    break;
                 }
             }
             self.tick(now_ms);
@@ -347,6 +356,9 @@ impl Driver {
     }
 
     fn tick(&mut self, now_ms: i64) {
+        if self.timers.first().is_some_and(|(due, _)| *due <= now_ms) {
+            self.context.shared.close_idle(now_ms);
+        }
         while let Some((due, id)) = self.timers.first().copied() {
             if due > now_ms {
                 break;
@@ -374,7 +386,7 @@ impl Driver {
                     self.outbox.refuse(unsynced.session, unsynced.publish);
                 }
             }
-            let timer = queue.next_timer();
+            let timer = queue.next_timer(now_ms);
             if timer != queue.timer {
                 self.timers.remove(&(queue.timer, id));
                 queue.timer = timer;

@@ -58,7 +58,13 @@ impl Inflight {
     }
 
     pub(crate) fn is_below_bound(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) < self.bytes_max
+        self.has_room_beside(0)
+    }
+
+    /// Whether it would be below the bound with so many bytes more.
+    #[inline]
+    pub(crate) fn has_room_beside(&self, bytes: usize) -> bool {
+        self.bytes.load(Ordering::Acquire) + bytes < self.bytes_max
     }
 
     pub(crate) async fn below_bound(&self) {

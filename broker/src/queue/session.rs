@@ -135,6 +135,8 @@ pub struct Session {
     shared: Arc<Shared>,
     links: Arc<Links>,
     gathered: Vec<Gathered>,
+    /// Of the messages among them, once for each queue.
+    gathered_bytes: usize,
     packing: Packing,
     /// The newest publishes, up to `last_publish`, until [`Self::open_publishes`].
     opened: Vec<Open>,
@@ -182,6 +184,7 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
         shared: shared.clone(),
         links: links.clone(),
         gathered: Vec::new(),
+        gathered_bytes: 0,
         packing: Packing::default(),
         opened: Vec::new(),
         last_publish: 0,
@@ -335,6 +338,13 @@ impl Session {
         self.shared.inflight.is_below_bound()
     }
 
+    /// What is under way and what has gathered are at the bound: a front flushes, and awaits [`Self::capacity`] before it goes
+    /// on with what it has read. Messages for many queues take many times the bytes that they came in.
+    #[inline]
+    pub fn is_full(&self) -> bool {
+        !self.shared.inflight.has_room_beside(self.gathered_bytes)
+    }
+
     /// Some broker is short of memory or disk.
     pub fn is_short(&self) -> bool {
         self.links.pressure().episode().is_some()
@@ -385,6 +395,7 @@ impl Session {
         if self.is_hurried && !self.gathered.is_empty() {
             self.shared.publishes.lock().sent(now());
         }
+        self.gathered_bytes = 0;
         for gathered in self.gathered.drain(..) {
             let permit = self.shared.inflight.take(gathered.bytes);
             let session = self.shared.key;
@@ -435,6 +446,7 @@ impl Session {
             op,
         };
         let bytes = request.memory_bytes();
+        self.gathered_bytes += bytes;
         match self.gathered.iter_mut().find(|g| g.host == host) {
             Some(gathered) => gathered.push(request, bytes),
             None => self.gathered.push(Gathered {

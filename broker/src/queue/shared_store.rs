@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use machine::metadata::feature::Level;
@@ -36,10 +37,12 @@ pub(super) const LEVEL: Level = Level(8);
 const BODY_BYTES_MIN: usize = 64;
 /// Bytes of bodies that a route must have had before it gets a file, which costs each of its queues a sync of a directory.
 const ROUTE_BYTES_MIN: usize = 64 << 10;
-/// Routes that are remembered, each with one open file at most.
+/// Routes that are remembered, each with one open file at most. While all have one, others get none.
 const ROUTES_MAX: usize = 64;
 /// A file takes no more beyond this.
 const FILE_BYTES_MAX: u64 = 16 << 20;
+/// Nor after so many milliseconds without a message. While it does, its queues keep it, even empty ones.
+pub(super) const IDLE_MS: i64 = 3_000;
 
 /// Comes to each of several queues with the same pack: the first to store it does so for all.
 #[derive(Debug)]
@@ -59,13 +62,8 @@ pub(super) struct Stored {
 /// The files that are being written. One for all drivers.
 pub(crate) struct SharedStore {
     dir: PathBuf,
-    routes: Mutex<Routes>,
-}
-
-#[derive(Default)]
-struct Routes {
-    known: BTreeMap<u64, Route>,
-    uses: u64,
+    routes: Mutex<BTreeMap<u64, Route>>,
+    has_warned: AtomicBool,
 }
 
 #[derive(Default)]
@@ -73,7 +71,8 @@ struct Route {
     /// Of bodies, since it is known.
     bytes: usize,
     file: Option<Arc<BodyFile>>,
-    last_use: u64,
+    /// Milliseconds since 1970.
+    used_ms: i64,
 }
 
 impl Copies {
@@ -104,22 +103,53 @@ impl SharedStore {
             _ => Ok(Self {
                 dir,
                 routes: Mutex::default(),
+                has_warned: AtomicBool::new(false),
             }),
         }
     }
 
     /// Writes the bodies of the persistent ones among `messages`, unless that was done for another of their `copies`.
-    pub(super) fn store<'a>(&self, copies: &'a Copies, messages: &Pack) -> Option<&'a Stored> {
+    pub(super) fn store<'a>(
+        &self,
+        copies: &'a Copies,
+        messages: &Pack,
+        now_ms: i64,
+    ) -> Option<&'a Stored> {
         let write = || {
-            self.write(copies.route, messages).unwrap_or_else(|error| {
-                tracing::warn!(dir = %self.dir.display(), %error, "bodies are not shared: each queue stores them");
-                None
-            })
+            let written = self.write(copies.route, messages, now_ms);
+            written.inspect_err(|error| self.warn(error)).ok().flatten()
         };
         copies.stored.get_or_init(write).as_ref()
     }
 
-    fn write(&self, route: u64, messages: &Pack) -> io::Result<Option<Stored>> {
+    /// A queue cannot use what was stored for it.
+    pub(super) fn give_up(&self, stored: &Stored, error: &(dyn std::error::Error + 'static)) {
+        self.warn(error);
+        self.close([stored.file.id]);
+    }
+
+    /// Writes no more to the files with these ids.
+    pub(super) fn close(&self, files: impl IntoIterator<Item = u64>) {
+        for id in files {
+            let is_it = |route: &Route| route.file.as_ref().is_some_and(|file| file.id == id);
+            self.routes.lock().retain(|_, route| !is_it(route));
+        }
+    }
+
+    /// Forgets the routes that have had nothing for [`IDLE_MS`].
+    pub(super) fn close_idle(&self, now_ms: i64) {
+        let is_used = |route: &Route| (now_ms - route.used_ms).abs() < IDLE_MS;
+        self.routes.lock().retain(|_, route| is_used(route));
+    }
+
+    /// Once: a file system without hard links would have it said for every message.
+    fn warn(&self, error: &(dyn std::error::Error + 'static)) {
+        if !self.has_warned.swap(true, Ordering::Relaxed) {
+            tracing::warn!(dir = %self.dir.display(), error, "some bodies cannot be shared: each of their queues stores them");
+        }
+    }
+
+    fn write(&self, route: u64, messages: &Pack, now_ms: i64) -> io::Result<Option<Stored>> {
         let messages: Vec<_> = messages.iter().collect();
         let bodies = messages.iter().map(|message| {
             let (head, body) = message.open();
@@ -131,7 +161,10 @@ impl SharedStore {
             return Ok(None);
         }
         let mut routes = self.routes.lock();
-        let route = routes.used(route);
+        let Some(route) = remember(&mut routes, route) else {
+            return Ok(None);
+        };
+        route.used_ms = now_ms;
         route.bytes = route.bytes.saturating_add(bytes);
         if route.bytes < ROUTE_BYTES_MIN {
             return Ok(None);
@@ -152,16 +185,12 @@ impl SharedStore {
     }
 }
 
-impl Routes {
-    /// Makes room by forgetting the one that was used longest ago.
-    fn used(&mut self, route: u64) -> &mut Route {
-        if self.known.len() >= ROUTES_MAX && !self.known.contains_key(&route) {
-            let oldest = self.known.values().map(|known| known.last_use).min();
-            self.known.retain(|_, known| Some(known.last_use) != oldest);
-        }
-        self.uses += 1;
-        let route = self.known.entry(route).or_default();
-        route.last_use = self.uses;
-        route
+/// Makes room by forgetting the one without a file that was used longest ago. `None` where all have one.
+fn remember(routes: &mut BTreeMap<u64, Route>, route: u64) -> Option<&mut Route> {
+    if routes.len() >= ROUTES_MAX && !routes.contains_key(&route) {
+        let without_file = routes.iter().filter(|(_, known)| known.file.is_none());
+        let oldest = *without_file.min_by_key(|(_, known)| known.used_ms)?.0;
+        routes.remove(&oldest);
     }
+    Some(routes.entry(route).or_default())
 }

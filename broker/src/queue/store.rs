@@ -69,6 +69,8 @@ pub(crate) struct Store {
     /// The log could not be opened: what is only there cannot be read.
     closed: bool,
     next: u64,
+    /// How far the log was synced when it failed.
+    synced_to: Offset,
     /// No message from here on has been handed out, in this life or an earlier one.
     delivered_to: u64,
     /// In memory, and in the log as well.
@@ -98,6 +100,7 @@ impl Store {
             log: None,
             closed: true,
             next: 0,
+            synced_to: Offset(0),
             delivered_to: 0,
             logged: Cache::default(),
             unlogged: Cache::default(),
@@ -345,9 +348,6 @@ impl Store {
         }
         self.unwritten.clear();
         self.settled.clear();
-        if let Some(links) = &mut self.links {
-            links.trim(&self.config.dir, self.live.first().unwrap_or(u64::MAX));
-        }
         self.untrimmed += batches.iter().map(|batch| batch.len() as u64).sum::<u64>();
         if self.untrimmed > SEGMENT_BYTES {
             self.untrimmed = 0;
@@ -357,6 +357,18 @@ impl Store {
             }
         }
         Ok(true)
+    }
+
+    /// Lets go of shared bodies whose settlements are in the log.
+    pub(crate) fn trim_shared(&mut self) {
+        if let Some(links) = self.links.as_mut().filter(|_| self.settled.is_empty()) {
+            links.trim(&self.config.dir, self.live.first().unwrap_or(u64::MAX));
+        }
+    }
+
+    /// Ids of the files of shared bodies that it keeps because more may be written to them.
+    pub(crate) fn open_shared(&self) -> impl Iterator<Item = u64> {
+        self.links.iter().flat_map(|links| links.open())
     }
 
     /// Gives back the room that the largest append needed.

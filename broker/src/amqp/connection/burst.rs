@@ -66,7 +66,10 @@ impl<'a> Burst<'a> {
     /// False: nothing was done about it.
     #[inline]
     fn take(&mut self, channel: &mut Channel, peeked: &Peeked<'a>) -> bool {
-        if channel.queued.must_wait() || matches!(channel.mode, Mode::Transaction(_)) {
+        if channel.queued.must_wait()
+            || matches!(channel.mode, Mode::Transaction(_))
+            || self.session.is_full()
+        {
             return false;
         }
         match peeked {

@@ -15,7 +15,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use machine::metadata::image::{Image, Queue};
-use machine::queue::{Config, Effect, Enqueued, InvalidArgument, Kind, Machine, NEVER, Reason};
+use machine::queue::{
+    Config, Effect, Enqueued, InvalidArgument, Kind, Machine, NEVER, Overflow, Reason,
+};
 use model::BrokerId;
 
 use self::letters::Letters;
@@ -128,7 +130,7 @@ impl Hosted {
                 let cached = !context.links.budget().is_tight();
                 let shared = copies
                     .as_deref()
-                    .and_then(|copies| self.share(copies, &messages, context));
+                    .and_then(|copies| self.share(copies, &messages, now_ms, context));
                 let mut references = shared.unwrap_or_default().iter().copied();
                 for (publish, message) in messages.numbers(first).zip(messages.iter()) {
                     let reference = references.next().flatten();
@@ -225,14 +227,17 @@ impl Hosted {
         &mut self,
         copies: &'a Copies,
         messages: &Pack,
+        now_ms: i64,
         context: &Context,
     ) -> Option<&'a [Option<Reference>]> {
-        if !self.queue.durable || context.links.image().level < shared_store::LEVEL {
+        // One that refuses messages would keep their bodies for those that it takes.
+        let takes_all = self.machine.config().overflow == Overflow::DropHead;
+        if !self.queue.durable || !takes_all || context.links.image().level < shared_store::LEVEL {
             return None;
         }
-        let stored = context.shared.store(copies, messages)?;
+        let stored = context.shared.store(copies, messages, now_ms)?;
         if let Err(error) = self.store.refer_to(stored) {
-            tracing::debug!(queue = %self.queue.name, %error, "a queue stores shared bodies itself");
+            context.shared.give_up(stored, &error);
             return None;
         }
         Some(&stored.references)
@@ -302,11 +307,21 @@ impl Hosted {
         self.machine.configure(now_ms, config, &mut self.effects);
     }
 
-    pub(super) fn next_timer(&self) -> i64 {
+    pub(super) fn next_timer(&self, now_ms: i64) -> i64 {
         let retry = self.outage.as_ref().map_or(NEVER, |o| o.retry_at_ms);
         // Before that nothing can expire, for want of being known.
         let deadline = self.machine.next_deadline_ms().filter(|_| self.restored);
-        deadline.unwrap_or(NEVER).min(retry)
+        // Shared bodies go once their file is closed. At whole periods, so that the timer is seldom set anew.
+        let period_ms = shared_store::IDLE_MS;
+        let look = self
+            .store
+            .open_shared()
+            .next()
+            .map(|_| (now_ms / period_ms + 1) * period_ms);
+        deadline
+            .unwrap_or(NEVER)
+            .min(retry)
+            .min(look.unwrap_or(NEVER))
     }
 
     /// Consumers of that broker leave. True when there were any.
@@ -349,6 +364,7 @@ impl Hosted {
             );
         }
         context.metrics.deleted(&self.labels);
+        context.shared.close(self.store.open_shared());
         if let Err(error) = self.store.delete() {
             tracing::error!(queue = %self.queue.name, %error, "files of a deleted queue remain");
         }

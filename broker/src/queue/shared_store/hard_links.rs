@@ -13,9 +13,9 @@ use super::reference::{file_id, file_name};
 pub(in crate::queue) struct HardLinks {
     /// The last position that refers to each file, by its id.
     last: BTreeMap<u64, u64>,
-    /// Those of them that more may be written to.
-    open: Vec<Weak<BodyFile>>,
-    /// Nothing can go before all below this is settled.
+    /// Those of them that more may be written to, as far as [`Self::trim`] has seen.
+    open: Vec<(u64, Weak<BodyFile>)>,
+    /// The least of `last` among the others: a backlog has many, which are not looked at before that is settled.
     needed_to: u64,
     unsynced: SyncTask,
 }
@@ -48,6 +48,11 @@ impl HardLinks {
         self.last.is_empty()
     }
 
+    /// Ids of those that stay, needed or not.
+    pub(in crate::queue) fn open(&self) -> impl Iterator<Item = u64> {
+        self.open.iter().map(|(id, _)| *id)
+    }
+
     /// Positions up to `last` will refer to that file.
     pub(in crate::queue) fn refer(
         &mut self,
@@ -59,7 +64,7 @@ impl HardLinks {
             // A log has none before its first record.
             std::fs::create_dir_all(dir)?;
             file.link_into(dir)?;
-            self.open.push(Arc::downgrade(file));
+            self.open.push((file.id, Arc::downgrade(file)));
             self.unsynced.dir = Some(dir.to_owned());
         }
         self.last.insert(file.id, last);
@@ -75,12 +80,11 @@ impl HardLinks {
     /// Removes those that nothing from `needed_from` on refers to, nor will.
     pub(in crate::queue) fn trim(&mut self, dir: &Path, needed_from: u64) {
         let before = self.open.len();
-        self.open.retain(|file| file.strong_count() > 0);
+        self.open.retain(|(_, file)| file.strong_count() > 0);
         if self.open.len() == before && needed_from <= self.needed_to {
             return;
         }
-        let open = self.open.iter().filter_map(Weak::upgrade);
-        let open: Vec<u64> = open.map(|file| file.id).collect();
+        let open: Vec<u64> = self.open().collect();
         self.needed_to = u64::MAX;
         self.last.retain(|id, last| {
             if open.contains(id) {

@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
+use std::time::Duration;
 
 use machine::metadata::image::Queue;
+use machine::value::Value;
 
 use super::*;
 use crate::queue::testing::{Broker, Client, message, transient};
@@ -166,7 +168,7 @@ fn after_a_failed_sync_nothing_is_confirmed_by_that_file_and_the_route_gets_anot
     let mut write = || {
         let copies = Copies::among([1, 2].into_iter()).unwrap();
         let pack = Pack::from(&message(&body(1, ROUTE_BYTES_MIN)));
-        let file = shared.store(&copies, &pack).unwrap().file.clone();
+        let file = shared.store(&copies, &pack, 0).unwrap().file.clone();
         links.refer(dir.path(), &file, 0).unwrap();
         (file, links.begin_sync())
     };
@@ -177,4 +179,58 @@ fn after_a_failed_sync_nothing_is_confirmed_by_that_file_and_the_route_gets_anot
     let (third, task) = write();
     assert_ne!(third.id, first.id);
     task.run().unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn drained_queues_let_go_of_a_file_that_gets_no_more() {
+    let broker = Broker::new();
+    let queues = declare(&broker, 2).await;
+    let messages = std::iter::once(message(&body(1, 1_000_000)));
+    assert!(fan_out(&mut broker.client(), &queues, messages).await);
+    for queue in &queues {
+        drain(&broker, queue, 1).await;
+    }
+    let gone = async {
+        // Nobody tells of it.
+        while stored_bytes(&broker) > 100_000 {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), gone)
+        .await
+        .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_queue_that_refuses_messages_keeps_no_file_of_them() {
+    let broker = Broker::new();
+    let mut queues = declare(&broker, 1).await;
+    let full = [
+        ("x-max-length", Value::Int(1)),
+        ("x-overflow", Value::String("reject-publish".to_owned())),
+    ];
+    queues.push(broker.declare("full", true, &full).await);
+    let messages = (0..3).map(|number| message(&body(number, 100_000)));
+    assert!(!fan_out(&mut broker.client(), &queues, messages).await);
+    let own = files(&broker.dir.path().join(format!("queues/{}", queues[1].id)));
+    assert!(own.values().map(|(_, bytes)| bytes).sum::<u64>() < 200_000);
+}
+
+#[test]
+fn routes_beyond_the_bound_get_no_file_until_others_are_idle() {
+    let dir = tempfile::tempdir().unwrap();
+    let shared = SharedStore::open(dir.path().join("shared")).unwrap();
+    let pack = Pack::from(&message(&body(1, ROUTE_BYTES_MIN)));
+    let is_shared = |queue: u64| {
+        let copies = Copies::among([0, queue].into_iter()).unwrap();
+        shared.store(&copies, &pack, 0).is_some()
+    };
+    assert_eq!(
+        (1..100).filter(|queue| is_shared(*queue)).count(),
+        ROUTES_MAX
+    );
+    shared.close_idle(IDLE_MS - 1);
+    assert!(is_shared(1) && !is_shared(99));
+    shared.close_idle(IDLE_MS);
+    assert!(files(dir.path()).is_empty() && is_shared(99));
 }

@@ -6,8 +6,8 @@
 //!
 //! After a failed sync the queue is still in memory, and what the log holds behind its recovery
 //! point is in doubt: the system may show bytes there that never reached the disk. So that part is read
-//! back, cut off and written again; only a sync of the new bytes says that they are safe. What was
-//! confirmed lies before the recovery point, since it is moved before a confirm leaves.
+//! back, cut off and written again; only a sync of the new bytes says that they are safe. Nothing is cut that was
+//! confirmed: the recovery point in the file may lag, so the store remembers how far it had come.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,11 +46,15 @@ impl Store {
         mut restore: impl FnMut(Restored),
     ) -> Result<(), Error> {
         if self.config.dir.exists() {
-            let log = self.open_log()?;
+            let mut log = self.open_log()?;
             let Left {
                 positions,
                 delivered_to,
             } = left_in(&log)?;
+            if positions.max() >= Some(position(log.reader().synced_offset())) {
+                // They may have been confirmed: no sync that fails later is to put them in doubt.
+                log.sync()?;
+            }
             self.next = position(log.end_offset());
             // An older one may end the log of a life that only delivered, and crashed.
             let delivered_to = delivered_to.filter(|_| self.config.opened_after == Shutdown::Clean);
@@ -93,13 +97,18 @@ impl Store {
         now_ms: i64,
         needed: impl Iterator<Item = u64>,
     ) -> Result<(), Error> {
-        self.log = None;
+        if let Some(log) = self.log.take() {
+            self.synced_to = self.synced_to.max(log.reader().synced_offset());
+        }
         self.closed = true;
         self.forget_ahead();
         self.config.opened_after = Shutdown::Unclean;
         if self.config.dir.exists() {
             let mut log = self.open_log()?;
-            let sure = log.reader().synced_offset();
+            let sure = log
+                .reader()
+                .synced_offset()
+                .max(self.synced_to.min(log.end_offset()));
             self.keep_doubtful(&log, position(sure), now_ms, needed)?;
             log.truncate_to(sure)?;
             self.log = Some(log);

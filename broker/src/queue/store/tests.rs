@@ -181,3 +181,28 @@ fn a_backlog_that_is_drained_is_read_before_it_is_asked_for_within_a_bound() {
     }
     assert_eq!(queue.held_bytes(), 0);
 }
+
+#[test]
+fn what_was_synced_is_not_cut_off_though_the_recovery_point_in_the_file_lags() {
+    let dir = tempfile::tempdir().unwrap();
+    let (dir, mut points) = (dir.path().join("q"), Vec::new());
+    let mut queue = store(&dir);
+    for body in ["0", "1"] {
+        put(&mut queue, message(body));
+        queue.append().unwrap();
+        sync(&mut queue).unwrap();
+        points.push(std::fs::read(dir.join("recovery-point")).unwrap());
+    }
+    // As when many logs are synced together.
+    let lag = || std::fs::write(dir.join("recovery-point"), &points[0]).unwrap();
+    for _life in 0..2 {
+        lag();
+        queue.reopen(1, [0, 1].into_iter()).unwrap();
+        // Before anything is written again.
+        drop(queue);
+        lag();
+        let (next, restored) = opened(&dir, Shutdown::Unclean);
+        assert_eq!(restored.len(), 2);
+        queue = next;
+    }
+}

@@ -56,6 +56,7 @@ impl Hosted {
                 None
             }
         };
+        self.store.trim_shared();
         if self.outage.is_none() && self.machine.consumer_count() > 0 && !budget.is_tight() {
             self.store.read_on();
         }
