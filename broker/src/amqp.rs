@@ -11,6 +11,7 @@
 //! ```
 
 mod access;
+mod attempts;
 mod channel;
 mod config;
 mod confirms;
@@ -43,6 +44,7 @@ use crate::peer::Mesh;
 use crate::queue::Queues;
 
 pub use access::Login;
+pub use attempts::{Attempts, Outcomes};
 pub use config::Config;
 pub use direct::{Direct, Got, NewExchange};
 pub use direct_reply::Replies;

@@ -15,6 +15,7 @@
 )]
 
 mod alarm;
+mod attempt;
 mod binding;
 mod body;
 mod channel;
@@ -30,6 +31,7 @@ mod limit;
 mod listener;
 mod listing;
 mod login;
+mod memory;
 mod merge;
 mod message;
 mod metrics;
@@ -40,6 +42,7 @@ mod permission;
 mod policy;
 mod precondition;
 mod process;
+mod protection;
 mod queue;
 mod role;
 mod scope;
@@ -99,9 +102,12 @@ fn routes() -> Router<Api> {
     let api = Router::new()
         .merge(overview::routes())
         .merge(login::routes())
+        .merge(attempt::routes())
         .merge(node::routes())
+        .merge(memory::routes())
         .merge(alarm::routes())
         .merge(vhost::routes())
+        .merge(protection::routes())
         .merge(queue::routes())
         .merge(exchange::routes())
         .merge(binding::routes())

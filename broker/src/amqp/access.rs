@@ -79,8 +79,26 @@ impl Login {
 }
 
 impl Front {
-    /// Whose password that is. A user of the metadata hides the one of the file with its name.
+    /// [`Self::log_in_by`] AMQP.
     pub async fn log_in(&self, user: &str, password: &[u8], from: IpAddr) -> Option<Login> {
+        self.log_in_by("amqp091", user, password, from).await
+    }
+
+    /// Whose password that is. The attempt is counted under `protocol`, which is RabbitMQ's name for it.
+    pub async fn log_in_by(
+        &self,
+        protocol: &'static str,
+        user: &str,
+        password: &[u8],
+        from: IpAddr,
+    ) -> Option<Login> {
+        let login = self.identify(user, password, from).await;
+        self.metrics.attempts.count(protocol, login.is_some());
+        login
+    }
+
+    /// A user of the metadata hides the one of the file with its name.
+    async fn identify(&self, user: &str, password: &[u8], from: IpAddr) -> Option<Login> {
         let users = self.logins.users().await;
         let image = self.metadata.image();
         if let Some(known) = image.users.get(user) {

@@ -4,12 +4,16 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
+use super::Attempts;
+
 /// Cheap to clone: every clone counts into the same cells.
 #[derive(Clone, Debug, Default)]
 pub struct Metrics {
     pub connections: Gauge,
     pub connections_opened: Counter,
     pub logins_refused: Counter,
+    /// With those of the management API. Not registered: they can be set back.
+    pub attempts: Attempts,
     pub channels: Gauge,
     pub channels_opened: Counter,
     pub consumers: Gauge,

@@ -57,7 +57,7 @@ impl FromRequestParts<Api> for Visitor {
         };
         let from = parts.extensions.get::<ConnectInfo<SocketAddr>>();
         let from = from.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
-        let Some(login) = api.front.log_in(&user, &password, from).await else {
+        let Some(login) = api.front.log_in_by("http", &user, &password, from).await else {
             tracing::warn!(%from, %user, "login to the management API refused");
             tokio::time::sleep(WRONG_LOGIN_DELAY).await;
             return Err(Failure::login_refused());

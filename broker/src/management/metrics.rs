@@ -1,10 +1,11 @@
 //! `/metrics` for Prometheus, under the names that RabbitMQ's dashboards and alerts look for: this broker's
-//! figures, and those of the queues that it hosts, summed or one by one. Asks for no login, as RabbitMQ's own
-//! listener for it does not.
+//! figures, and those of the queues and shards that it hosts, summed or one by one. Asks for no login, as
+//! RabbitMQ's own listener for it does not.
 
 mod broker;
 mod exposition;
 mod queue;
+mod shard;
 
 use axum::Router;
 use axum::extract::{Query, State};
@@ -28,6 +29,7 @@ async fn summed(State(api): State<Api>) -> Exposition {
     for metric in FAMILIES.iter().flat_map(|family| family.metrics) {
         exposition.sum(metric, &queues);
     }
+    shard::summed(&api, &mut exposition);
     exposition
 }
 
@@ -39,6 +41,7 @@ async fn by_queue(State(api): State<Api>) -> Exposition {
         exposition.by_queue(metric, &queues);
     }
     exposition.heads(&queues);
+    shard::one_by_one(&api, &mut exposition);
     exposition
 }
 
@@ -58,6 +61,9 @@ async fn detailed(
     }
     if asks("family", HEADS_FAMILY) {
         exposition.heads(&queues);
+    }
+    if asks("family", shard::FAMILY) {
+        shard::one_by_one(&api, &mut exposition);
     }
     exposition.prefix = "rabbitmq_";
     broker::identity(&api, &mut exposition);

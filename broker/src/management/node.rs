@@ -31,6 +31,16 @@ pub(super) fn name(image: &Image, id: BrokerId) -> String {
     format!("millrace-{}@{host}", id.0)
 }
 
+/// The broker of that [`name`].
+///
+/// # Errors
+/// 404 when the cluster has none.
+pub(super) fn named(image: &Image, wanted: &str) -> Result<BrokerId, Failure> {
+    let mut ids = image.brokers.keys().copied();
+    let found = ids.find(|id| name(image, *id) == wanted);
+    found.ok_or_else(Failure::not_found)
+}
+
 /// Does the broker answer?
 pub(super) fn is_up(api: &Api, id: BrokerId) -> bool {
     let mesh = api.survey.mesh();

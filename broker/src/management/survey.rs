@@ -1,7 +1,7 @@
 //! What brokers tell of themselves: the queues that they host, their process, their machine. One question to
 //! each answers for all of its queues.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,8 @@ use tokio::time::Instant;
 
 use super::process;
 use super::totals::Totals;
-use crate::amqp::Metrics;
+use crate::amqp::{Metrics, Outcomes};
+use crate::clock::timeout;
 use crate::peer::{Handler, Mesh, Service};
 use crate::queue::{self, Figures, Queues};
 
@@ -43,6 +44,7 @@ enum Question {
     Queues,
     Queue { vhost: String, queue: String },
     Broker,
+    ForgetAttempts,
 }
 
 /// A broker's process and machine.
@@ -51,6 +53,8 @@ enum Question {
 pub(super) struct NodeStats {
     pub(super) process: process::Figures,
     pub(super) uptime_ms: u64,
+    /// What messages take of its memory.
+    pub(super) message_bytes: u64,
     pub(super) memory_bytes_max: u64,
     pub(super) disk_free_bytes: u64,
     pub(super) disk_free_bytes_min: u64,
@@ -60,6 +64,8 @@ pub(super) struct NodeStats {
     pub(super) connections_opened: u64,
     pub(super) channels: u64,
     pub(super) channels_opened: u64,
+    /// To log in, by protocol.
+    pub(super) attempts: BTreeMap<String, Outcomes>,
 }
 
 /// The queues of the cluster as their hosts see them.
@@ -129,6 +135,16 @@ impl Survey {
         self.ask(&Question::Broker).await.into_iter().collect()
     }
 
+    /// `None` when that broker does not answer.
+    pub(super) async fn node_of(&self, broker: BrokerId) -> Option<NodeStats> {
+        self.ask_one(broker, &Question::Broker).await
+    }
+
+    /// Has a broker count attempts to log in from nothing again. `None` when it does not answer.
+    pub(super) async fn forget_attempts(&self, broker: BrokerId) -> Option<()> {
+        self.ask_one(broker, &Question::ForgetAttempts).await
+    }
+
     /// This broker's own queues.
     pub(super) fn figures(&self) -> Vec<Figures> {
         self.0.figures.figures()
@@ -159,6 +175,17 @@ impl Survey {
         answers.collect()
     }
 
+    async fn ask_one<T: serde::de::DeserializeOwned>(
+        &self,
+        broker: BrokerId,
+        question: &Question,
+    ) -> Option<T> {
+        let question = serde_json::to_vec(question).ok()?.into();
+        let call = self.0.mesh.call(broker, Service::Survey, question);
+        let answer = timeout(ASK_TIMEOUT, call).await.ok()?.ok()?;
+        serde_json::from_slice(&answer).ok()
+    }
+
     /// The queues, from this broker.
     pub(super) fn queues_here(&self) -> &Queues {
         &self.0.queues
@@ -174,6 +201,7 @@ impl Survey {
         NodeStats {
             process: process::figures(),
             uptime_ms: u64::try_from(parts.began.elapsed().as_millis()).unwrap_or(u64::MAX),
+            message_bytes: parts.queues.memory_bytes() as u64,
             memory_bytes_max: parts.queues.memory_bytes_max() as u64,
             disk_free_bytes,
             disk_free_bytes_min: parts.queues.disk_free_bytes_min(),
@@ -185,6 +213,7 @@ impl Survey {
             connections_opened: metrics.connections_opened.get(),
             channels: open(metrics.channels.get()),
             channels_opened: metrics.channels_opened.get(),
+            attempts: metrics.attempts.by_protocol(),
         }
     }
 }
@@ -200,6 +229,10 @@ impl Handler for Survey {
                     serde_json::to_vec(figures.as_slice())
                 }
                 Ok(Question::Broker) => serde_json::to_vec(&survey.node_now()),
+                Ok(Question::ForgetAttempts) => {
+                    survey.0.connections.attempts.forget();
+                    serde_json::to_vec(&())
+                }
                 Err(error) => {
                     tracing::error!(%from, %error, "question of a survey is malformed");
                     return Bytes::new();

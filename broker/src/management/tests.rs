@@ -1,11 +1,14 @@
 //! The API over real HTTP, on a front with real queues and metadata in memory.
 
 mod alarms;
+mod attempts;
 mod connections;
 mod definitions;
+mod memory;
 mod messages;
 mod metrics;
 mod policies;
+mod protection;
 mod topology;
 mod users;
 

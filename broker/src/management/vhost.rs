@@ -17,7 +17,7 @@ use super::merge::merge;
 use super::role::Administrator;
 use super::scope::Scope;
 use super::survey::Hosted;
-use super::{Api, Failure, Visitor, node, permission};
+use super::{Api, Failure, Visitor, node, permission, protection};
 use crate::admin::arguments;
 use crate::amqp::tracking::Which;
 
@@ -65,12 +65,17 @@ pub(super) fn definition(name: &str, vhost: &Vhost) -> Value {
     let told = |name: &str, otherwise: Value| about.get(name).cloned().unwrap_or(otherwise);
     let (description, tags) = (told("description", json!("")), told("tags", json!([])));
     let queues = told("default_queue_type", json!("classic"));
+    let mut metadata =
+        json!({ "description": description, "tags": tags, "default_queue_type": queues });
+    if let Some(mark) = about.get(protection::MARK) {
+        metadata = merge(metadata, json!({ protection::MARK: mark }));
+    }
     json!({
         "name": name,
         "description": description,
         "tags": tags,
         "default_queue_type": queues,
-        "metadata": { "description": description, "tags": tags, "default_queue_type": queues },
+        "metadata": metadata,
         "tracing": told("tracing", json!(false)),
     })
 }
@@ -90,15 +95,24 @@ async fn put(
     Ok(declared)
 }
 
-/// Makes a virtual host, or says of one that is there what its definition says.
+/// Makes a virtual host, or says of one that is there what its definition says. A definition may protect it
+/// from deletion, but lifts no protection.
 pub(super) async fn declare(api: &Api, name: &str, definition: &Body) -> Result<Declared, Failure> {
-    let about = about(definition)?;
+    let mut about = about(definition)?;
     let name = name.to_owned();
     let create = Command::CreateVhost { name: name.clone() };
     let declared = api.submit(create).await?.into();
     let image = api.image();
     let known = image.vhosts.get(&*name).map(|vhost| &vhost.about);
-    if !about.is_empty() && known != Some(&about) {
+    if about.is_empty() {
+        return Ok(declared);
+    }
+    if let Some(mark) = known.and_then(|known| known.get(protection::MARK)) {
+        about
+            .entry(protection::MARK.to_owned())
+            .or_insert_with(|| mark.clone());
+    }
+    if known != Some(&about) {
         api.submit(Command::DescribeVhost { name, about }).await?;
     }
     Ok(declared)
@@ -125,8 +139,10 @@ fn about(definition: &Body) -> Result<Table, Failure> {
             let tags = tags.into_iter().map(Argument::String);
             about.insert("tags".to_owned(), Argument::Array(tags.collect()));
         }
-        if of.flag("tracing")? {
-            about.insert("tracing".to_owned(), Argument::Bool(true));
+        for flag in ["tracing", protection::MARK] {
+            if of.flag(flag)? {
+                about.insert(flag.to_owned(), Argument::Bool(true));
+            }
         }
     }
     Ok(about)
@@ -150,6 +166,7 @@ async fn delete(
     State(api): State<Api>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Failure> {
+    protection::check(&api, &name).await?;
     let delete = Command::DeleteVhost { name: name.clone() };
     api.submit(delete).await?;
     let reason = format!("vhost '{name}' is deleted");

@@ -25,6 +25,7 @@ use super::outbox::Outbox;
 use super::owner::Owners;
 use super::policies::Policies;
 use super::pressure::Pressure;
+use super::progress::Progress;
 use super::protocol::{Op, QueueId, Reply, Request, Response, SessionKey};
 use super::remote::Remote;
 use super::session::Shared;
@@ -245,6 +246,10 @@ impl Links {
 
     pub(crate) fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         self.remote.get()?.shard_leader(shard)
+    }
+
+    pub(super) fn progress(&self) -> Vec<Progress> {
+        self.remote.get().map(Remote::progress).unwrap_or_default()
     }
 
     /// See [`Remote::digest`].

@@ -40,6 +40,7 @@ use super::inflight::{Arrived, Permit};
 use super::links::{Batch, Host, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
+use super::progress::Progress;
 use super::protocol::{Request, Response, SessionKey};
 use super::quorum::command::Batches;
 use crate::clock::{timeout, wall_ms};
@@ -93,6 +94,10 @@ impl Remote {
     pub(crate) fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         let leader = self.0.shards.leader(shard);
         *leader.borrow()
+    }
+
+    pub(crate) fn progress(&self) -> Vec<Progress> {
+        self.0.shards.progress()
     }
 
     /// `dir` is for the bodies of quorum queues. Reads and writes a file there.

@@ -30,6 +30,11 @@ impl Threshold {
 }
 
 impl Queues {
+    /// Bytes of messages in this broker's memory now.
+    pub fn memory_bytes(&self) -> usize {
+        self.links.budget().used_bytes()
+    }
+
     /// Bytes of messages in memory at which publishers wait.
     pub fn memory_bytes_max(&self) -> usize {
         self.links.budget().bytes_max()

@@ -64,3 +64,31 @@ async fn dashboards_find_rabbitmqs_names_summed_and_by_queue() {
         assert!(labels.iter().all(|of| found.contains(of)), "{found}");
     }
 }
+
+#[tokio::test]
+async fn the_shards_that_are_carried_have_rafts_names() {
+    let fixture = Fixture::new().await;
+    let quorum = json!({ "durable": true, "arguments": { "x-queue-type": "quorum" } });
+    fixture.check("PUT /queues/%2F/q", quorum, "201").await;
+    // Once it answers, its shard is carried.
+    let front = &fixture.amqp.front;
+    let queue = front.metadata.image().vhosts["/"].queues["q"].clone();
+    front.queues.stats(&queue).await.unwrap();
+    let shard = front.queues.progress()[0].shard.0;
+    // A group in memory is in its first term for good, and has no log.
+    let detailed = "/metrics/detailed?family=ra_metrics";
+    for (path, name, value) in [
+        ("/metrics/per-object", "raft_term_total", 1),
+        ("/metrics/per-object", "raft_commit_index", 0),
+        (detailed, "detailed_raft_term", 1),
+    ] {
+        let line = format!("rabbitmq_{name}{{shard=\"{shard}\"}} {value}");
+        let text = scrape(&fixture, path).await;
+        assert!(text.lines().any(|of| of == line), "no {line} in {text}");
+    }
+    let summed = scrape(&fixture, "/metrics").await;
+    assert!(
+        summed.contains("\nrabbitmq_raft_log_commit_index 0\n"),
+        "{summed}"
+    );
+}

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::frame::Proposed;
 use crate::queue::links::Links;
 use crate::queue::metrics::Metrics;
+use crate::queue::progress::Progress;
 use crate::queue::protocol::QueueId;
 use crate::queue::protocol::codec::Malformed;
 use crate::queue::quorum::command::Command;
@@ -65,6 +66,14 @@ impl Shards {
             Some(carried) => carried.group.leader(),
             None => watch::channel(None).1,
         }
+    }
+
+    /// Of all that are here.
+    pub(super) fn progress(&self) -> Vec<Progress> {
+        let here = self.0.here.read();
+        let all = here.iter();
+        all.map(|(shard, carried)| Progress::of(*shard, &carried.group))
+            .collect()
     }
 
     /// Follows who leads, whenever this broker carries the shard.
