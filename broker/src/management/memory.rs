@@ -50,7 +50,9 @@ async fn show(
 ) -> Result<Json<Value>, Failure> {
     let broker = node::named(&api.image(), &name)?;
     let stats = api.survey.node_of(broker).await;
-    let memory = stats.as_ref().map_or(json!("not_available"), breakdown);
+    let memory = stats
+        .as_ref()
+        .map_or_else(|| json!("not_available"), breakdown);
     Ok(Json(json!({ "memory": memory })))
 }
 
