@@ -2,10 +2,11 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use machine::value::Table;
-use model::ShardId;
+use model::{BrokerId, ShardId};
 
 use super::*;
 use crate::queue::Config;
+use crate::queue::protocol::Reply;
 use crate::queue::testing::queue_of;
 
 const HOST: BrokerId = BrokerId(2);
