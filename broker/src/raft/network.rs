@@ -30,6 +30,7 @@ use super::types::{TypeConfig, Vote, broker_id, log_id};
 use crate::peer::{self, Mesh, Service};
 use model::BrokerId;
 
+mod commit_notice;
 #[cfg(test)]
 mod tests;
 
@@ -256,7 +257,12 @@ impl RaftNetworkV2<TypeConfig> for Client {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let client: &Self = self;
-        let answers = input
+        // Whoever has changed the metadata waits until its own broker has applied that.
+        let appends = match self.group {
+            GroupId::METADATA => input.left_stream(),
+            _ => commit_notice::coalesced(input).right_stream(),
+        };
+        let answers = appends
             .map(move |append| {
                 let prev = append.prev_log_id;
                 let last = append.entries.last().map(|e| e.log_id).or(prev);

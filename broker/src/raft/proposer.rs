@@ -1,7 +1,7 @@
 //! Turns waiting commands into entries: one entry in flight per group, the next gathers meanwhile.
 //!
 //! An idle group proposes at once. A busy shard rests after a small entry ([`rest`]), which halves the cost of a
-//! command for a little of its delay.
+//! command for a little of its delay. The metadata wait for those whom they have just answered ([`Siblings`]).
 //!
 //! Nothing is proposed that the disk here has no room for, nor while too much waits to be written: the
 //! other members would commit it, and what this one still has to write would grow without bound.
@@ -14,7 +14,7 @@ use openraft::RaftMetrics;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::rt::WatchReceiver;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 
 use super::applier::Applier;
 use super::group::Proposal;
@@ -32,6 +32,9 @@ const ASK_AGAIN: (Duration, Duration) = (Duration::from_millis(20), Duration::fr
 /// An entry of this size is worth its syncs and round trips.
 const WORTH_BYTES: u32 = 16 << 10;
 
+/// How long after an answer of the metadata its receiver is expected to ask for more.
+const SIBLINGS_PATIENCE: Duration = Duration::from_millis(1);
+
 type Reply = oneshot::Sender<Result<Bytes, ProposeError>>;
 
 /// What a proposer stands on.
@@ -43,6 +46,14 @@ pub(super) struct Parts {
     pub(super) config: Arc<Config>,
 }
 
+/// How many commands the next entry is expected to get, and until when. Clients that declare one thing after another
+/// would otherwise fall into ever smaller groups, each with its sync and its new image (PostgreSQL's `commit_siblings`).
+#[derive(Clone, Copy)]
+struct Siblings {
+    count: usize,
+    until: Instant,
+}
+
 pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
     let Parts {
         group,
@@ -52,6 +63,7 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         config,
     } = parts;
     let mut next_at = Instant::now();
+    let mut siblings = None;
     let mut clock_ms = 0;
     // A command that did not fit into the last entry.
     let mut held: Option<Proposal> = None;
@@ -66,7 +78,8 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         if Instant::now() < next_at {
             sleep_until(next_at).await;
         }
-        let (commands, replies) = gather(first, &mut waiting, &mut held, &config);
+        let (commands, replies) =
+            gather(first, &mut waiting, &mut held, siblings.take(), &config).await;
         let bytes = commands.iter().map(Bytes::len).sum();
         next_at = Instant::now() + rest(group, bytes, config.pace);
         if !wal.admits(group).await {
@@ -76,12 +89,16 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         clock_ms = wall_ms().max(clock_ms).max(applier.clock_ms());
         let payload = codec::encode_commands(clock_ms, &commands);
         let outcome = write(&raft, payload).await;
+        siblings = (group == GroupId::METADATA).then(|| Siblings {
+            count: replies.len() + waiting.len(),
+            until: Instant::now() + SIBLINGS_PATIENCE,
+        });
         answer(outcome, replies);
     }
 }
 
 /// How long after an entry of so many bytes the next is proposed. Whoever changes the metadata waits for one change
-/// before it asks for the next: resting would gather nothing.
+/// before it asks for the next: resting would gather nothing more than [`Siblings`] do.
 fn rest(group: GroupId, bytes: usize, pace: Duration) -> Duration {
     if group == GroupId::METADATA {
         return Duration::ZERO;
@@ -90,17 +107,24 @@ fn rest(group: GroupId, bytes: usize, pace: Duration) -> Duration {
     pace * lacking / WORTH_BYTES
 }
 
-fn gather(
+async fn gather(
     first: Proposal,
     waiting: &mut mpsc::Receiver<Proposal>,
     held: &mut Option<Proposal>,
+    siblings: Option<Siblings>,
     config: &Config,
 ) -> (Vec<Bytes>, Vec<Reply>) {
     let mut bytes = first.command.len();
     let mut commands = vec![first.command];
     let mut replies = vec![first.reply];
     while commands.len() < config.entry_commands_max {
-        let Ok(next) = waiting.try_recv() else {
+        let next = match siblings {
+            Some(Siblings { count, until }) if commands.len() < count && Instant::now() < until => {
+                timeout_at(until, waiting.recv()).await.ok().flatten()
+            }
+            _ => waiting.try_recv().ok(),
+        };
+        let Some(next) = next else {
             break;
         };
         bytes += next.command.len();
