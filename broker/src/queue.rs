@@ -88,6 +88,9 @@ pub use session::{
 pub use threshold::Threshold;
 pub use traffic::{Counts, Rates};
 
+/// Between two times that drivers are woken for the metadata alone. Before each request they look by themselves.
+const FOLLOW_REST: Duration = Duration::from_millis(5);
+
 /// Bounds of this module; each is a documented `millrace.queue.*` key of the broker's config.
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -336,15 +339,15 @@ impl Queues {
     }
 }
 
-/// Tells the drivers of every change of the metadata, until the broker goes down.
+/// Wakes the drivers when the metadata have changed, until the broker goes down.
 async fn follow(mut images: watch::Receiver<Arc<Image>>, links: Arc<links::Links>) {
     while images.changed().await.is_ok() {
-        let image = images.borrow_and_update().clone();
         for driver in links.drivers() {
-            if driver.send(classic::Input::Follow(image.clone())).is_err() {
+            if driver.send(classic::Input::Follow).is_err() {
                 return;
             }
         }
+        tokio::time::sleep(FOLLOW_REST).await;
     }
 }
 

@@ -157,6 +157,12 @@ impl Packed {
         (Head::read(&mut envelope).unwrap_or_default(), body)
     }
 
+    /// As [`Head::is_persistent`], without reading the rest.
+    #[inline]
+    pub(crate) fn is_persistent(&self) -> bool {
+        codec::message::is_persistent(self.encoded())
+    }
+
     /// All of it. It keeps no other message in memory.
     pub fn unpack(&self) -> Message {
         let mut encoded = match self.pack.len() {

@@ -258,7 +258,7 @@ impl Hosted {
         match enqueued {
             Enqueued::Accepted => {
                 self.counts.published += 1;
-                let durable = self.queue.durable && message.open().0.is_persistent();
+                let durable = self.queue.durable && message.is_persistent();
                 self.store.put(now_ms, message, durable, cached);
                 if let Some(reference) = reference {
                     self.store.log_reference(position, reference);

@@ -68,5 +68,6 @@ impl Session {
                 },
             );
         }
+        self.packing.queues = queues;
     }
 }

@@ -158,6 +158,12 @@ pub(crate) fn put_message(out: &mut BytesMut, message: &Message) {
 
 // === reading ===
 
+/// Of the message that `input` begins with.
+#[inline]
+pub(crate) fn is_persistent(input: &[u8]) -> bool {
+    input.first().is_some_and(|flags| flags & PERSISTENT != 0)
+}
+
 /// Bytes of the envelope that `input` begins with: [`envelope`] can read them.
 #[inline]
 pub(crate) fn envelope_len(input: &Bytes) -> Result<usize, Malformed> {
