@@ -2,12 +2,13 @@
 its own: what another row has freed would be used again."""
 
 import os
+import statistics
 import subprocess
 import time
 from functools import partial
 
 from meter import resident_mb
-from queues import abench, drain, short_rate
+from queues import abench, drain, short_rates
 from servers import HERE
 
 # Buffers that are not used are given back by then.
@@ -34,11 +35,14 @@ def held(kind: str, server, scale: float) -> dict:
     # Confirmed once the queue is back.
     abench(server, "publish", *queue, "-records", 1)
     found["peak MB of a start after kill -9"] = resident_mb(server.pid(0), "VmHWM")
+    # Before and after: the machine may be another by then.
+    short = partial(short_rates, server, records // 100, "-type", kind, "-queue", "short", "-size", 100)
+    rates = short()
     long = drain(server, records + 1, *queue)
     time.sleep(SETTLE_S)
-    short = short_rate(server, records // 100, "-type", kind, "-queue", "short", "-size", 100)
+    rates += short()
     return {f"Memory, {kind} backlog of {records:,}": found,
-            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / short}}
+            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / statistics.median(rates)}}
 
 
 def connections(server, scale: float) -> dict:

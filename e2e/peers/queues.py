@@ -55,7 +55,7 @@ def quorum(server, scale: float) -> dict:
 
 def copies(server, scale: float) -> dict:
     found, queues = {}, 100
-    for size, records in ((100, int(5_000 * scale)), (10_000, int(500 * scale))):
+    for size, records in ((100, int(5_000 * scale)), (10_000, int(2_000 * scale))):
         before = written_bytes(server.pids())
         r = abench(server, "fanout", "-queue", f"copy{size}", "-queues", queues, "-size", size, "-records", records)
         each = (written_bytes(server.pids()) - before) / records / queues
@@ -76,13 +76,13 @@ def drain(server, records: int, *queue: object) -> float:
     return r["msgs_s"]
 
 
-def short_rate(server, records: int, *queue: object) -> float:
-    """Messages a second out of a new queue that has only so many. It takes but a moment: the median of five."""
+def short_rates(server, records: int, *queue: object) -> list[float]:
+    """Messages a second out of a new queue that has only so many. It takes but a moment: five times."""
     rates = []
     for _ in range(5):
         abench(server, "publish", *queue, "-records", records, "-window", 5000)
         rates.append(drain(server, records, *queue))
-    return statistics.median(rates)
+    return rates
 
 
 def backlog(server, scale: float) -> dict:
@@ -94,10 +94,10 @@ def backlog(server, scale: float) -> dict:
         r = abench(server, "both", "-type", kind, "-queue", f"requeued-{kind}", "-size", 100, "-records", int(100_000 * scale), "-requeue", 10)
         found[f"A5 {kind}, a tenth requeued"] = {"msg/s": r["msgs_s"]}
         queue, records = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100), int(1_000_000 * scale)
-        short = short_rate(server, records // 20, *queue)
+        short = short_rates(server, records // 20, *queue)
         abench(server, "publish", *queue, "-records", records, "-window", 5000)
         long = drain(server, records, *queue)
-        found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": long, "of a short queue's rate": long / short}
+        found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": long, "of a short queue's rate": long / statistics.median(short)}
     return found
 
 

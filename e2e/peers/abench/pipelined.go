@@ -45,6 +45,14 @@ func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) (w
 	return waits
 }
 
+// declare makes a durable queue of the -type, and waits for the answer.
+func (w *wire) declare(queue string) {
+	const durable, longString = 1 << 1, 'S'
+	table := append(be.AppendUint32(append(shortString(nil, "x-queue-type"), longString), uint32(len(*qtype))), *qtype...)
+	arguments := append(shortString([]byte{0, 0}, queue), durable)
+	w.ask(1, queueDeclare, append(be.AppendUint32(arguments, uint32(len(table))), table...))
+}
+
 // subscribe begins to consume from the queues, with -prefetch for each.
 func (w *wire) subscribe(queues ...string) *wire {
 	const noWait = 1 << 3

@@ -100,10 +100,10 @@ func doDeclare(context.Context) {
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
-			c, ch := chanOn(part)
-			defer c.Close()
+			w := dialWire(part)
+			defer w.close()
 			for i := part; i < *queues; i += 8 {
-				die(declare(ch, qn(i)))
+				w.declare(qn(i))
 			}
 		}()
 	}

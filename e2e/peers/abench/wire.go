@@ -18,6 +18,7 @@ const (
 	connectionTune, connectionTuneOk   = 10<<16 | 30, 10<<16 | 31
 	connectionOpen, connectionClose    = 10<<16 | 40, 10<<16 | 50
 	channelOpen, channelClose          = 20<<16 | 10, 20<<16 | 40
+	queueDeclare                       = 50<<16 | 10
 	basicQos, basicConsume             = 60<<16 | 10, 60<<16 | 20
 	basicPublish, basicDeliver         = 60<<16 | 40, 60<<16 | 60
 	basicAck, basicReject              = 60<<16 | 80, 60<<16 | 90
