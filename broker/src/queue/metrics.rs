@@ -75,6 +75,7 @@ pub struct Metrics {
     dead_lettered: Family<DeathLabels, Counter>,
     dropped: Family<DeathLabels, Counter>,
     memory_bytes: Gauge,
+    source_lag: Family<Labels, Gauge>,
     /// By kind of the queue.
     classic: Arc<Mutex<TimeInQueue>>,
     quorum: Arc<Mutex<TimeInQueue>>,
@@ -134,6 +135,11 @@ impl Metrics {
             "Bodies in memory over all queues of this broker, as counted against millrace.queue.memory.bytes",
             m.memory_bytes.clone(),
         );
+        registry.register(
+            metric::QUEUE_SOURCE_LAG,
+            "Records of its topic that have not come into a queue yet",
+            m.source_lag.clone(),
+        );
         registry.register_collector(Box::new(Depths(metrics.clone())));
         registry.register_collector(Box::new(Ages(metrics.clone())));
         metrics
@@ -142,6 +148,14 @@ impl Metrics {
     pub(crate) fn set_memory(&self, bytes: usize) {
         self.memory_bytes
             .set(i64::try_from(bytes).unwrap_or(i64::MAX));
+    }
+
+    /// `None`: it is not known here, or no more.
+    pub(crate) fn set_source_lag(&self, labels: &Labels, records: Option<i64>) {
+        match records {
+            Some(records) => drop(self.source_lag.get_or_create(labels).set(records)),
+            None => drop(self.source_lag.remove(labels)),
+        }
     }
 
     /// All queues that this broker hosts now.

@@ -11,6 +11,7 @@
 //! A shard carries out what its *level* holds: that of the metadata, which its leader tells it by a command, so
 //! that all members change their ways at the same entry.
 
+mod ahead;
 mod batch;
 mod bodies;
 mod body_log;
@@ -29,6 +30,7 @@ pub(crate) mod retention;
 mod room;
 mod snapshot;
 pub(crate) mod source;
+mod source_lag;
 #[cfg(test)]
 mod tests;
 
@@ -43,8 +45,9 @@ use machine::metadata::image::Queue;
 use machine::queue::{Kind, Machine, NEVER};
 use model::{BrokerId, ShardId};
 
+use self::ahead::Ahead;
 use self::bodies::Bodies;
-use self::body_log::{Ahead, BodyLog, Shelving};
+use self::body_log::{BodyLog, Shelving};
 use self::command::Command;
 use self::keeper::Outlook;
 use self::letters::Letters;

@@ -4,7 +4,6 @@
 //! still needed and not here yet, each body once, and holds no bodies itself. A position is an offset. Files go
 //! from the head when no message there is needed any more.
 
-use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 
 use crate::queue::cache::Cache;
 use crate::queue::pack::Packed;
-use crate::queue::store::read_ahead::{Extent, ReadAhead};
+use crate::queue::store::read_ahead::Extent;
 use crate::queue::store::record::{self, Batches, Unwritten};
 use crate::queue::store::{offset, position};
 
@@ -23,8 +22,6 @@ const SEGMENT_BYTES: u64 = 64 << 20;
 const INDEX_BYTES_MAX: usize = 256 << 10;
 /// Bytes of bodies that are written at once.
 const APPEND_BYTES: usize = 4 << 20;
-/// Reads whose messages wait to be asked for: of queues that are drained beside each other.
-const RUNS_MAX: usize = 16;
 
 pub(super) struct BodyLog {
     dir: PathBuf,
@@ -151,7 +148,7 @@ impl BodyLog {
     }
 
     /// Messages from `from` on, as far as one read brings them.
-    fn read(&self, from: u64, extent: Extent) -> io::Result<Cache> {
+    pub(super) fn read(&self, from: u64, extent: Extent) -> io::Result<Cache> {
         let reader = self.reader.read().clone();
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
         let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
@@ -217,37 +214,7 @@ impl BodyLog {
     }
 }
 
-/// Bodies that were read ahead, of the queues that are served.
-#[derive(Default)]
-pub(super) struct Ahead {
-    runs: VecDeque<Cache>,
-    read_ahead: ReadAhead,
-}
-
-impl Ahead {
-    /// The message at a position that the shard still has.
-    pub(super) fn take(&mut self, log: &BodyLog, position: u64) -> io::Result<Packed> {
-        let known = self.runs.iter_mut().find_map(|run| run.take(position));
-        if let Some(message) = known {
-            self.read_ahead.hit();
-            self.runs.retain(|run| !run.is_empty());
-            return Ok(message);
-        }
-        let mut run = log.read(position, self.read_ahead.miss())?;
-        let message = run.take(position).ok_or_else(|| lost(position))?;
-        if self.runs.len() >= RUNS_MAX {
-            self.runs.pop_front();
-        }
-        self.runs.push_back(run);
-        Ok(message)
-    }
-
-    pub(super) fn clear(&mut self) {
-        self.runs.clear();
-    }
-}
-
-fn lost(position: u64) -> io::Error {
+pub(super) fn lost(position: u64) -> io::Error {
     let what = format!("no body is at {position}");
     io::Error::new(io::ErrorKind::InvalidData, what)
 }

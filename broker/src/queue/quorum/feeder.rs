@@ -6,7 +6,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::try_join_all;
+use futures::FutureExt;
+use futures::future::{join, try_join_all};
 use machine::metadata::image::{Image, Queue};
 use machine::metadata::topology::retention;
 use machine::routing::filter::Filter;
@@ -19,9 +20,11 @@ use super::command::Command;
 use super::keeper::Outlook;
 use super::room::Room;
 use super::source::{Fed, Feed, Level, Part, topic_of};
+use super::source_lag;
 use crate::leaders::{Gone, Leaders};
 use crate::queue::links::Links;
 use crate::queue::message::Message;
+use crate::queue::metrics::Metrics;
 use crate::queue::protocol::QueueId;
 use crate::queue::stream::{Reader, Start, first, message};
 use crate::raft::{Group, ProposeError};
@@ -42,7 +45,7 @@ impl Drop for Feeding {
 }
 
 /// Feeds the queues of a shard while this broker leads it, until the broker goes down.
-pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>) {
+pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, metrics: Metrics) {
     let mut levels = outlook.fed.subscribe();
     let mut feeding: BTreeMap<QueueId, Feeding> = BTreeMap::new();
     loop {
@@ -57,7 +60,9 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>) 
                         group: group.clone(),
                         links: links.clone(),
                     };
-                    Feeding(tokio::spawn(feeder.run()))
+                    let levels = outlook.fed.subscribe();
+                    let lag = source_lag::watch(*queue, levels, links.clone(), metrics.clone());
+                    Feeding(tokio::spawn(join(feeder.run(), lag).map(drop)))
                 });
             }
         }

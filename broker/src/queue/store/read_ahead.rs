@@ -34,9 +34,14 @@ impl ReadAhead {
         self.hits += 1;
     }
 
-    /// What to read before it is asked for, if what was read last has been of much use.
+    /// Whether so much of what was read last was asked for that a backlog seems to be drained.
+    pub(in crate::queue) fn is_of_much_use(&self) -> bool {
+        self.hits * BYTES_EACH >= BYTES_MAX
+    }
+
+    /// What to read before it is asked for, if anything.
     pub(in crate::queue) fn more(&mut self) -> Option<Extent> {
-        (self.hits * BYTES_EACH >= BYTES_MAX).then(|| self.miss())
+        self.is_of_much_use().then(|| self.miss())
     }
 
     /// What to read now.

@@ -62,17 +62,69 @@ fn ack(delivery_tag: u64) -> basic::Ack {
 
 /// Asks the admin API; the answer is its status line.
 pub(super) async fn post(cluster: &Cluster, path: &str, body: &str) -> String {
+    let answer = ask_admin(cluster, "POST", path, body).await;
+    answer.lines().next().unwrap().to_owned()
+}
+
+async fn ask_admin(cluster: &Cluster, method: &str, path: &str, body: &str) -> String {
     let address = cluster.address(0, Listener::Admin);
     let mut stream = TcpStream::connect(&address).await.unwrap();
     let length = body.len();
     let request = format!(
-        "POST {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
+        "{method} {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n{body}"
     );
     stream.write_all(request.as_bytes()).await.unwrap();
     let mut answer = String::new();
     let read = timeout(LONG, stream.read_to_string(&mut answer)).await;
     read.unwrap().unwrap();
-    answer.lines().next().unwrap().to_owned()
+    answer
+}
+
+/// Scrapes until the queue `work` is said to lag by so many records, or nothing is said of it.
+async fn await_lag(cluster: &Cluster, wanted: Option<&str>) {
+    let series = r#"millrace_queue_source_lag{vhost="/",queue="work"} "#;
+    let mut scrapes = tokio::time::interval(std::time::Duration::from_millis(50));
+    let began = scrapes.tick().await;
+    loop {
+        let metrics = ask_admin(cluster, "GET", "/metrics", "").await;
+        let lag = metrics.lines().find_map(|line| line.strip_prefix(series));
+        if lag == wanted {
+            return;
+        }
+        assert!(
+            scrapes.tick().await < began + LONG,
+            "{lag:?}, not {wanted:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn what_has_not_come_into_a_queue_yet_is_its_lag() {
+    let cluster = Cluster::start_with(1, &[], &[GUEST]).await;
+    kafka::create(&cluster, "orders", 1, 1, &[]).await;
+    let mut producer = kafka::client::Client::connect(&cluster, 0).await;
+    producer.produce("orders", kafka::batch(&["a", "b"])).await;
+    let mut setup = connect(&cluster, 0).await;
+    let mut work = fed("work", "orders", "first");
+    work.arguments
+        .0
+        .push(("x-max-length".into(), Value::I32(2)));
+    setup.ask(work).await;
+    await_lag(&cluster, Some("0")).await;
+
+    // The queue is full, and does not move.
+    let more = kafka::batch(&["c", "d", "e"]);
+    producer.produce("orders", more).await;
+    await_lag(&cluster, Some("3")).await;
+    let _worker = worker(&cluster, 0, "work", 10).await;
+    await_lag(&cluster, Some("0")).await;
+
+    let delete = queue::Delete {
+        queue: "work".into(),
+        ..queue::Delete::default()
+    };
+    setup.ask(delete).await;
+    await_lag(&cluster, None).await;
 }
 
 #[tokio::test]

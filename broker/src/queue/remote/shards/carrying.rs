@@ -127,7 +127,13 @@ impl Carrier {
         };
         for task in [
             keeper.run(self.images.clone(), self.mesh.alive()).boxed(),
-            feeder::run(outlook.clone(), group.clone(), links.clone()).boxed(),
+            feeder::run(
+                outlook.clone(),
+                group.clone(),
+                links.clone(),
+                shards.metrics.clone(),
+            )
+            .boxed(),
             relief::run(outlook.clone(), group.clone(), links.clone()).boxed(),
             membership.run(self.images.clone()).boxed(),
             announce(shard, group.leader(), links.clone(), self.mesh.clone()).boxed(),
