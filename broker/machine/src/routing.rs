@@ -66,13 +66,18 @@ pub fn route(
 pub struct Cache {
     vhost: Option<Arc<Vhost>>,
     routes: BTreeMap<Box<str>, BTreeMap<Box<str>, Arc<Routed>>>,
-    len: usize,
+    /// Routes that it was given since it was last emptied, kept or not.
+    given: usize,
     /// Of that virtual host, once something was not routed by bindings.
     policies: Option<Matcher>,
 }
 
-/// Entries of one [`Cache`]; a full one is emptied, since keys that no longer come must not stay.
+/// Entries of one [`Cache`].
 pub const CACHE_ENTRIES_MAX: usize = 4_096;
+
+/// After so many new routes it is emptied, since keys that no longer come must not stay. Not as soon as it is full:
+/// where no key comes twice, to keep and drop them all costs as much as to find them.
+const CACHE_GIVEN_MAX: usize = 8 * CACHE_ENTRIES_MAX;
 
 impl Cache {
     pub fn route(
@@ -124,17 +129,19 @@ impl Cache {
     }
 
     fn remember(&mut self, exchange: &str, key: &str, routed: Arc<Routed>) {
-        if self.len >= CACHE_ENTRIES_MAX {
+        if self.given >= CACHE_GIVEN_MAX {
             self.forget();
         }
-        let keys = self.routes.entry(exchange.into()).or_default();
-        keys.insert(key.into(), routed);
-        self.len += 1;
+        if self.given < CACHE_ENTRIES_MAX {
+            let keys = self.routes.entry(exchange.into()).or_default();
+            keys.insert(key.into(), routed);
+        }
+        self.given += 1;
     }
 
     fn forget(&mut self) {
         self.routes.clear();
-        self.len = 0;
+        self.given = 0;
     }
 }
 

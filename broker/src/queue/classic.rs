@@ -46,8 +46,8 @@ const BUSY_MAX: usize = 4;
 /// What a driver is told.
 pub(crate) enum Input {
     Batch(Batch),
-    /// The metadata have changed.
-    Follow,
+    /// The metadata changed.
+    Follow(Arc<Image>),
     /// A broker is gone: its consumers leave.
     Gone(BrokerId),
     /// A sync failed: these publishes are not safe, and the queue's log is poisoned.
@@ -151,14 +151,12 @@ impl Driver {
             let inputs = first.into_iter().chain(inbox.try_iter());
             let mut bytes = 0;
             for input in inputs.take(BATCHES_MAX) {
-                // Whoever has sent it may know of a change of which the driver is not told yet.
-                self.follow(&self.context.links.image());
                 match input {
                     Input::Batch(batch) => {
                         bytes += batch.permit.bytes();
                         self.take(batch, now_ms);
                     }
-                    Input::Follow => {}
+                    Input::Follow(image) => self.follow(&image),
                     Input::Gone(broker) => self.gone(broker, now_ms),
                     Input::NotSynced {
                         queue,
@@ -191,9 +189,14 @@ impl Driver {
         let session = batch.session;
         let mut requests = batch.requests.into_iter().peekable();
         while let Some(id) = requests.peek().map(|request| request.queue) {
+            if !self.queues.contains_key(&id) {
+                // Declared a moment ago: the newest image has it, but for requests of a broker whose
+                // image is further than the one here.
+                let image = self.context.links.image();
+                self.follow(&image);
+            }
             let run = std::iter::from_fn(|| requests.next_if(|request| request.queue == id));
             let Some(queue) = self.queues.get_mut(&id) else {
-                // Or it is asked by a broker whose image is further than the one here.
                 let deleted = self.image.has_declared(id);
                 for request in run {
                     host::missing(session, &request.op, deleted, &mut self.outbox);
@@ -211,7 +214,7 @@ impl Driver {
 
     /// Brings the queues in line with the image.
     fn follow(&mut self, image: &Arc<Image>) {
-        if image.index < self.image.index || Arc::ptr_eq(image, &self.image) {
+        if image.index < self.image.index {
             return;
         }
         let before = std::mem::replace(&mut self.image, image.clone());

@@ -317,13 +317,15 @@ fn cache_forgets_when_the_virtual_host_changes() {
 fn cache_is_bounded() {
     let mut cache = Cache::default();
     let vhost = vhost("exchange x direct");
-    for key in 0..3 * CACHE_ENTRIES_MAX {
+    for key in 0..=CACHE_GIVEN_MAX {
         let key = key.to_string();
         publish(&[&key], &Table::new(), |publish| {
             cache.route(&vhost, "x", publish).unwrap()
         });
-        assert!(cache.len <= CACHE_ENTRIES_MAX);
+        assert!(cache.routes["x"].len() <= CACHE_ENTRIES_MAX);
     }
+    let knows = |key: usize| cache.known(&vhost, "x", &key.to_string()).is_some();
+    assert!(!knows(0) && knows(CACHE_GIVEN_MAX), "old keys make room");
 }
 
 #[test]
