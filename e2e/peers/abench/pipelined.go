@@ -45,7 +45,7 @@ func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) (w
 	return waits
 }
 
-// declare makes a durable queue of the -type, and waits for the answer.
+// declare makes a durable queue of the -type, and waits for the answer. It asks for no place of a leader.
 func (w *wire) declare(queue string) {
 	const durable, longString = 1 << 1, 'S'
 	table := append(be.AppendUint32(append(shortString(nil, "x-queue-type"), longString), uint32(len(*qtype))), *qtype...)
