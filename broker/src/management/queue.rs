@@ -3,6 +3,7 @@
 mod stream;
 mod view;
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Json, Router};
+use futures::future::join_all;
 use machine::metadata::image::{Queue, Vhost};
 use machine::policy::Matcher;
 use serde_json::{Value, json};
@@ -22,6 +24,7 @@ use super::listing::Listing;
 use super::merge::merge;
 use super::precondition::Preconditions;
 use super::scope::Scope;
+use super::survey::Hosted;
 use super::totals::Totals;
 use super::{Api, Failure, Visitor, consumer};
 use crate::amqp::Direct;
@@ -31,6 +34,9 @@ pub(super) use view::definition;
 
 /// Time for a queue's host to say what is in it.
 const STATS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Queues without figures that one listing asks. More are those of a broker that starts: they are down until it is through.
+const BEGINNING_MAX: usize = 256;
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -52,6 +58,8 @@ async fn list(
     let streams = queues.filter(|queue| stream::is_one(queue)).cloned();
     let streams = stream::stats(&api, streams.collect());
     let (hosted, streams) = tokio::join!(api.survey.queues(), streams);
+    let unhosted = beginning(&api, &scope, &hosted).await.chain(streams);
+    let unhosted: HashMap<u64, Stats> = unhosted.collect();
     let mut shown = Vec::new();
     for (_, vhost) in scope.vhosts() {
         let policies = Matcher::new(vhost);
@@ -62,12 +70,27 @@ async fn list(
                     totals: figures.into(),
                     oldest: Some(figures.oldest),
                 }),
-                None => streams.get(&queue.id).map(|stats| Contents::from(*stats)),
+                None => unhosted.get(&queue.id).map(|stats| Contents::from(*stats)),
             };
             shown.push(view::of(&api, &scope.image, queue, &policies, contents));
         }
     }
     listing.of(shown)
+}
+
+/// By id, what is in queues of which their homes have no figures yet: to be asked makes them begin.
+async fn beginning(
+    api: &Api,
+    scope: &Scope,
+    hosted: &Hosted,
+) -> impl Iterator<Item = (u64, Stats)> + use<> {
+    let queues = scope.vhosts().flat_map(|(_, vhost)| vhost.queues.values());
+    let queues = queues.filter(|queue| hosted.is_about_to_begin(queue));
+    let queues: Vec<Arc<Queue>> = queues.take(BEGINNING_MAX).cloned().collect();
+    let asked = queues
+        .into_iter()
+        .map(|queue| async move { Some((queue.id, stats(api, &queue).await?)) });
+    join_all(asked).await.into_iter().flatten()
 }
 
 async fn show(

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use machine::metadata::image::{Queue, Vhost};
+use machine::metadata::image::{Queue, QueueKind, Vhost};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -70,12 +70,21 @@ pub(super) struct NodeStats {
 
 /// The queues of the cluster as their hosts see them.
 #[derive(Default)]
-pub(super) struct Hosted(HashMap<(String, String), (BrokerId, Figures)>);
+pub(super) struct Hosted {
+    figures: HashMap<(String, String), (BrokerId, Figures)>,
+    answered: Vec<BrokerId>,
+}
 
 impl Hosted {
     pub(super) fn get(&self, queue: &Queue) -> Option<&(BrokerId, Figures)> {
         let key = (queue.vhost.to_string(), queue.name.to_string());
-        self.0.get(&key)
+        self.figures.get(&key)
+    }
+
+    /// Whether its home has answered, but not for it: it is a moment old, or still being read from the disk.
+    pub(super) fn is_about_to_begin(&self, queue: &Queue) -> bool {
+        matches!(queue.kind, QueueKind::Classic { home } if self.answered.contains(&home))
+            && self.get(queue).is_none()
     }
 
     /// Of all queues of a virtual host.
@@ -125,7 +134,8 @@ impl Survey {
                 let key = (of.vhost.clone(), of.queue.clone());
                 (key, (broker, of))
             });
-            hosted.0.extend(figures);
+            hosted.figures.extend(figures);
+            hosted.answered.push(broker);
         }
         hosted
     }

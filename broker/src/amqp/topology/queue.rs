@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use amqp_wire::method::queue as method;
 use machine::access::Action;
-use machine::metadata::command::{Command, Refusal};
+use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, deletion, equivalence};
 use machine::value::{Table, Value};
@@ -45,13 +45,16 @@ pub(in crate::amqp) async fn declare(
     if direct_reply::is_pseudo(&name) {
         return declare_pseudo(client, name).await;
     }
-    let queue = if declare.passive {
+    let (queue, is_new) = if declare.passive {
         client.may_see(Resource::Queue(&name))?;
-        client.queue(&name)?
+        (client.queue(&name)?, false)
     } else {
         declare_active(client, name, declare).await?
     };
-    let stats = if declare.no_wait {
+    // Another broker is asked all the same: once it has answered it knows the queue, and takes what is published.
+    let home = client.front.metadata.this_broker();
+    let is_empty = is_new && queue.kind == QueueKind::Classic { home };
+    let stats = if declare.no_wait || is_empty {
         Stats::default()
     } else {
         counts(hosts, &queue).await?
@@ -94,11 +97,12 @@ async fn counts(hosts: &Caller, queue: &Arc<Queue>) -> Result<Stats, Error> {
     }
 }
 
+/// The queue, and whether this is known to have made it.
 async fn declare_active(
     client: &Client,
     name: String,
     declare: &method::Declare,
-) -> Result<Arc<Queue>, Error> {
+) -> Result<(Arc<Queue>, bool), Error> {
     if !name.is_empty() {
         client.may(Action::Configure, Resource::Queue(&name))?;
     }
@@ -139,12 +143,13 @@ async fn declare_active(
     if let Some(existing) = &existing
         && (stream || !stranded::gives_way(client, existing))
     {
-        return same(client, &asked, quorum, existing);
+        return Ok((same(client, &asked, quorum, existing)?, false));
     }
     check_topics(client, &asked.arguments)?;
     if stream {
         check_replicated(client, &asked, "rabbit_stream_queue")?;
-        return stream::declare(client, &name, Table::clone(&asked.arguments)).await;
+        let stream = stream::declare(client, &name, Table::clone(&asked.arguments));
+        return Ok((stream.await?, false));
     }
     arguments::check_queue(&client.vhost, &name, quorum, &asked.arguments)?;
     if quorum {
@@ -182,7 +187,7 @@ async fn declare_active(
     let reply = client.submit(command).await?;
     let queue = client.queue(&name)?;
     group_size::report(&client.front.metadata.image(), &queue, &reply);
-    Ok(queue)
+    Ok((queue, matches!(reply, Reply::Declared { created: true })))
 }
 
 /// With the `default_queue_type` of the virtual host, where the client names none and the queue can have it. One that
