@@ -88,7 +88,7 @@ pub use session::{
 pub use threshold::Threshold;
 pub use traffic::{Counts, Rates};
 
-/// Between two times that drivers are woken for the metadata alone. Before each request they look by themselves.
+/// Between two times that drivers are woken for the metadata alone. They are told before each batch too.
 const FOLLOW_REST: Duration = Duration::from_millis(5);
 
 /// Bounds of this module; each is a documented `millrace.queue.*` key of the broker's config.
@@ -339,11 +339,11 @@ impl Queues {
     }
 }
 
-/// Wakes the drivers when the metadata have changed, until the broker goes down.
+/// Tells the drivers of changes of the metadata, until the broker goes down.
 async fn follow(mut images: watch::Receiver<Arc<Image>>, links: Arc<links::Links>) {
     while images.changed().await.is_ok() {
-        for driver in links.drivers() {
-            if driver.send(classic::Input::Follow).is_err() {
+        for driver in 0..links.drivers().len() {
+            if !links.tell_image(driver) {
                 return;
             }
         }

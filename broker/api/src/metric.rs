@@ -58,8 +58,9 @@ pub const QUEUE_TIME_SECONDS: &str = "millrace_queue_time_seconds";
 pub const QUEUE_PARKED: &str = "millrace_queue_parked";
 /// Gauge, keys of those messages. Labels `vhost`, `queue`.
 pub const QUEUE_PARKED_KEYS: &str = "millrace_queue_parked_keys";
-/// Gauge, records of its topic that have not come into a queue with `x-source-topic` yet, also those that its filter
-/// will keep out; about a second old. Labels `vhost`, `queue`.
+/// Gauge, records of its topic that have not come into a queue with `x-source-topic` yet. As a group's lag it counts
+/// offsets: also those that are compacted away, or that its filter will keep out. A second old, ten after retention;
+/// absent while a partition has no leader. Labels `vhost`, `queue`.
 pub const QUEUE_SOURCE_LAG: &str = "millrace_queue_source_lag";
 
 /// Gauge, bytes of the file system that holds `log.dirs`.

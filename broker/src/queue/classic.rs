@@ -34,7 +34,7 @@ use super::sync::{Syncer, Unsynced};
 
 /// Inputs handled before the queues are written and sessions answered.
 const BATCHES_MAX: usize = 1_024;
-/// The same in bytes of messages, which count nowhere between being taken and being written.
+/// Bytes of messages handled before that: they count nowhere between being taken and being written.
 const TURN_BYTES_MAX: usize = 8 << 20;
 
 /// Bytes of bodies that leave the caches at one wake-up while memory is tight.

@@ -67,6 +67,8 @@ pub(crate) struct Links {
     metadata: Option<metadata::Handle>,
     runtime: Option<runtime::Handle>,
     drivers: OnceLock<Vec<Sender<Input>>>,
+    /// Index of the newest image that each has in its inbox, or has had.
+    told: Vec<AtomicU64>,
     remote: OnceLock<Remote>,
     streams: SetOnce<Streams>,
     sessions: RwLock<HashMap<u64, Weak<Shared>>>,
@@ -88,6 +90,7 @@ impl Links {
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
+            told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
             config,
             metadata,
             runtime: runtime::Handle::try_current().ok(),
@@ -272,16 +275,35 @@ impl Links {
         usize::try_from(queue % drivers).unwrap_or(0)
     }
 
+    /// Sends a driver the image as it is now, unless it has that. So a batch meets the policies that its sender may
+    /// know of, and no deletion that came after it. False: the driver has ended.
+    pub(super) fn tell_image(&self, driver: usize) -> bool {
+        let (Some(inbox), Some(told)) = (self.drivers().get(driver), self.told.get(driver)) else {
+            return false;
+        };
+        let image = self.image();
+        let index = image.index;
+        if told.load(Ordering::Acquire) >= index {
+            return true;
+        }
+        let is_sent = inbox.send(Input::Follow(image)).is_ok();
+        // Only now: another sender had rather tell it again than overtake it.
+        told.fetch_max(index, Ordering::AcqRel);
+        is_sent
+    }
+
     /// Hands a batch to its host. Never blocks: what is under way is bounded by who sends it.
     pub(crate) fn send(&self, host: Host, batch: Batch) {
         let refused = match host {
-            Host::Driver(index) => match self.drivers().get(index) {
-                Some(driver) => match driver.send(Input::Batch(batch)) {
-                    Err(SendError(Input::Batch(batch))) => Some(batch),
-                    _ => None,
-                },
-                None => Some(batch),
-            },
+            Host::Driver(index) => {
+                match self.drivers().get(index).filter(|_| self.tell_image(index)) {
+                    Some(driver) => match driver.send(Input::Batch(batch)) {
+                        Err(SendError(Input::Batch(batch))) => Some(batch),
+                        _ => None,
+                    },
+                    None => Some(batch),
+                }
+            }
             Host::Topic(topic) => match self.streams.get() {
                 Some(streams) => {
                     streams.take(topic, batch);

@@ -87,7 +87,7 @@ pub struct Status {
 pub(super) struct Proposal {
     pub(super) command: Bytes,
     pub(super) reply: oneshot::Sender<Result<Bytes, ProposeError>>,
-    _room: OwnedSemaphorePermit,
+    pub(super) _room: OwnedSemaphorePermit,
 }
 
 // === impl Queue ===

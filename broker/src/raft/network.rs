@@ -257,7 +257,8 @@ impl RaftNetworkV2<TypeConfig> for Client {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let client: &Self = self;
-        // Whoever has changed the metadata waits until its own broker has applied that.
+        // Whoever has changed the metadata waits until its own broker has applied that, so their commits are
+        // told at once.
         let appends = match self.group {
             GroupId::METADATA => input.left_stream(),
             _ => commit_notice::coalesced(input).right_stream(),

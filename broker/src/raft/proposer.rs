@@ -205,8 +205,42 @@ fn answer(outcome: Result<Replies, ProposeError>, replies: Vec<Reply>) {
 }
 
 #[cfg(test)]
+#[allow(clippy::unwrap_used)]
 mod tests {
+    use futures::FutureExt;
+    use tokio::sync::Semaphore;
+
     use super::*;
+
+    fn proposal() -> Proposal {
+        Proposal {
+            command: Bytes::new(),
+            reply: oneshot::channel().0,
+            _room: Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap(),
+        }
+    }
+
+    /// How many commands an entry gets for which so many are expected.
+    async fn gathered(waiting: &mut mpsc::Receiver<Proposal>, count: usize) -> usize {
+        let until = Instant::now() + SIBLINGS_PATIENCE;
+        let (siblings, config) = (Some(Siblings { count, until }), Config::default());
+        let (commands, _) = gather(proposal(), waiting, &mut None, siblings, &config).await;
+        commands.len()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_entry_waits_for_its_siblings_but_not_for_long() {
+        let (to, mut waiting) = mpsc::channel(8);
+        assert_eq!(gathered(&mut waiting, 1).now_or_never(), Some(1), "alone");
+        assert_eq!(gathered(&mut waiting, 3).await, 1, "nobody comes");
+
+        let mut entry = Box::pin(gathered(&mut waiting, 2));
+        assert_eq!((&mut entry).now_or_never(), None);
+        for _ in 0..2 {
+            assert!(to.try_send(proposal()).is_ok());
+        }
+        assert_eq!(entry.now_or_never(), Some(3));
+    }
 
     #[test]
     fn a_shard_rests_the_less_the_more_it_has_carried_and_the_metadata_never() {

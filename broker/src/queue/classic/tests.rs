@@ -536,3 +536,16 @@ async fn a_really_full_disk_refuses_and_takes_again_when_there_is_room() {
         broker = broker.restart();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_publish_meets_the_policy_that_was_set_just_before_it() {
+    let broker = Broker::new();
+    let queue = broker.declare("q", true, &[]).await;
+    let mut client = broker.client();
+    for (length, is_taken) in [(0, false), (100, true)].into_iter().cycle().take(20) {
+        let overflow = Value::String("reject-publish".to_owned());
+        let policy = [("max-length", Value::Int(length)), ("overflow", overflow)];
+        broker.set_policy("q", &policy).await;
+        assert_eq!(client.put(&queue, transient("a")).await, is_taken);
+    }
+}

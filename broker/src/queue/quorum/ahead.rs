@@ -11,21 +11,29 @@ use std::sync::Arc;
 use tokio::runtime;
 use tokio::sync::oneshot;
 
-use super::body_log::{BodyLog, lost};
+use super::body_log::{BodyLog, no_body_at};
 use crate::queue::cache::Cache;
 use crate::queue::pack::Packed;
-use crate::queue::store::read_ahead::ReadAhead;
+use crate::queue::store::read_ahead::{Extent, ReadAhead};
 
 /// Reads whose messages wait to be asked for: of queues that are drained beside each other.
 const RUNS_MAX: usize = 16;
+
+/// Reads that are under way or not begun with: one for each backlog that is drained.
+const FORESEEN_MAX: usize = 4;
 
 /// Of the queues that are served.
 #[derive(Default)]
 pub(super) struct Ahead {
     runs: VecDeque<Cache>,
     read_ahead: ReadAhead,
-    /// What is being read behind the newest run. A failure is left to whoever asks for those messages.
-    next: Option<oneshot::Receiver<io::Result<Cache>>>,
+    foreseen: VecDeque<Foreseen>,
+}
+
+/// What another thread reads. A failure is left to whoever asks for those messages.
+struct Foreseen {
+    from: u64,
+    run: oneshot::Receiver<io::Result<Cache>>,
 }
 
 impl Ahead {
@@ -39,30 +47,14 @@ impl Ahead {
         }
         let is_drained = self.read_ahead.is_of_much_use();
         let extent = self.read_ahead.miss();
-        let foreseen = self
-            .next
-            .as_mut()
-            .and_then(|next| next.try_recv().ok()?.ok());
-        let mut run = match foreseen.filter(|run| run.has(position)) {
+        let mut run = match self.take_foreseen(position) {
             Some(run) => run,
             None => log.read(position, extent)?,
         };
-        self.next = None;
-        if is_drained
-            && let Some(from) = run.last().map(|last| last + 1)
-            && from < log.reach()
-            && let Ok(runtime) = runtime::Handle::try_current()
-        {
-            let ((read, next), log) = (oneshot::channel(), log.clone());
-            runtime.spawn_blocking(move || {
-                // A slow disk must not gather reads that nobody wants any more.
-                if !read.is_closed() {
-                    drop(read.send(log.read(from, extent)));
-                }
-            });
-            self.next = Some(next);
+        if is_drained && let Some(last) = run.last() {
+            self.foresee(log, last + 1, extent);
         }
-        let message = run.take(position).ok_or_else(|| lost(position))?;
+        let message = run.take(position).ok_or_else(|| no_body_at(position))?;
         if self.runs.len() >= RUNS_MAX {
             self.runs.pop_front();
         }
@@ -70,8 +62,42 @@ impl Ahead {
         Ok(message)
     }
 
+    /// The read that begins nearest before `position` is used up by this, also if it is late.
+    fn take_foreseen(&mut self, position: u64) -> Option<Cache> {
+        let before = self.foreseen.iter().enumerate();
+        let before = before.filter(|(_, foreseen)| foreseen.from <= position);
+        let (at, _) = before.max_by_key(|(_, foreseen)| foreseen.from)?;
+        let run = self.foreseen.remove(at)?.run.try_recv().ok()?.ok()?;
+        run.has(position).then_some(run)
+    }
+
+    fn foresee(&mut self, log: &Arc<BodyLog>, from: u64, extent: Extent) {
+        #[cfg(test)]
+        if crate::process::wall_ms().is_some() {
+            // A simulation has one thread.
+            return;
+        }
+        let Some(runtime) = runtime::Handle::try_current()
+            .ok()
+            .filter(|_| from < log.reach())
+        else {
+            return;
+        };
+        let ((read, run), log) = (oneshot::channel(), log.clone());
+        runtime.spawn_blocking(move || {
+            // A slow disk must not gather reads that nobody wants any more.
+            if !read.is_closed() {
+                drop(read.send(log.read(from, extent)));
+            }
+        });
+        if self.foreseen.len() >= FORESEEN_MAX {
+            self.foreseen.pop_front();
+        }
+        self.foreseen.push_back(Foreseen { from, run });
+    }
+
     pub(super) fn clear(&mut self) {
         self.runs.clear();
-        self.next = None;
+        self.foreseen.clear();
     }
 }

@@ -170,7 +170,7 @@ impl BodyLog {
             if !run.has(*position) {
                 run = self.read(*position, Extent::MAX)?;
             }
-            let message = run.get(*position).ok_or_else(|| lost(*position))?;
+            let message = run.get(*position).ok_or_else(|| no_body_at(*position))?;
             each(*position, &message)?;
         }
         Ok(())
@@ -214,7 +214,7 @@ impl BodyLog {
     }
 }
 
-pub(super) fn lost(position: u64) -> io::Error {
+pub(super) fn no_body_at(position: u64) -> io::Error {
     let what = format!("no body is at {position}");
     io::Error::new(io::ErrorKind::InvalidData, what)
 }

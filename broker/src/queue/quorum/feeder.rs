@@ -264,7 +264,7 @@ fn read(reader: &mut Reader) -> Option<Read> {
 }
 
 /// What is read and has room, by partition. Begins with `next`, and leaves there the first that has none.
-/// A part may be without messages: then all that was read is kept out, and no later leader has to read it again.
+/// A part may be without messages: then all that was read is kept out or a marker, and no later leader has to read it again.
 fn gather(
     reader: &mut Reader,
     filter: &Filter,
@@ -282,25 +282,37 @@ fn gather(
             };
             room = left;
         }
-        let partition = read.partition;
-        let Some(cursor) = usize::try_from(partition)
-            .ok()
-            .and_then(|partition| cursors.get_mut(partition))
-        else {
-            continue;
-        };
-        let part = parts.entry(partition).or_insert_with(|| Part {
-            partition,
-            from: Some(*cursor),
-            ..Part::default()
-        });
-        if is_admitted {
+        let part = advance(&mut parts, cursors, read.partition, read.offset + 1);
+        if let Some(part) = part.filter(|_| is_admitted) {
             part.messages.push((read.offset, read.message));
         }
-        part.to = read.offset + 1;
-        *cursor = part.to;
+    }
+    for (partition, to) in reader.take_passed() {
+        let cursor = usize::try_from(partition)
+            .ok()
+            .and_then(|at| cursors.get(at));
+        if cursor.is_some_and(|cursor| *cursor < to.0) {
+            advance(&mut parts, cursors, partition, to.0);
+        }
     }
     parts.into_values().collect()
+}
+
+/// Moves the cursor of a partition, and its part with it.
+fn advance<'a>(
+    parts: &'a mut BTreeMap<i32, Part>,
+    cursors: &mut [i64],
+    partition: i32,
+    to: i64,
+) -> Option<&'a mut Part> {
+    let cursor = cursors.get_mut(usize::try_from(partition).ok()?)?;
+    let part = parts.entry(partition).or_insert_with(|| Part {
+        partition,
+        from: Some(*cursor),
+        ..Part::default()
+    });
+    (part.to, *cursor) = (to, to);
+    Some(part)
 }
 
 /// Takes out a message that no shard can carry. False when there is none.

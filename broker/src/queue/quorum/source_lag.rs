@@ -1,5 +1,5 @@
 //! How much of its topic has not come into a queue yet. The queue holds a window only, so its depth says nothing of
-//! that. Measured by the leader of the shard, when the topic or the queue has moved.
+//! that. Measured by the leader of the shard, soon after anything has happened that may change it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use futures::future::{select_all, try_join_all};
 use futures::{FutureExt, TryFutureExt};
 use model::TopicPartition;
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::feeder;
 use super::source::{Fed, Level};
@@ -19,6 +19,10 @@ use crate::queue::protocol::QueueId;
 
 /// Between two measurements, at least.
 const REST: Duration = Duration::from_secs(1);
+/// And at most: nobody says when retention has moved the start of a partition.
+const REST_MAX: Duration = Duration::from_secs(10);
+/// While a partition has no leader for longer, the lag is not known.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The series of a queue, which goes with who measures it.
 struct Series {
@@ -57,20 +61,21 @@ pub(super) async fn watch(
         });
         let ends = places.map(|place| leaders.ends(place).map_ok(move |ends| (place, ends)));
         // A topic that is gone has nothing more to give.
-        let ends = try_join_all(ends).await.unwrap_or_default();
-        series
-            .metrics
-            .set_source_lag(&series.labels, lag(&level, &ends));
+        let ends = timeout(PATIENCE, try_join_all(ends).map(Result::unwrap_or_default));
+        let ends = ends.await.ok();
+        let records = ends.as_ref().and_then(|ends| lag(&level, ends));
+        series.metrics.set_source_lag(&series.labels, records);
         sleep(REST).await;
         tokio::select! {
             changed = levels.changed() => changed.ok()?,
             changed = images.changed() => changed.ok()?,
-            () = moved(leaders, &ends) => {}
+            () = moved(leaders, ends.as_deref().unwrap_or_default()) => {}
+            () = sleep(REST_MAX) => {}
         }
     }
 }
 
-/// Records. `None` before the queue knows where it begins.
+/// In offsets. `None` before the queue knows where it begins.
 fn lag(level: &Level, ends: &[(TopicPartition, Ends)]) -> Option<i64> {
     let source = &level.source;
     let of_partition = |(place, ends): &(TopicPartition, Ends)| {

@@ -1,7 +1,7 @@
 //! Reads on in every partition of a topic, and hands out the records as they come: in order within a
 //! partition.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -31,6 +31,8 @@ pub(in crate::queue) struct Reader {
     readings: FuturesUnordered<BoxFuture<'static, Result<Part, Gone>>>,
     /// Read and not handed out yet: one part at most of each partition.
     ready: VecDeque<Part>,
+    /// See [`Self::take_passed`].
+    passed: BTreeMap<i32, Offset>,
     memory: Share,
 }
 
@@ -48,6 +50,7 @@ impl Reader {
             partitions: i32::try_from(begins.len()).unwrap_or(i32::MAX),
             readings: FuturesUnordered::new(),
             ready: VecDeque::new(),
+            passed: BTreeMap::new(),
             memory: Share::of(budget),
         };
         for (partition, from) in (0..).zip(begins) {
@@ -88,9 +91,16 @@ impl Reader {
             }
             let (partition, next) = (part.partition, part.run.next_offset());
             self.ready.pop_front();
+            self.passed.insert(partition, next);
             self.count();
             self.read(partition, next);
         }
+    }
+
+    /// By partition an offset below which nothing is left to hand out, if that has moved since the last time. It is
+    /// further than behind the last record where markers follow that.
+    pub(in crate::queue) fn take_passed(&mut self) -> BTreeMap<i32, Offset> {
+        std::mem::take(&mut self.passed)
     }
 
     /// What a message says of where its record lies.

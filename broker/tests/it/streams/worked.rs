@@ -116,6 +116,14 @@ async fn what_has_not_come_into_a_queue_yet_is_its_lag() {
     let more = kafka::batch(&["c", "d", "e"]);
     producer.produce("orders", more).await;
     await_lag(&cluster, Some("3")).await;
+    // Readers are shown a marker in its place.
+    let now = std::time::UNIX_EPOCH.elapsed().unwrap();
+    let at = (now.as_millis() + 3_600_000).to_string();
+    let headers = [(model::batch::DELIVER_AT.as_bytes(), Some(at.as_bytes()))];
+    let mut later = Builder::new(Offset(0));
+    later.push_with_headers(kafka::T0, None, Some(b"later"), &headers);
+    producer.produce("orders", later.build().unwrap()).await;
+    await_lag(&cluster, Some("4")).await;
     let _worker = worker(&cluster, 0, "work", 10).await;
     await_lag(&cluster, Some("0")).await;
 

@@ -22,32 +22,46 @@ fn backlog(dir: &std::path::Path) -> Arc<BodyLog> {
     Arc::new(log)
 }
 
+/// Waits for what the other threads read.
+async fn in_time(ahead: &mut Ahead) {
+    for foreseen in &mut ahead.foreseen {
+        let (read, run) = oneshot::channel();
+        let outcome = std::mem::replace(&mut foreseen.run, run).await.unwrap();
+        assert!(read.send(outcome).is_ok());
+    }
+}
+
 #[tokio::test]
-async fn a_backlog_comes_in_order_whether_the_other_thread_is_in_time_or_not() {
+async fn a_read_that_is_late_is_not_waited_for() {
     let dir = tempfile::tempdir().unwrap();
     let (log, mut ahead) = (backlog(dir.path()), Ahead::default());
+    let (_never, run) = oneshot::channel();
+    ahead.foreseen.push_back(Foreseen { from: 0, run });
     for position in (0..MESSAGES).chain([7, 4_000, 3]) {
         assert_eq!(text(&ahead.take(&log, position).unwrap()), body(position));
     }
 }
 
 #[tokio::test]
-async fn what_the_other_thread_has_read_is_not_read_again() {
+async fn what_is_read_ahead_of_two_backlogs_is_not_read_again() {
     let dir = tempfile::tempdir().unwrap();
     let (log, mut ahead) = (backlog(dir.path()), Ahead::default());
-    let mut positions = 0..MESSAGES;
-    while ahead.next.is_none() {
-        ahead.take(&log, positions.next().unwrap()).unwrap();
+    let mut next = [0, MESSAGES / 2];
+    for next in &mut next {
+        while ahead.foreseen.back().is_none_or(|last| last.from < *next) {
+            ahead.take(&log, *next).unwrap();
+            *next += 1;
+        }
     }
-    let run = ahead.next.take().unwrap().await.unwrap().unwrap();
-    let last = run.last().unwrap();
-    let (read, next) = oneshot::channel();
-    assert!(read.send(Ok(run)).is_ok());
-    ahead.next = Some(next);
+    in_time(&mut ahead).await;
+    let foreseen: Vec<u64> = ahead.foreseen.iter().map(|of| of.from).collect();
+    assert_eq!(foreseen.len(), 2);
 
     log.reset().unwrap();
-    for position in positions.start..=last {
-        assert_eq!(text(&ahead.take(&log, position).unwrap()), body(position));
+    for (next, from) in next.into_iter().zip(foreseen) {
+        for position in next..=from {
+            assert_eq!(text(&ahead.take(&log, position).unwrap()), body(position));
+        }
     }
-    assert!(ahead.take(&log, last + 1).is_err());
+    assert!(ahead.take(&log, MESSAGES - 1).is_err());
 }
