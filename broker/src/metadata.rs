@@ -30,6 +30,7 @@ use quorum::{Question, Quorum, Told};
 use replica::Replica;
 use submissions::Submissions;
 
+mod applied;
 mod config;
 mod contact;
 mod followers;
@@ -160,6 +161,7 @@ impl Handle {
         let forwarded = Forwarded::new(group.clone(), mesh.alive());
         mesh.serve(Service::Metadata, Arc::new(forwarded));
         mesh.serve(Service::Quorum, Arc::new(quorum.clone()));
+        mesh.serve(Service::Applied, Arc::new(applied::Server(handle.watch())));
         tokio::spawn(quorum.watch());
         tokio::spawn(neighbours::follow(
             handle.watch(),

@@ -89,6 +89,8 @@ pub enum Service {
     Survey = 10,
     /// Appends and reads of queues, for the leaders of partitions.
     Leader = 11,
+    /// Answered when a broker has applied the metadata up to an index.
+    Applied = 12,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.

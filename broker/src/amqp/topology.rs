@@ -111,7 +111,7 @@ impl Client {
     }
 
     async fn submit(&self, command: Command) -> Result<Reply, Error> {
-        match self.front.metadata.submit(command).await? {
+        match self.front.metadata.submit_everywhere(command).await? {
             Reply::Refused(refusal) => Err(Error::Refused(refusal)),
             reply => Ok(reply),
         }

@@ -72,6 +72,7 @@ impl Service {
             9 => Self::Connections,
             10 => Self::Survey,
             11 => Self::Leader,
+            12 => Self::Applied,
             _ => return None,
         })
     }

@@ -440,7 +440,10 @@ impl Store {
 
     /// The queue is deleted: so are its files.
     pub(crate) fn delete(self) -> Result<(), Error> {
-        drop(self.log);
+        if let Some(log) = self.log {
+            // A sync that is under way would write its recovery point into the directory.
+            log.abandon();
+        }
         remove(&self.config.dir)
     }
 }

@@ -16,3 +16,4 @@ mod shards;
 mod shortage;
 mod stranded;
 mod streams;
+mod topology;

@@ -33,7 +33,18 @@ pub(super) struct Ahead {
 /// What another thread reads. A failure is left to whoever asks for those messages.
 struct Foreseen {
     from: u64,
-    run: oneshot::Receiver<io::Result<Cache>>,
+    reading: oneshot::Receiver<io::Result<Cache>>,
+    run: Option<Cache>,
+}
+
+impl Foreseen {
+    /// Or would have, if it had been in time.
+    fn has(&mut self, position: u64) -> bool {
+        if let Ok(Ok(run)) = self.reading.try_recv() {
+            self.run = Some(run);
+        }
+        self.from == position || self.run.as_ref().is_some_and(|run| run.has(position))
+    }
 }
 
 impl Ahead {
@@ -62,12 +73,9 @@ impl Ahead {
         Ok(message)
     }
 
-    /// The read that begins nearest before `position` is used up by this, also if it is late.
     fn take_foreseen(&mut self, position: u64) -> Option<Cache> {
-        let before = self.foreseen.iter().enumerate();
-        let before = before.filter(|(_, foreseen)| foreseen.from <= position);
-        let (at, _) = before.max_by_key(|(_, foreseen)| foreseen.from)?;
-        let run = self.foreseen.remove(at)?.run.try_recv().ok()?.ok()?;
+        let at = self.foreseen.iter_mut().position(|of| of.has(position))?;
+        let run = self.foreseen.remove(at)?.run?;
         run.has(position).then_some(run)
     }
 
@@ -83,7 +91,7 @@ impl Ahead {
         else {
             return;
         };
-        let ((read, run), log) = (oneshot::channel(), log.clone());
+        let ((read, reading), log) = (oneshot::channel(), log.clone());
         runtime.spawn_blocking(move || {
             // A slow disk must not gather reads that nobody wants any more.
             if !read.is_closed() {
@@ -93,7 +101,11 @@ impl Ahead {
         if self.foreseen.len() >= FORESEEN_MAX {
             self.foreseen.pop_front();
         }
-        self.foreseen.push_back(Foreseen { from, run });
+        self.foreseen.push_back(Foreseen {
+            from,
+            reading,
+            run: None,
+        });
     }
 
     pub(super) fn clear(&mut self) {

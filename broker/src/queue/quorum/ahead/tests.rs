@@ -24,10 +24,8 @@ fn backlog(dir: &std::path::Path) -> Arc<BodyLog> {
 
 /// Waits for what the other threads read.
 async fn in_time(ahead: &mut Ahead) {
-    for foreseen in &mut ahead.foreseen {
-        let (read, run) = oneshot::channel();
-        let outcome = std::mem::replace(&mut foreseen.run, run).await.unwrap();
-        assert!(read.send(outcome).is_ok());
+    for foreseen in ahead.foreseen.iter_mut().filter(|of| of.run.is_none()) {
+        foreseen.run = Some((&mut foreseen.reading).await.unwrap().unwrap());
     }
 }
 
@@ -35,8 +33,12 @@ async fn in_time(ahead: &mut Ahead) {
 async fn a_read_that_is_late_is_not_waited_for() {
     let dir = tempfile::tempdir().unwrap();
     let (log, mut ahead) = (backlog(dir.path()), Ahead::default());
-    let (_never, run) = oneshot::channel();
-    ahead.foreseen.push_back(Foreseen { from: 0, run });
+    let (_never, reading) = oneshot::channel();
+    ahead.foreseen.push_back(Foreseen {
+        from: 0,
+        reading,
+        run: None,
+    });
     for position in (0..MESSAGES).chain([7, 4_000, 3]) {
         assert_eq!(text(&ahead.take(&log, position).unwrap()), body(position));
     }
