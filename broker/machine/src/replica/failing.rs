@@ -63,6 +63,9 @@ impl Replica {
         self.high_watermark = self.high_watermark.clamp(ends.start, ends.end);
         if let Some(leading) = &mut self.leading {
             leading.staged = ends.end;
+            // It was elected before it knew of a cut that had failed half-way. Nobody could join beyond its log,
+            // which does not grow while too few are in sync.
+            leading.epoch_start = leading.epoch_start.min(ends.end);
         }
         self.settle(now_ms)
     }

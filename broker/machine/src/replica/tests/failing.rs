@@ -95,3 +95,27 @@ fn recovered_leader_goes_on_at_the_end_of_its_log() {
         }
     ));
 }
+
+#[test]
+fn followers_join_a_leader_that_recovers_with_less_than_it_was_elected_with() {
+    let ends = |end| Ends {
+        end: Offset(end),
+        synced: Offset(end),
+        ..Ends::default()
+    };
+    let mut r = Replica::new(
+        BrokerId(1),
+        rules(2),
+        ends(3),
+        Offset(2),
+        Producers::default(),
+    );
+    fail(&mut r, 0);
+    r.assign(membership(1, 1, &[1]), 1);
+    r.recovered(ends(2), None, 2);
+    assert_eq!(
+        r.position_of(BrokerId(2), at(2), 3),
+        [proposal(1, 1, &[1, 2])]
+    );
+    assert!(r.is_watermark_settled());
+}
