@@ -9,7 +9,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
-pub(crate) mod arguments;
+mod arguments;
 mod browse;
 mod cluster;
 mod error;

@@ -30,7 +30,6 @@ pub mod tracking;
 mod transaction;
 mod unacked;
 mod users;
-pub(crate) mod values;
 
 use std::sync::Arc;
 

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    #[ignore = "uses up the inodes of the file system of TMPDIR: mount one with a thousand there"]
+    #[ignore = "uses up the inodes of the file system of TMPDIR: run e2e/faults/full-disk"]
     fn a_disk_is_full_before_its_last_inode_is_used() {
         let directory = tempfile::tempdir().unwrap();
         let free_bytes = || Disk::holding(directory.path()).unwrap().free_bytes;

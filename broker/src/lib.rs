@@ -24,6 +24,8 @@ mod process;
 pub mod queue;
 pub mod raft;
 pub mod telemetry;
+mod trim;
+mod values;
 
 pub use config::Config;
 pub use node::run;

@@ -174,9 +174,12 @@ impl Api {
 
     /// Has the cluster carry out `command`.
     async fn submit(&self, command: Command) -> Result<Reply, Failure> {
-        match self.metadata().submit_everywhere(command).await? {
+        match self.metadata().submit(command).await? {
             Reply::Refused(refusal) => Err(refusal.into()),
-            reply => Ok(reply),
+            reply => {
+                self.metadata().await_others().await;
+                Ok(reply)
+            }
         }
     }
 

@@ -9,6 +9,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -98,6 +99,8 @@ enum Keeper {
         quorum: Box<Quorum>,
         /// See [`contact::watch_leader`].
         uninformed: watch::Receiver<bool>,
+        /// Index of the last image for which [`Handle::await_others`] has returned.
+        awaited: AtomicU64,
     },
 }
 
@@ -154,6 +157,7 @@ impl Handle {
                 mesh: mesh.clone(),
                 quorum: Box::new(quorum.clone()),
                 uninformed,
+                awaited: AtomicU64::new(0),
             },
             submissions: Submissions::new(mesh.this_broker()),
             asked: leadership::Asked::default(),
@@ -352,6 +356,16 @@ impl Handle {
 
     pub fn this_broker(&self) -> BrokerId {
         self.0.this
+    }
+
+    /// Whether `broker` is this one, or answers it.
+    pub fn reaches(&self, broker: BrokerId) -> bool {
+        match &self.0.keeper {
+            Keeper::Memory(_) => true,
+            Keeper::Group { mesh, .. } => {
+                broker == self.0.this || mesh.alive().borrow().is_alive(broker)
+            }
+        }
     }
 
     /// What this broker hears of those who could tell it news.

@@ -38,7 +38,6 @@ mod sync;
 #[cfg(test)]
 mod tests;
 mod threads;
-mod trim;
 mod tuning;
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
@@ -201,7 +200,10 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     let following = vec![
         runtime.spawn(follower.run(metadata.watch())),
         runtime.spawn(driver::watch_peers(alive, drivers.clone())),
-        runtime.spawn(trim::when_quiet(Arc::downgrade(&tails))),
+        runtime.spawn(crate::trim::when_quiet({
+            let tails = Arc::downgrade(&tails);
+            move || Some(tails.upgrade()?.used_bytes())
+        })),
     ];
     Ok(Partitions {
         roster,

@@ -91,6 +91,10 @@ pub(crate) fn end(process: Process) {
     here(|here| here.ended.push(process));
 }
 
+pub(crate) fn is_simulated() -> bool {
+    here(|_| ()).is_some()
+}
+
 /// What the clock of this process shows, in milliseconds since 1970.
 pub(crate) fn wall_ms() -> Option<i64> {
     let (elapsed, ahead_ms) = here(|here| (here.now - here.began, here.process.ahead_ms))?;

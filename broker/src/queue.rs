@@ -251,6 +251,10 @@ impl Queues {
             free_bytes_min: links.disk_free_bytes_min().clone(),
         };
         let budget = links.budget().clone();
+        let counted = Arc::downgrade(&budget);
+        tokio::spawn(crate::trim::when_quiet(move || {
+            Some(counted.upgrade()?.used_bytes())
+        }));
         tokio::spawn(pressure::watch(
             Arc::downgrade(&links),
             budget,

@@ -307,7 +307,7 @@ impl Replica {
                 };
                 let mut effects = waiting.fail_from(kept, &Refusal::NotLeader);
                 self.leading = Some(Leading {
-                    epoch_start: self.ends.end,
+                    epoch_start: self.next_epoch_start(),
                     elected_ms: now_ms,
                     staged: self.ends.end,
                     followers: Followers::elected(&self.membership, self.this, now_ms),

@@ -46,6 +46,9 @@ impl Local {
         let mut effects = Vec::new();
         if is_of_the_disk(&error) {
             effects = self.fail(&error, now_ms);
+            if self.log.end_offset() < self.machine.position().next {
+                self.machine.cut_half_way(self.log.end_offset());
+            }
         }
         (false, effects)
     }

@@ -1,73 +1,24 @@
-//! AMQP arguments as JSON. A value that JSON has no word for (bytes, decimals, times) is shown as
-//! text and is never read back: only scalars, lists and objects can be declared here.
-//!
-//! They nest no deeper than AMQP's own: a deeper table could not be told to any client.
+//! AMQP arguments as the admin API carries them.
 
-use amqp_wire::table::DEPTH_MAX;
 use api::admin::Arguments;
-use machine::value::{Table, Value};
-use serde_json::{Map, Value as Json};
+use machine::value::Table;
 
-pub(crate) use crate::amqp::values::json;
+use crate::values::json;
 
 #[cfg(test)]
 mod tests;
 
 pub(super) fn to_json(table: &Table) -> Arguments {
     let entries = table.iter();
-    entries.map(|(k, v)| (k.clone(), json(v))).collect()
-}
-
-/// As [`to_json`], as one value.
-pub(crate) fn object(table: &Table) -> Json {
-    to_json(table).into_iter().collect()
+    entries.map(|(k, v)| (k.clone(), json::of(v))).collect()
 }
 
 /// The first value that AMQP cannot carry is told by its name.
 pub(super) fn from_json(arguments: &Arguments) -> Result<Table, String> {
     let mut table = Table::new();
-    for (name, json) in arguments {
-        let value = value(json).ok_or_else(|| name.clone())?;
+    for (name, given) in arguments {
+        let value = json::value(given).ok_or_else(|| name.clone())?;
         table.insert(name.clone(), value);
     }
     Ok(table)
-}
-
-/// `None` where AMQP cannot carry it: a number beyond 64 bits, or what nests too deep.
-pub(crate) fn value(json: &Json) -> Option<Value> {
-    value_within(json, 1)
-}
-
-/// As [`value`], for one in a table or list of that depth, the outermost table counted.
-fn value_within(json: &Json, depth: usize) -> Option<Value> {
-    let inner = depth + 1;
-    if inner > DEPTH_MAX && (json.is_array() || json.is_object()) {
-        return None;
-    }
-    Some(match json {
-        Json::Null => Value::Void,
-        Json::Bool(b) => Value::Bool(*b),
-        Json::Number(n) => match n.as_i64() {
-            Some(n) => Value::Int(n),
-            None if n.is_f64() => Value::Float(n.as_f64()?),
-            None => return None,
-        },
-        Json::String(text) => Value::String(text.clone()),
-        Json::Array(values) => {
-            let values = values.iter().map(|value| value_within(value, inner));
-            Value::Array(values.collect::<Option<_>>()?)
-        }
-        Json::Object(map) => Value::Table(table_at(map, inner)?),
-    })
-}
-
-/// `None` when it holds a value that AMQP cannot carry.
-pub(crate) fn table(map: &Map<String, Json>) -> Option<Table> {
-    table_at(map, 1)
-}
-
-fn table_at(map: &Map<String, Json>, depth: usize) -> Option<Table> {
-    map.iter()
-        .map(|(name, json)| Some((name.clone(), value_within(json, depth)?)))
-        .collect()
 }

@@ -125,7 +125,7 @@ pub(super) async fn bind(
     };
     if api.submit(command).await? == (Reply::Declared { created: true }) {
         let queues = &api.parts.queues;
-        queues.recall(&vhost, &source, &destination).await;
+        queues.replay_history(&vhost, &source, &destination).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }

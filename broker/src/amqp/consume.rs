@@ -17,10 +17,11 @@ use super::outage::Outage;
 use super::topology::Client;
 use super::transaction::Transaction;
 use super::unacked::Unacked;
-use super::{reply_code, topology, values};
+use super::{reply_code, topology};
 use crate::queue::{
     ConsumeError, ConsumeRequest, Consumer, Delivery, Head, Outcome, Receipt, Session,
 };
+use crate::values;
 
 /// Deliveries that a channel with a window of its own may hold back, over all its consumers.
 const HELD_MAX: usize = 20_000;

@@ -17,8 +17,9 @@ use super::channel::Channel;
 use super::outage::Outage;
 use super::reply_code::Error;
 use super::topology::{self, BindingRequest, Client};
-use super::{Front, Login, consume, publish, values};
+use super::{Front, Login, consume, publish};
 use crate::queue::{Event, Events, Outcome, Session};
+use crate::values;
 
 /// Bytes of memory for the messages that one [`Direct::get`] hands out; the last one may exceed it.
 const GET_BYTES_MAX: usize = 64 << 20;
@@ -94,7 +95,7 @@ impl Direct {
         };
         let hosts = self.session.caller();
         let declared = topology::queue::declare(&self.client, &hosts, &declare);
-        self.in_time(declared).await?;
+        self.change(declared).await?;
         Ok(is_new)
     }
 
@@ -106,7 +107,7 @@ impl Direct {
     ) -> Result<(), Exception> {
         let hosts = self.session.caller();
         let deleted = topology::queue::delete(&self.client, &hosts, name, if_unused, if_empty);
-        self.in_time(deleted).await.map(drop)
+        self.change(deleted).await.map(drop)
     }
 
     pub async fn purge_queue(&self, name: &str) -> Result<(), Exception> {
@@ -129,7 +130,7 @@ impl Direct {
             ..exchange::Declare::default()
         };
         let declared = topology::exchange::declare(&self.client, &declare);
-        self.in_time(declared).await?;
+        self.change(declared).await?;
         Ok(is_new)
     }
 
@@ -140,17 +141,17 @@ impl Direct {
             ..exchange::Delete::default()
         };
         let deleted = topology::exchange::delete(&self.client, &delete);
-        self.in_time(deleted).await
+        self.change(deleted).await
     }
 
     pub async fn bind(&self, binding: &Binding) -> Result<(), Exception> {
         let bound = topology::bind(&self.client, binding.into());
-        self.in_time(bound).await
+        self.change(bound).await
     }
 
     pub async fn unbind(&self, binding: &Binding) -> Result<(), Exception> {
         let unbound = topology::unbind(&self.client, binding.into());
-        self.in_time(unbound).await
+        self.change(unbound).await
     }
 
     /// Publishes and waits for the confirm; whether some queue has taken the message.
@@ -250,6 +251,16 @@ impl Direct {
         may_read.map_err(|denied| Error::from(denied).exception())?;
         let found = self.client.queue(name);
         found.map_err(|error| Error::from(error).exception())
+    }
+
+    /// As [`Self::in_time`], and the other brokers have the outcome, too.
+    async fn change<T, E: Into<Error>>(
+        &self,
+        done: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, Exception> {
+        let done = self.in_time(done).await?;
+        self.client.front.metadata.await_others().await;
+        Ok(done)
     }
 
     async fn in_time<T, E: Into<Error>>(

@@ -13,9 +13,10 @@ use uuid::Uuid;
 use super::access::{Denied, Resource};
 use super::channel::Channel;
 use super::direct_reply::{self, Token};
+use super::topology;
 use super::topology::Client;
-use super::{topology, values};
 use crate::queue::Message;
+use crate::values;
 
 /// Why a message was not taken. Texts are RabbitMQ's.
 #[derive(Debug, thiserror::Error)]

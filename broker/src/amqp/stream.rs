@@ -3,10 +3,10 @@
 use amqp_wire::Table;
 use machine::metadata::image::{Queue, QueueKind};
 
-use super::values;
 use crate::clock::wall_ms;
 use crate::queue::ConsumeRequest;
 use crate::queue::stream::{Filter, InvalidStart, STREAM_OFFSET, Selection, Start};
+use crate::values;
 
 /// The queue is named with its virtual host. Texts are RabbitMQ's.
 #[derive(Debug, thiserror::Error)]

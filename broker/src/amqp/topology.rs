@@ -111,7 +111,7 @@ impl Client {
     }
 
     async fn submit(&self, command: Command) -> Result<Reply, Error> {
-        match self.front.metadata.submit_everywhere(command).await? {
+        match self.front.metadata.submit(command).await? {
             Reply::Refused(refusal) => Err(Error::Refused(refusal)),
             reply => Ok(reply),
         }
@@ -203,7 +203,7 @@ pub(super) async fn bind(client: &Client, request: BindingRequest) -> Result<(),
     if bound == (Reply::Declared { created: true }) {
         let queues = &client.front.queues;
         queues
-            .recall(&client.vhost, &source.name, &destination)
+            .replay_history(&client.vhost, &source.name, &destination)
             .await;
     }
     Ok(())

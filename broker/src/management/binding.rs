@@ -19,8 +19,8 @@ use super::listing::Listing;
 use super::merge::merge;
 use super::scope::Scope;
 use super::{Api, Failure, Visitor};
-use crate::admin::arguments;
 use crate::amqp::Direct;
+use crate::values::json;
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -142,7 +142,7 @@ pub(super) fn definition(vhost: &str, binding: &Binding) -> Value {
         "destination": destination,
         "destination_type": kind,
         "routing_key": binding.routing_key,
-        "arguments": arguments::object(&binding.arguments),
+        "arguments": json::object(&binding.arguments),
     })
 }
 

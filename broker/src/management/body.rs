@@ -13,8 +13,8 @@ use serde_json::{Map, Value, json};
 use tokio::time::timeout;
 
 use super::{Api, Failure};
-use crate::admin::arguments;
 use crate::net::Claim;
+use crate::values::json;
 
 /// Bytes of a body, where [`LARGE_BYTES_MAX`] is not said to hold.
 pub(super) const BYTES_MAX: usize = 1 << 20;
@@ -171,9 +171,9 @@ impl Body {
                     _ => None,
                 };
                 let map: Option<Map<String, Value>> = items.iter().map(pair).collect();
-                map.as_ref().and_then(arguments::table).ok_or_else(wrong)
+                map.as_ref().and_then(json::table).ok_or_else(wrong)
             }
-            Some(Value::Object(map)) => arguments::table(map).ok_or_else(wrong),
+            Some(Value::Object(map)) => json::table(map).ok_or_else(wrong),
             Some(_) => Err(wrong()),
         }
     }

@@ -11,8 +11,8 @@ use super::listing::Listing;
 use super::role::Role;
 use super::scope::Scope;
 use super::{Api, Failure, Visitor, node};
-use crate::admin::arguments;
 use crate::amqp::tracking::{Connection, Which};
+use crate::values::json;
 
 /// What a client reads in its close when the one who asked for it gives no reason.
 const REASON: &str = "Closed via management plugin";
@@ -146,7 +146,7 @@ fn shown(image: &Image, connection: &Connection) -> Value {
         "port": connection.local.port(),
         "peer_host": connection.peer.ip(),
         "peer_port": connection.peer.port(),
-        "client_properties": arguments::object(&connection.client_properties),
+        "client_properties": json::object(&connection.client_properties),
         "connected_at": connection.connected_at_ms,
         "channel_max": connection.channel_max,
         "frame_max": connection.frame_max,

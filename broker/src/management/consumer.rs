@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use super::listing::Listing;
 use super::scope::Scope;
 use super::{Api, Failure, channel, connection, node};
-use crate::admin::arguments;
 use crate::amqp::tracking::{Channel, Connection, Consumer};
+use crate::values::json;
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -48,7 +48,7 @@ pub(super) async fn of_queue(api: &Api, image: &Image, queue: &Queue) -> Vec<Val
 }
 
 fn shown(image: &Image, (connection, channel, consumer): Attached<'_>) -> Value {
-    let arguments = arguments::object(&consumer.arguments);
+    let arguments = json::object(&consumer.arguments);
     // Without one of its own its queue's holds, which is shown there.
     let timeout_ms = arguments.get("x-consumer-timeout").cloned();
     json!({

@@ -15,8 +15,8 @@ use super::merge::merge;
 use super::precondition::Preconditions;
 use super::scope::Scope;
 use super::{Api, Failure, Visitor};
-use crate::admin::arguments;
 use crate::amqp::{Direct, NewExchange};
+use crate::values::json;
 
 const DEFAULT: &str = "amq.default";
 
@@ -107,7 +107,7 @@ pub(super) fn definition(vhost: &str, exchange: &Exchange) -> Value {
         "durable": exchange.durable,
         "auto_delete": exchange.auto_delete,
         "internal": exchange.internal,
-        "arguments": arguments::object(&exchange.arguments),
+        "arguments": json::object(&exchange.arguments),
     })
 }
 

@@ -15,7 +15,7 @@ use super::listing::Listing;
 use super::role::Administrator;
 use super::selector::Selector;
 use super::{Api, Failure, user};
-use crate::admin::arguments;
+use crate::values::json;
 
 /// What can be limited, by RabbitMQ's names.
 const OF_VHOSTS: [&str; 2] = ["max-connections", "max-queues"];
@@ -65,7 +65,7 @@ async fn list_vhosts(
     selector.check_vhost(&image)?;
     let limits = image.vhosts.iter().map(|(name, of)| (name, of.limits()));
     let limited = limits.filter(|(_, limits)| !limits.is_empty());
-    let shown = limited.map(|(name, of)| json!({ "vhost": name, "value": arguments::object(&of) }));
+    let shown = limited.map(|(name, of)| json!({ "vhost": name, "value": json::object(&of) }));
     listing.of(selector.of(shown.collect()))
 }
 

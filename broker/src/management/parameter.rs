@@ -17,7 +17,7 @@ use super::role::PolicyMaker;
 use super::scope::Scope;
 use super::selector::Selector;
 use super::{Api, Failure};
-use crate::admin::arguments;
+use crate::values::json;
 
 /// Component under which the parameters of the cluster are kept.
 const GLOBAL: &str = "global";
@@ -49,7 +49,7 @@ pub(super) fn all(name: &str, vhost: &Vhost) -> Vec<Value> {
                 "vhost": name,
                 "component": component,
                 "name": parameter,
-                "value": arguments::json(value),
+                "value": json::of(value),
             })
         });
         all.extend(shown);
@@ -105,7 +105,7 @@ pub(super) fn all_global(image: &Image) -> Vec<Value> {
     let globals = image.parameters.get(GLOBAL);
     let globals = globals.into_iter().flatten();
     globals
-        .map(|(name, value)| json!({ "name": name, "value": arguments::json(value) }))
+        .map(|(name, value)| json!({ "name": name, "value": json::of(value) }))
         .collect()
 }
 
@@ -167,7 +167,7 @@ pub(super) async fn set(
 
 fn given(body: &Body) -> Result<value::Value, Failure> {
     body.require(&["value"])?;
-    let given = body.get("value").and_then(arguments::value);
+    let given = body.get("value").and_then(json::value);
     given.ok_or_else(|| {
         let why = "the value has a number beyond 64 bits, or nests too deep";
         Failure::bad_request(why)

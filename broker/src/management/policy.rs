@@ -15,7 +15,7 @@ use super::listing::Listing;
 use super::role::{PolicyMaker, Role};
 use super::scope::Scope;
 use super::{Api, Failure, Visitor};
-use crate::admin::arguments;
+use crate::values::json;
 
 /// What a policy may hold for, by the names in `apply-to`.
 const TARGETS: [(&str, ApplyTo); 6] = [
@@ -71,7 +71,7 @@ fn shown(vhost: &str, policy: &Policy) -> Value {
         "name": policy.name,
         "pattern": policy.pattern,
         "apply-to": target.map_or("all", |(name, _)| name),
-        "definition": arguments::object(&policy.definition),
+        "definition": json::object(&policy.definition),
         "priority": policy.priority,
     })
 }

@@ -18,8 +18,8 @@ use super::role::Administrator;
 use super::scope::Scope;
 use super::survey::Hosted;
 use super::{Api, Failure, Visitor, node, permission, protection};
-use crate::admin::arguments;
 use crate::amqp::tracking::Which;
+use crate::values::json;
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -61,7 +61,7 @@ fn shown(image: &Image, name: &str, vhost: &Vhost, hosted: &Hosted) -> Value {
 
 /// What was said of it.
 pub(super) fn definition(name: &str, vhost: &Vhost) -> Value {
-    let about = arguments::object(&vhost.about);
+    let about = json::object(&vhost.about);
     let told = |name: &str, otherwise: Value| about.get(name).cloned().unwrap_or(otherwise);
     let (description, tags) = (told("description", json!("")), told("tags", json!([])));
     let queues = told("default_queue_type", json!("classic"));

@@ -6,22 +6,24 @@
 //! ```
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
-use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Image;
 use model::BrokerId;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::{Handle, Keeper, Unavailable};
-use crate::peer::{Handler, Service};
+use super::{Handle, Keeper};
+use crate::peer::Error::Unreachable;
+use crate::peer::{Handler, Mesh, Service};
 
-/// A broker that takes longer is not waited for: it must not stop every declaration of the cluster.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// A broker that takes longer is not waited for: it must not stop every declaration of the cluster. By default one
+/// that is silent is fenced before that.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 pub(super) struct Server(pub(super) watch::Receiver<Arc<Image>>);
 
@@ -39,23 +41,43 @@ impl Handler for Server {
 }
 
 impl Handle {
-    /// As [`Self::submit`], and on return the effect is also in the image of every broker that is not fenced and
-    /// answers within half a second. One of a build that does not know the question is not waited for.
-    ///
-    /// # Errors
-    /// [`Unavailable`], as there.
-    pub async fn submit_everywhere(&self, command: Command) -> Result<Reply, Unavailable> {
-        let reply = self.submit(command).await?;
-        if let Keeper::Group { mesh, .. } = &self.0.keeper {
-            let image = self.image();
-            let index = Bytes::copy_from_slice(&image.index.to_be_bytes());
-            let others = image.brokers.iter();
-            let others = others.filter(|(id, broker)| **id != self.0.this && !broker.fenced);
-            let asked = others.map(|(id, _)| mesh.call(*id, Service::Applied, index.clone()));
-            let asked = join_all(asked);
-            // The command has had its effect, whatever they say.
-            let _unheard = timeout(PATIENCE, asked).await;
+    /// Returns when every broker that is not fenced has what this one's image has now, or after a second. At
+    /// once if nothing has changed since they were last waited for. One of a build that does not know the question
+    /// is not waited for.
+    pub async fn await_others(&self) {
+        let Keeper::Group { mesh, awaited, .. } = &self.0.keeper else {
+            return;
+        };
+        let image = self.image();
+        if awaited.load(Ordering::Acquire) >= image.index {
+            return;
         }
-        Ok(reply)
+        let others = image.brokers.iter();
+        let others = others.filter(|(id, broker)| **id != self.0.this && !broker.fenced);
+        let index = image.index;
+        let asked = others.map(|(id, _)| async move {
+            let answered = timeout(PATIENCE, self.await_broker(mesh, *id, index));
+            if answered.await.is_err() {
+                tracing::warn!(broker = %id, "is behind with the metadata: what is published there to a new queue is unroutable until it has caught up");
+            }
+        });
+        join_all(asked).await;
+        awaited.fetch_max(index, Ordering::Release);
+    }
+
+    async fn await_broker(&self, mesh: &Mesh, id: BrokerId, index: u64) {
+        let (mut images, mut alive) = (self.watch(), mesh.alive());
+        let question = Bytes::copy_from_slice(&index.to_be_bytes());
+        let answered = async {
+            // One whose link is being made anew serves its clients meanwhile.
+            while let Err(Unreachable(_)) = mesh.call(id, Service::Applied, question.clone()).await
+                && alive.changed().await.is_ok()
+            {}
+        };
+        let is_out = |image: &Arc<Image>| image.brokers.get(&id).is_none_or(|of| of.fenced);
+        tokio::select! {
+            () = answered => {}
+            () = images.wait_for(is_out).map(drop) => {}
+        }
     }
 }

@@ -190,8 +190,7 @@ impl Driver {
         let mut requests = batch.requests.into_iter().peekable();
         while let Some(id) = requests.peek().map(|request| request.queue) {
             if !self.queues.contains_key(&id) {
-                // Declared a moment ago: the newest image has it, but for requests of a broker whose
-                // image is further than the one here.
+                // Deleted, or declared a moment ago through another broker, whose image was further than the one here.
                 let image = self.context.links.image();
                 self.follow(&image);
             }
@@ -326,7 +325,7 @@ impl Driver {
                 // Deleted, and its files with it. What was published to it is confirmed and gone.
                 tracing::debug!(queue = id, %error, "a deleted queue was not synced");
                 for unsynced in unsynced {
-                    self.outbox.confirm(unsynced.session, unsynced.publish);
+                    unsynced.confirm(&mut self.outbox);
                 }
             }
         }
@@ -383,7 +382,7 @@ impl Driver {
                 && let Err(job) = self.context.syncer.submit(job)
             {
                 for unsynced in job.waiting {
-                    self.outbox.refuse(unsynced.session, unsynced.publish);
+                    unsynced.refuse(&mut self.outbox);
                 }
             }
             let timer = queue.next_timer(now_ms);

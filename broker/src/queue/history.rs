@@ -32,7 +32,7 @@ impl Message {
 impl Queues {
     /// Gives a destination that was just bound to `source` what that remembers, oldest first, and waits until it is
     /// there. What is published meanwhile may come twice, as in RabbitMQ. Most exchanges remember nothing.
-    pub(crate) async fn recall(&self, vhost: &str, source: &str, to: &Destination) {
+    pub(crate) async fn replay_history(&self, vhost: &str, source: &str, to: &Destination) {
         let image = self.links.image();
         let Some(vhost) = image.vhosts.get(vhost) else {
             return;

@@ -276,7 +276,7 @@ impl Links {
     }
 
     /// Sends a driver the image as it is now, unless it has that. So a batch meets the policies that its sender may
-    /// know of, and no deletion that came after it. False: the driver has ended.
+    /// know of. False: the driver has ended.
     pub(super) fn tell_image(&self, driver: usize) -> bool {
         let (Some(inbox), Some(told)) = (self.drivers().get(driver), self.told.get(driver)) else {
             return false;

@@ -14,7 +14,7 @@ use machine::value::{Table, Value};
 use model::BrokerId;
 use uuid::Uuid;
 
-use crate::amqp::values;
+use crate::values;
 
 /// What a message takes in memory beside its bytes and names: itself, what carries it, and what the
 /// allocator adds.

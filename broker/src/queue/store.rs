@@ -449,7 +449,14 @@ impl Store {
 }
 
 pub(crate) fn remove(dir: &Path) -> Result<(), Error> {
-    match std::fs::remove_dir_all(dir) {
+    let mut removed = std::fs::remove_dir_all(dir);
+    // A sync that had begun before writes the leader epochs: under one name, then under another.
+    for _ in 0..2 {
+        if matches!(&removed, Err(error) if error.kind() == std::io::ErrorKind::DirectoryNotEmpty) {
+            removed = std::fs::remove_dir_all(dir);
+        }
+    }
+    match removed {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(Error::Remove(error)),
         _ => Ok(()),
     }

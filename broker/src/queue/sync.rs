@@ -2,6 +2,7 @@
 //! round, then says so to the publishers. No timer: a round begins when the one before is over.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, SendError, Sender};
@@ -9,6 +10,7 @@ use std::thread;
 
 use commitlog::{FileSystem, SyncTask};
 
+use super::budget::{Budget, Share};
 use super::classic::Input;
 use super::links::Links;
 use super::outbox::Outbox;
@@ -17,6 +19,9 @@ use super::shared_store;
 
 /// So many logs of one round are synced with one call, as those of a fan-out are.
 const TOGETHER_MIN: usize = 6;
+
+/// About what a job takes beside its publishes, with the paths and handles of its files.
+const JOB_BYTES: usize = 512;
 
 /// One log to sync, and the publishes that wait for it.
 pub(crate) struct Job {
@@ -27,40 +32,93 @@ pub(crate) struct Job {
     pub(crate) waiting: Vec<Unsynced>,
 }
 
-/// A publish that is confirmed once the disk has it.
-pub(crate) struct Unsynced {
-    pub(crate) session: SessionKey,
-    pub(crate) publish: u64,
-    pub(crate) position: u64,
+impl Job {
+    fn memory_bytes(&self) -> usize {
+        JOB_BYTES + self.waiting.capacity() * size_of::<Unsynced>()
+    }
 }
 
-/// Queues jobs; dropping all of them ends the thread.
+/// Publishes, one after the other, that are confirmed once the disk has them.
+pub(crate) struct Unsynced {
+    pub(crate) session: SessionKey,
+    pub(crate) publishes: Range<u64>,
+    /// Of the first; the others follow it.
+    position: u64,
+}
+
+impl Unsynced {
+    /// Adds one publish to those that wait.
+    #[inline]
+    pub(crate) fn add(waiting: &mut Vec<Self>, session: SessionKey, publish: u64, position: u64) {
+        match waiting.last_mut() {
+            Some(last)
+                if (last.session, last.publishes.end) == (session, publish)
+                    && last.positions().end == position =>
+            {
+                last.publishes.end += 1;
+            }
+            _ => waiting.push(Self {
+                session,
+                publishes: publish..publish + 1,
+                position,
+            }),
+        }
+    }
+
+    pub(crate) fn positions(&self) -> Range<u64> {
+        self.position..self.position + (self.publishes.end - self.publishes.start)
+    }
+
+    pub(crate) fn confirm(self, outbox: &mut Outbox) {
+        outbox.confirm_all(self.session, self.publishes);
+    }
+
+    pub(crate) fn refuse(self, outbox: &mut Outbox) {
+        for publish in self.publishes {
+            outbox.refuse(self.session, publish);
+        }
+    }
+}
+
+/// Queues jobs; dropping all of them ends the thread. They count in the broker's budget until they are done: behind a
+/// disk that stalls they would gather without end.
 #[derive(Clone)]
-pub(crate) struct Syncer(Sender<Job>);
+pub(crate) struct Syncer {
+    jobs: Sender<(Job, Share)>,
+    budget: Arc<Budget>,
+}
 
 impl Syncer {
     /// For the logs below `dir`, which must be there.
     pub(crate) fn start(links: Arc<Links>, dir: &Path) -> std::io::Result<Self> {
         let file_system = FileSystem::holding(dir)?;
+        let budget = links.budget().clone();
         let (sender, jobs) = mpsc::channel();
         thread::Builder::new()
             .name("queue-sync".to_owned())
             .spawn(move || run(&jobs, &links, &file_system))?;
-        Ok(Self(sender))
+        Ok(Self {
+            jobs: sender,
+            budget,
+        })
     }
 
     /// Gives the job back when the thread has ended.
     pub(crate) fn submit(&self, job: Job) -> Result<(), Box<Job>> {
-        self.0.send(job).map_err(|refused| Box::new(refused.0))
+        let mut share = Share::of(&self.budget);
+        share.set(job.memory_bytes());
+        let sent = self.jobs.send((job, share));
+        sent.map_err(|SendError((job, _))| Box::new(job))
     }
 }
 
-fn run(jobs: &Receiver<Job>, links: &Links, file_system: &FileSystem) {
+fn run(jobs: &Receiver<(Job, Share)>, links: &Links, file_system: &FileSystem) {
     while let Ok(first) = jobs.recv() {
         let mut outbox = Outbox::default();
         let round = std::iter::once(first).chain(jobs.try_iter());
+        let (round, _counted): (Vec<Job>, Vec<Share>) = round.unzip();
         let (mut tasks, mut owners) = (Vec::new(), Vec::new());
-        for job in gather(round) {
+        for job in gather(round.into_iter()) {
             match job.bodies.run() {
                 Ok(()) => {
                     tasks.push(job.task);
@@ -80,13 +138,8 @@ fn run(jobs: &Receiver<Job>, links: &Links, file_system: &FileSystem) {
         for ((queue, waiting), outcome) in owners.into_iter().zip(outcomes) {
             match outcome {
                 Ok(_) => {
-                    let follows = |a: &Unsynced, b: &Unsynced| {
-                        a.session == b.session && a.publish + 1 == b.publish
-                    };
-                    for run in waiting.chunk_by(follows) {
-                        if let (Some(first), Some(last)) = (run.first(), run.last()) {
-                            outbox.confirm_all(first.session, first.publish..last.publish + 1);
-                        }
+                    for unsynced in waiting {
+                        unsynced.confirm(&mut outbox);
                     }
                 }
                 Err(error) => not_synced(links, queue, waiting, error, &mut outbox),
@@ -139,7 +192,7 @@ fn not_synced(
     };
     if let Some(Input::NotSynced { unsynced, .. }) = refused {
         for unsynced in unsynced {
-            outbox.refuse(unsynced.session, unsynced.publish);
+            unsynced.refuse(outbox);
         }
     }
 }
@@ -163,7 +216,7 @@ mod tests {
         };
         let waiting = vec![Unsynced {
             session,
-            publish,
+            publishes: publish..publish + 1,
             position: publish,
         }];
         Job {
@@ -172,6 +225,58 @@ mod tests {
             task: log.begin_sync().unwrap().unwrap(),
             waiting,
         }
+    }
+
+    #[test]
+    fn a_run_ends_where_the_session_changes_or_a_publish_or_a_position_is_left_out() {
+        let mut waiting = Vec::new();
+        let publishes = [
+            (1, 1, 10),
+            (1, 2, 11),
+            (1, 4, 12),
+            (1, 5, 14),
+            (2, 6, 15),
+            (2, 7, 16),
+        ];
+        for (number, publish, position) in publishes {
+            let broker = BrokerId(1);
+            Unsynced::add(
+                &mut waiting,
+                SessionKey { broker, number },
+                publish,
+                position,
+            );
+        }
+        let runs = waiting
+            .iter()
+            .map(|of| (of.publishes.clone(), of.positions()));
+        assert_eq!(
+            Vec::from_iter(runs),
+            [
+                (1..3, 10..12),
+                (4..5, 12..13),
+                (5..6, 14..15),
+                (6..8, 15..17)
+            ]
+        );
+    }
+
+    #[test]
+    fn jobs_count_in_the_budget_until_they_are_done() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = Log::open(dir.path(), Config::default()).unwrap().0;
+        let (jobs, stalled) = mpsc::channel();
+        let budget = Arc::new(Budget::new(10 * JOB_BYTES));
+        let syncer = Syncer {
+            jobs,
+            budget: budget.clone(),
+        };
+        for publish in 0..10 {
+            assert!(syncer.submit(job(1, &mut log, publish)).is_ok());
+        }
+        assert!(budget.is_short(false));
+        drop(stalled);
+        assert_eq!(budget.used_bytes(), 0);
     }
 
     #[test]
@@ -186,7 +291,12 @@ mod tests {
             job(1, &mut a, 4),
         ];
         let gathered = gather(jobs.into_iter());
-        let waiting = |job: &Job| job.waiting.iter().map(|of| of.publish).collect::<Vec<_>>();
+        let waiting = |job: &Job| {
+            job.waiting
+                .iter()
+                .map(|of| of.publishes.start)
+                .collect::<Vec<_>>()
+        };
         let waiting: Vec<_> = gathered.iter().map(waiting).collect();
         assert_eq!(waiting, [vec![1, 3, 4], vec![2]]);
         for job in gathered {

@@ -142,7 +142,7 @@ async fn a_group_that_is_stopped_in_order_halts_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
 async fn a_full_disk_refuses_commands_and_takes_them_again_when_there_is_room() {
     let dir = tempfile::tempdir().expect("directory");
     let config = Config {

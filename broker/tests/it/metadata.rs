@@ -260,7 +260,7 @@ async fn a_voter_that_lost_its_disk_elects_nobody_who_lacks_what_it_had_acknowle
 
 /// The log of one broker of three is on a file system that fills.
 #[tokio::test]
-#[ignore = "fills the file system that MILLRACE_IT_SMALL names: mount one of some 24 MB there"]
+#[ignore = "fills the file system that MILLRACE_IT_SMALL names: run e2e/faults/full-disk"]
 async fn a_controller_whose_disk_is_full_hands_over_and_leads_again_when_there_is_room() {
     let small = std::path::PathBuf::from(std::env::var_os("MILLRACE_IT_SMALL").unwrap());
     let mut cluster = Cluster::start(3).await;

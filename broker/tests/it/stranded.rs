@@ -101,9 +101,6 @@ async fn a_client_that_fails_over_gets_the_names_of_its_queues_back() {
     assert_eq!(declare(&mut rival, "exclusive").await, 405);
 
     cluster.kill_broker(2);
-    cluster
-        .sees(0, |image| image.brokers[&BrokerId(2)].fenced)
-        .await;
     let mut recovered = connect(&cluster, 0).await;
     for name in ["exclusive", "transient"] {
         assert_eq!(declare(&mut recovered, name).await, 200);

@@ -1,30 +1,96 @@
 //! What is declared at one broker, as the others know it.
 
-use amqp_wire::method::queue;
+use std::time::Instant;
+
+use amqp_wire::method::{Method, queue};
+use machine::metadata::command::Command;
+use model::BrokerId;
 
 use crate::cluster::Cluster;
 use crate::streams::connect;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_broker_knows_a_queue_when_its_declare_is_answered() {
+/// Declares a hundred queues; `are_there`: each was made a moment ago by somebody who does not wait.
+async fn declare(are_there: bool) {
     let cluster = Cluster::start_with(3, &[], &["millrace.amqp.guest.loopback=true"]).await;
     cluster.all_in().await;
-    let mut client = connect(&cluster, cluster.controller().await).await;
+    let controller = cluster.controller().await;
+    let mut client = connect(&cluster, controller).await;
+    let mut known = 0;
     for number in 0..100 {
         let name = format!("q{number}");
+        if are_there {
+            let made = cluster.metadata(controller).submit(Command::DeclareQueue {
+                vhost: "/".into(),
+                name: name.clone(),
+                quorum: false,
+                home: BrokerId(controller.try_into().unwrap()),
+                durable: true,
+                auto_delete: false,
+                exclusive: None,
+                arguments: machine::value::Table::new(),
+            });
+            made.await.unwrap();
+        }
         let declare = queue::Declare {
             queue: name.as_str().into(),
             durable: true,
             ..queue::Declare::default()
         };
-        let began = std::time::Instant::now();
+        let began = Instant::now();
         client.ask(declare).await;
         // A broker that stands still for so long is not waited for.
-        let was_patient = began.elapsed().as_millis() < 500;
+        if began.elapsed().as_secs() >= 1 {
+            continue;
+        }
         for broker in 0..3 {
             let image = cluster.metadata(broker).image();
             let knows = image.vhosts["/"].queues.contains_key(name.as_str());
-            assert!(knows || !was_patient, "{name} at {broker}");
+            assert!(knows, "{name} at {broker}");
         }
+        known += 1;
+    }
+    assert!(known > 0, "the others never answered");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_broker_knows_a_queue_when_its_declare_is_answered() {
+    declare(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn so_it_is_when_the_declare_finds_the_queue_there() {
+    declare(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_declare_beside_a_deletion_is_answered_with_declare_ok() {
+    let cluster = Cluster::start_with(3, &[], &["millrace.amqp.guest.loopback=true"]).await;
+    cluster.all_in().await;
+    let (mut first, mut second) = (connect(&cluster, 0).await, connect(&cluster, 1).await);
+    let declare = || queue::Declare {
+        queue: "q".into(),
+        ..queue::Declare::default()
+    };
+    let is_ok = |answer: &Method| matches!(answer, Method::Queue(queue::Method::DeclareOk(_)));
+    let deleting = async {
+        for _ in 0..100 {
+            let answer = first.ask(declare()).await;
+            assert!(is_ok(&answer), "{answer:?}");
+            let delete = queue::Delete {
+                queue: "q".into(),
+                ..queue::Delete::default()
+            };
+            first.ask(delete).await;
+        }
+    };
+    let declaring = async {
+        loop {
+            let answer = second.ask(declare()).await;
+            assert!(is_ok(&answer), "{answer:?}");
+        }
+    };
+    tokio::select! {
+        () = deleting => {}
+        () = declaring => {}
     }
 }

@@ -4,6 +4,8 @@
 //! The last in-sync member has nobody to give it to. It stays, refuses, and still lets followers join:
 //! as soon as one has, it goes.
 
+use model::Offset;
+
 use super::{Effect, Ends, Refusal, Replica, producers::Producers};
 
 /// Milliseconds between a resignation that came to nothing and the next.
@@ -12,6 +14,8 @@ const RESIGN_AGAIN_MS: i64 = 500;
 #[derive(Debug)]
 pub(super) struct Failing {
     pub(super) why: String,
+    /// Where the log ends after a cut that failed half-way.
+    cut_to: Option<Offset>,
     /// Partition epoch for which the cluster was asked to let this replica go, until it has answered.
     asked: Option<i32>,
     ask_after_ms: i64,
@@ -30,11 +34,25 @@ impl Replica {
         });
         self.failing.get_or_insert_with(|| Failing {
             why: why.into(),
+            cut_to: None,
             asked: None,
             ask_after_ms: now_ms,
         });
         effects.extend(self.settle(now_ms));
         effects
+    }
+
+    /// What has failed was a cut, and the log ends here.
+    pub fn cut_half_way(&mut self, end: Offset) {
+        if let Some(failing) = &mut self.failing {
+            failing.cut_to = Some(end);
+        }
+    }
+
+    /// Where an epoch begins for which this replica is elected now. Nobody could join beyond its log.
+    pub(super) fn next_epoch_start(&self) -> Offset {
+        let cut_to = self.failing.as_ref().and_then(|failing| failing.cut_to);
+        cut_to.map_or(self.ends.end, |end| end.min(self.ends.end))
     }
 
     pub fn is_failing(&self) -> bool {
@@ -63,8 +81,7 @@ impl Replica {
         self.high_watermark = self.high_watermark.clamp(ends.start, ends.end);
         if let Some(leading) = &mut self.leading {
             leading.staged = ends.end;
-            // It was elected before it knew of a cut that had failed half-way. Nobody could join beyond its log,
-            // which does not grow while too few are in sync.
+            // Mending may have cut more, and nobody could join beyond the log.
             leading.epoch_start = leading.epoch_start.min(ends.end);
         }
         self.settle(now_ms)

@@ -1,3 +1,5 @@
+use amqp_wire::table::DEPTH_MAX;
+use machine::value::Value;
 use serde_json::json;
 
 use super::*;
@@ -25,7 +27,7 @@ fn what_nests_deeper_than_in_amqp_is_told_by_name() {
     let nested = |levels| (1..levels).fold(json!([]), |inner, _| json!([inner]));
     let arguments = |levels| Arguments::from([("deep".to_owned(), nested(levels))]);
     let deepest = from_json(&arguments(DEPTH_MAX - 1)).unwrap();
-    let wire = crate::amqp::values::to_wire(&deepest);
+    let wire = crate::values::to_wire(&deepest);
     let properties = amqp_wire::Properties {
         headers: Some(wire),
         ..amqp_wire::Properties::default()

@@ -12,7 +12,7 @@ use crate::amqp::outage::Outage;
 use crate::amqp::reply_code::Error;
 use crate::amqp::stream;
 use crate::amqp::topology::{self, BindingRequest};
-use crate::amqp::values;
+use crate::values;
 
 impl Connection {
     pub(super) fn exchange(&mut self, number: u16, method: &exchange::Method) {
@@ -24,7 +24,7 @@ impl Connection {
                 let declare = declare.clone();
                 let name = declare.exchange.to_string();
                 let late = Outage::DeclareExchange { name, vhost };
-                self.begin(number, (40, 10), late, async move {
+                self.change(number, (40, 10), late, async move {
                     topology::exchange::declare(&client, &declare).await?;
                     Ok(Done::unless(declare.no_wait, exchange::DeclareOk {}))
                 });
@@ -33,7 +33,7 @@ impl Connection {
                 let delete = delete.clone();
                 let name = delete.exchange.to_string();
                 let late = Outage::DeleteExchange { name, vhost };
-                self.begin(number, (40, 20), late, async move {
+                self.change(number, (40, 20), late, async move {
                     topology::exchange::delete(&client, &delete).await?;
                     Ok(Done::unless(delete.no_wait, exchange::DeleteOk {}))
                 });
@@ -114,7 +114,7 @@ impl Connection {
                 let (client, hosts) = (self.client.clone(), self.session.caller());
                 let (unused, empty) = (delete.if_unused, delete.if_empty);
                 let no_wait = delete.no_wait;
-                self.begin(number, (50, 40), Outage::DeleteQueue, async move {
+                self.change(number, (50, 40), Outage::DeleteQueue, async move {
                     let gone = topology::queue::delete(&client, &hosts, &name, unused, empty);
                     let message_count = count(gone.await?);
                     Ok(Done::unless(no_wait, queue::DeleteOk { message_count }))
@@ -131,7 +131,7 @@ impl Connection {
             name: declare.queue.to_string(),
             vhost: client.vhost.clone(),
         };
-        self.begin(number, DECLARE_QUEUE, late, async move {
+        self.change(number, DECLARE_QUEUE, late, async move {
             let declared = topology::queue::declare(&client, &hosts, &declare);
             let declared = declared.await?;
             let name = declared.name;
@@ -147,7 +147,7 @@ impl Connection {
     fn bind(&mut self, number: u16, ids: (u16, u16), request: BindingRequest, done: Done) {
         let client = self.client.clone();
         let late = Outage::Binding { action: "add" };
-        self.begin(number, ids, late, async move {
+        self.change(number, ids, late, async move {
             topology::bind(&client, request).await?;
             Ok(done)
         });
@@ -156,8 +156,24 @@ impl Connection {
     fn unbind(&mut self, number: u16, ids: (u16, u16), request: BindingRequest, done: Done) {
         let client = self.client.clone();
         let late = Outage::Binding { action: "remove" };
-        self.begin(number, ids, late, async move {
+        self.change(number, ids, late, async move {
             topology::unbind(&client, request).await?;
+            Ok(done)
+        });
+    }
+
+    /// Answered when the other brokers have the outcome, too, even where it was another client's doing.
+    fn change(
+        &mut self,
+        number: u16,
+        ids: (u16, u16),
+        late: Outage,
+        work: impl Future<Output = Result<Done, Error>> + Send + 'static,
+    ) {
+        let metadata = self.client.front.metadata.clone();
+        self.begin(number, ids, late, async move {
+            let done = work.await?;
+            metadata.await_others().await;
             Ok(done)
         });
     }

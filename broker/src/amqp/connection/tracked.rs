@@ -7,8 +7,8 @@ use amqp_wire::{Exception, ReplyCode};
 use super::{Connection, Opened};
 use crate::amqp::channel::{Channel, Mode};
 use crate::amqp::tracking::{self, Activity, Consumer, Control, Tracked};
-use crate::amqp::values;
 use crate::clock::wall_ms;
+use crate::values;
 
 /// Counts a new connection in among the open ones.
 pub(super) fn track(opened: &Opened, peer: SocketAddr, local: SocketAddr) -> Tracked {

@@ -6,7 +6,7 @@ mod tests;
 use amqp_wire::{Table, Value};
 use machine::metadata::image::{Queue, QueueKind};
 
-use super::values;
+use crate::values;
 
 const PRIORITY: &str = "x-priority";
 const TIMEOUT: &str = "x-consumer-timeout";

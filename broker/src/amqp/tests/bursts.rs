@@ -204,3 +204,24 @@ async fn acknowledgements_between_publishes_are_counted() {
         (4, 2)
     );
 }
+
+#[tokio::test]
+async fn what_is_left_of_a_write_when_the_session_is_full_goes_on_without_more_input() {
+    let queues = crate::queue::Config {
+        session_inflight_bytes_max: 500,
+        ..crate::queue::Config::default()
+    };
+    let fixture = Fixture::with_queues(crate::amqp::Config::default(), queues).await;
+    let mut client = fixture.client().await;
+    declare(&mut client, "q").await;
+    let bodies = (0..100).map(|number| format!("{number:0100}"));
+    let mut out = BytesMut::new();
+    for body in bodies.clone() {
+        publish(&mut out, "q", &Properties::default(), &body);
+    }
+    client.raw(&out).await;
+    client.ask(consume("q")).await;
+    for body in bodies {
+        assert_eq!(client.delivery().await.1.body, body);
+    }
+}

@@ -10,7 +10,7 @@ use machine::value::Value;
 
 use super::{Client, Error, arguments, name};
 use crate::amqp::access::Resource;
-use crate::amqp::values;
+use crate::values;
 
 /// Declares, or compares with what is there.
 pub(in crate::amqp) async fn declare(

@@ -14,6 +14,26 @@ use super::{Client, Error};
 /// a declare does not show that anybody has lost its connection.
 const SHARED_GRACE: Duration = Duration::from_secs(5);
 
+/// How long a declare waits to hear what the controller makes of a home that does not answer.
+const VERDICT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// For a declare that has failed on the queue of that name: whether to try again, as its home is fenced now. A client
+/// that fails over may be here before the controller knows.
+pub(super) async fn await_verdict(client: &Client, name: &str) -> bool {
+    let Some(queue) = client.vhost().queues.get(name).cloned() else {
+        return true;
+    };
+    let metadata = &client.front.metadata;
+    match queue.kind {
+        QueueKind::Classic { home } if !queue.durable && !metadata.reaches(home) => {
+            let mut images = metadata.watch();
+            let stranded = images.wait_for(|image| is_stranded(image, &queue));
+            timeout(VERDICT_TIMEOUT, stranded).await.is_ok()
+        }
+        _ => false,
+    }
+}
+
 /// Whether a declare on this broker may replace `queue`. Its own queues it still serves, fenced or not.
 pub(super) fn gives_way(client: &Client, queue: &Queue) -> bool {
     let metadata = &client.front.metadata;

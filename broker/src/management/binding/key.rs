@@ -8,7 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use machine::metadata::image::Binding;
 use sha2::{Digest as _, Sha256};
 
-use crate::admin::arguments;
+use crate::values::json;
 
 /// Bytes of the hash that are shown.
 const HASH_LEN: usize = 6;
@@ -23,7 +23,7 @@ pub(super) fn of(binding: &Binding) -> String {
         };
     }
     // Names are sorted, so equal arguments have equal texts.
-    let arguments = arguments::object(&binding.arguments).to_string();
+    let arguments = json::object(&binding.arguments).to_string();
     let hash = Sha256::digest(arguments.as_bytes());
     let hash = URL_SAFE_NO_PAD.encode(hash.get(..HASH_LEN).unwrap_or_default());
     format!("{routing_key}~{hash}")

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 
 use super::super::body::{Body, short};
 use super::Failure;
-use crate::admin::arguments;
-use crate::amqp::values;
+use crate::values;
+use crate::values::json;
 
 pub(super) fn read(body: &Body) -> Result<Properties, Failure> {
     let given = body.object("properties");
@@ -75,7 +75,7 @@ pub(super) fn shown(properties: &Properties) -> Value {
         }
     }
     if let Some(headers) = &properties.headers {
-        let headers = arguments::object(&values::from_wire(headers));
+        let headers = json::object(&values::from_wire(headers));
         shown.insert("headers".to_owned(), headers);
     }
     Value::Object(shown)

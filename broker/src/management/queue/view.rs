@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::super::merge::merge;
 use super::super::totals::Totals;
 use super::super::{Api, node};
-use crate::admin::arguments;
 use crate::clock::wall_ms;
 use crate::queue::{self, Counts, Stats};
+use crate::values::json;
 
 /// What is in a queue.
 pub(super) struct Contents {
@@ -66,7 +66,7 @@ pub(in crate::management) fn definition(queue: &Queue) -> Value {
         "vhost": queue.vhost,
         "durable": queue.durable,
         "auto_delete": queue.auto_delete,
-        "arguments": arguments::object(&queue.arguments),
+        "arguments": json::object(&queue.arguments),
     })
 }
 
@@ -76,7 +76,7 @@ fn governed(queue: &Queue, policies: &Matcher) -> Value {
     json!({
         "policy": user.map(|policy| &policy.name),
         "operator_policy": operator.map(|policy| &policy.name),
-        "effective_policy_definition": arguments::object(&held.definition()),
+        "effective_policy_definition": json::object(&held.definition()),
     })
 }
 

@@ -221,3 +221,13 @@ async fn bindings_have_a_place_and_can_be_taken_away_by_it() {
         .check("DELETE /exchanges/%2F/amq.direct", Value::Null, system)
         .await;
 }
+
+#[tokio::test]
+async fn a_queue_is_listed_with_its_depth_as_soon_as_it_is_declared() {
+    let fixture = Fixture::new().await;
+    for number in 0..20 {
+        let request = format!("PUT /queues/%2F/q{number:02}");
+        fixture.check(&request, json!({}), "201").await;
+        assert_eq!(fixture.get("/queues").await[number]["messages"], 0);
+    }
+}

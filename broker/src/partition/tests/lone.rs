@@ -412,7 +412,7 @@ async fn lone_replica_without_room_refuses_and_goes_on_when_there_is_some() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
 async fn full_disk_refuses_and_takes_again_what_fits_when_there_is_room() {
     let (mut cluster, partition, handle) = lone(Config::default(), &[]).await;
     let directory = cluster.brokers[&1].directory.path().to_owned();

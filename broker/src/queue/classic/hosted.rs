@@ -264,11 +264,7 @@ impl Hosted {
                     self.store.log_reference(position, reference);
                 }
                 if durable {
-                    self.unsynced.push(Unsynced {
-                        session,
-                        publish,
-                        position,
-                    });
+                    Unsynced::add(&mut self.unsynced, session, publish, position);
                 } else {
                     outbox.confirm(session, publish);
                 }
@@ -352,7 +348,7 @@ impl Hosted {
     /// The queue is gone from the image: confirms what waits, tells its consumers, removes its files.
     pub(super) fn delete(self, outbox: &mut Outbox, context: &Context) {
         for unsynced in self.unsynced {
-            outbox.confirm(unsynced.session, unsynced.publish);
+            unsynced.confirm(outbox);
         }
         for consumer in self.machine.consumers() {
             outbox.push(

@@ -498,7 +498,7 @@ async fn a_backlog_that_expires_at_once_is_dead_lettered_whole_and_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
 async fn a_really_full_disk_refuses_and_takes_again_when_there_is_room() {
     let broker = Broker::bounded(queue::Config {
         // Else publishers wait before anything fails.

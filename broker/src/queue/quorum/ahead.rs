@@ -19,8 +19,8 @@ use crate::queue::store::read_ahead::{Extent, ReadAhead};
 /// Reads whose messages wait to be asked for: of queues that are drained beside each other.
 const RUNS_MAX: usize = 16;
 
-/// Reads that are under way or not begun with: one for each backlog that is drained.
-const FORESEEN_MAX: usize = 4;
+/// Reads for later, done or not: one for each backlog that is drained.
+const FORESEEN_MAX: usize = 8;
 
 /// Of the queues that are served.
 #[derive(Default)]
@@ -38,7 +38,7 @@ struct Foreseen {
 }
 
 impl Foreseen {
-    /// Or would have, if it had been in time.
+    /// Whether the message is in what was read, or the read that is still under way begins with it.
     fn has(&mut self, position: u64) -> bool {
         if let Ok(Ok(run)) = self.reading.try_recv() {
             self.run = Some(run);
@@ -56,14 +56,16 @@ impl Ahead {
             self.runs.retain(|run| !run.is_empty());
             return Ok(message);
         }
-        let is_drained = self.read_ahead.is_of_much_use();
+        let foreseen = self.take_foreseen(position);
+        // The hits are of all backlogs together, and another may have used them up just now.
+        let is_drained = foreseen.is_some() || self.read_ahead.is_of_much_use();
         let extent = self.read_ahead.miss();
-        let mut run = match self.take_foreseen(position) {
+        let mut run = match foreseen {
             Some(run) => run,
             None => log.read(position, extent)?,
         };
         if is_drained && let Some(last) = run.last() {
-            self.foresee(log, last + 1, extent);
+            self.foresee(log, last + 1);
         }
         let message = run.take(position).ok_or_else(|| no_body_at(position))?;
         if self.runs.len() >= RUNS_MAX {
@@ -79,9 +81,9 @@ impl Ahead {
         run.has(position).then_some(run)
     }
 
-    fn foresee(&mut self, log: &Arc<BodyLog>, from: u64, extent: Extent) {
+    fn foresee(&mut self, log: &Arc<BodyLog>, from: u64) {
         #[cfg(test)]
-        if crate::process::wall_ms().is_some() {
+        if crate::process::is_simulated() {
             // A simulation has one thread.
             return;
         }
@@ -95,7 +97,7 @@ impl Ahead {
         runtime.spawn_blocking(move || {
             // A slow disk must not gather reads that nobody wants any more.
             if !read.is_closed() {
-                drop(read.send(log.read(from, extent)));
+                drop(read.send(log.read(from, Extent::MAX)));
             }
         });
         if self.foreseen.len() >= FORESEEN_MAX {

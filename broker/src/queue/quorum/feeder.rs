@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use super::command::Command;
 use super::keeper::Outlook;
 use super::room::Room;
-use super::source::{Fed, Feed, Level, Part, topic_of};
+use super::source::{Fed, Feed, Fill, Part, topic_of};
 use super::source_lag;
 use crate::leaders::{Gone, Leaders};
 use crate::queue::links::Links;
@@ -46,27 +46,27 @@ impl Drop for Feeding {
 
 /// Feeds the queues of a shard while this broker leads it, until the broker goes down.
 pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, metrics: Metrics) {
-    let mut levels = outlook.fed.subscribe();
+    let mut fills = outlook.fed.subscribe();
     let mut feeding: BTreeMap<QueueId, Feeding> = BTreeMap::new();
     loop {
         {
-            let now = levels.borrow_and_update();
+            let now = fills.borrow_and_update();
             feeding.retain(|queue, _| now.leading && now.queues.contains_key(queue));
             for queue in now.queues.keys().filter(|_| now.leading) {
                 feeding.entry(*queue).or_insert_with(|| {
                     let feeder = Feeder {
                         id: *queue,
-                        levels: outlook.fed.subscribe(),
+                        fills: outlook.fed.subscribe(),
                         group: group.clone(),
                         links: links.clone(),
                     };
-                    let levels = outlook.fed.subscribe();
-                    let lag = source_lag::watch(*queue, levels, links.clone(), metrics.clone());
+                    let fills = outlook.fed.subscribe();
+                    let lag = source_lag::watch(*queue, fills, links.clone(), metrics.clone());
                     Feeding(tokio::spawn(join(feeder.run(), lag).map(drop)))
                 });
             }
         }
-        if levels.changed().await.is_err() {
+        if fills.changed().await.is_err() {
             return;
         }
     }
@@ -74,7 +74,7 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, 
 
 struct Feeder {
     id: QueueId,
-    levels: watch::Receiver<Fed>,
+    fills: watch::Receiver<Fed>,
     group: Group,
     links: Arc<Links>,
 }
@@ -105,18 +105,18 @@ impl Feeder {
 
     /// Feeds from where the queue has come to.
     async fn feed(&mut self) -> Result<Infallible, Changed> {
-        let level = self.level()?;
+        let fill = self.fill()?;
         let streams = self.links.streams().ok_or(Changed)?;
         let leaders = streams.leaders().clone();
-        let (topic, partitions) = self.topic(&level.queue).await?;
-        let begins = self.begin(&leaders, &level, topic, partitions).await?;
+        let (topic, partitions) = self.topic(&fill.queue).await?;
+        let begins = self.begin(&leaders, &fill, topic, partitions).await?;
         let offsets: Vec<Offset> = begins.iter().map(|begin| Offset(*begin)).collect();
         let mut cursors = begins;
         let budget = self.links.budget();
         let mut reader = Reader::new(leaders, budget, topic, &offsets);
         let mut images = self.links.images().ok_or(Changed)?;
         // It was checked when the queue was declared.
-        let filter = Filter::of(&level.queue.arguments).unwrap_or_default();
+        let filter = Filter::of(&fill.queue.arguments).unwrap_or_default();
         // What found no room, and comes first when there is some.
         let mut next: Option<Read> = None;
         loop {
@@ -126,9 +126,9 @@ impl Feeder {
                 self.propose(topic, parts).await?;
                 continue;
             }
-            let (id, queue) = (self.id, &level.queue);
+            let (id, queue) = (self.id, &fill.queue);
             let is_elsewhere = |fed: &Fed| {
-                let now = fed.queues.get(&id).map(|level| &level.source);
+                let now = fed.queues.get(&id).map(|fill| &fill.source);
                 now.is_none_or(|now| now.topic != topic || !now.cursors.values().eq(&cursors))
             };
             let fits = |fed: &Fed| {
@@ -139,7 +139,7 @@ impl Feeder {
             };
             tokio::select! {
                 more = reader.more(), if next.is_none() => more?,
-                fed = self.levels.wait_for(|fed| is_elsewhere(fed) || fits(fed).is_some()) => {
+                fed = self.fills.wait_for(|fed| is_elsewhere(fed) || fits(fed).is_some()) => {
                     // It is rewound.
                     if is_elsewhere(&*fed.map_err(|_| Changed)?) {
                         return Err(Changed);
@@ -152,9 +152,9 @@ impl Feeder {
         }
     }
 
-    fn level(&self) -> Result<Level, Changed> {
-        let levels = self.levels.borrow();
-        levels.queues.get(&self.id).cloned().ok_or(Changed)
+    fn fill(&self) -> Result<Fill, Changed> {
+        let fills = self.fills.borrow();
+        fills.queues.get(&self.id).cloned().ok_or(Changed)
     }
 
     /// The topic, once it is there.
@@ -170,15 +170,15 @@ impl Feeder {
     async fn begin(
         &self,
         leaders: &Leaders,
-        level: &Level,
+        fill: &Fill,
         topic: TopicId,
         partitions: i32,
     ) -> Result<Vec<i64>, Changed> {
-        let source = &level.source;
+        let source = &fill.source;
         let is_first = source.cursors.is_empty();
         let start = if is_first {
             let now_ms = crate::clock::wall_ms();
-            Start::of(&level.queue.arguments, SOURCE_OFFSET, now_ms).unwrap_or_default()
+            Start::of(&fill.queue.arguments, SOURCE_OFFSET, now_ms).unwrap_or_default()
         } else {
             // A partition that was added, or a topic that was made anew: all of it is new.
             Start::First
@@ -214,10 +214,10 @@ impl Feeder {
     /// Waits until the queue has become short of messages.
     async fn room(&mut self) -> Result<Room, Changed> {
         let id = self.id;
-        let low = |fed: &Fed| fed.queues.get(&id).is_none_or(|level| level.room.is_some());
-        let fed = self.levels.wait_for(low).await.map_err(|_| Changed)?;
-        let level = fed.queues.get(&id).ok_or(Changed)?;
-        level.room.ok_or(Changed)
+        let low = |fed: &Fed| fed.queues.get(&id).is_none_or(|fill| fill.room.is_some());
+        let fed = self.fills.wait_for(low).await.map_err(|_| Changed)?;
+        let fill = fed.queues.get(&id).ok_or(Changed)?;
+        fill.room.ok_or(Changed)
     }
 
     async fn propose(&self, topic: TopicId, parts: Vec<Part>) -> Result<(), Changed> {

@@ -55,11 +55,11 @@ pub(crate) struct Part {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fed {
     pub(crate) leading: bool,
-    pub(crate) queues: BTreeMap<QueueId, Level>,
+    pub(crate) queues: BTreeMap<QueueId, Fill>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Level {
+pub(crate) struct Fill {
     pub(crate) queue: Arc<Queue>,
     pub(crate) source: Source,
     /// `None` until the queue has become short of messages.
@@ -172,19 +172,17 @@ impl Shard {
 
     /// Tells the feeders how full their queues are.
     pub(super) fn tell_feeders(&self, touched: &BTreeSet<QueueId>) {
-        let levels: Vec<_> = touched
+        let fills: Vec<_> = touched
             .iter()
-            .filter_map(|id| Some((*id, self.level(*id)?)))
+            .filter_map(|id| Some((*id, self.fill(*id)?)))
             .collect();
-        if !levels.is_empty() {
-            self.outlook
-                .fed
-                .send_modify(|fed| fed.queues.extend(levels));
+        if !fills.is_empty() {
+            self.outlook.fed.send_modify(|fed| fed.queues.extend(fills));
         }
     }
 
     /// `None` where no topic comes in, or some member may not know how.
-    fn level(&self, id: QueueId) -> Option<Level> {
+    fn fill(&self, id: QueueId) -> Option<Fill> {
         if self.state.level < LEVEL_4 {
             return None;
         }
@@ -193,7 +191,7 @@ impl Shard {
         if !is_recall {
             topic_of(&hosted.queue)?;
         }
-        Some(Level {
+        Some(Fill {
             queue: hosted.queue.clone(),
             source: self.state.sources.get(&id).cloned().unwrap_or_default(),
             room: Room::of(&hosted.machine, is_recall),

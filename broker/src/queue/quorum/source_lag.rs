@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::feeder;
-use super::source::{Fed, Level};
+use super::source::{Fed, Fill};
 use crate::leaders::{Ends, Leaders};
 use crate::queue::links::Links;
 use crate::queue::metrics::{Labels, Metrics};
@@ -40,12 +40,12 @@ impl Drop for Series {
 /// nothing but what it has retained.
 pub(super) async fn watch(
     id: QueueId,
-    mut levels: watch::Receiver<Fed>,
+    mut fills: watch::Receiver<Fed>,
     links: Arc<Links>,
     metrics: Metrics,
 ) -> Option<()> {
     let mut images = links.images()?;
-    let queue = levels.borrow().queues.get(&id)?.queue.clone();
+    let queue = fills.borrow().queues.get(&id)?.queue.clone();
     if !feeder::is_fed(&queue) {
         return None;
     }
@@ -54,7 +54,7 @@ pub(super) async fn watch(
     let labels = Labels::of(&queue);
     let series = Series { metrics, labels };
     loop {
-        let level = levels.borrow_and_update().queues.get(&id)?.clone();
+        let fill = fills.borrow_and_update().queues.get(&id)?.clone();
         let source = feeder::source(&images.borrow_and_update(), &queue);
         let places = source.into_iter().flat_map(|(topic, partitions)| {
             (0..partitions).map(move |partition| TopicPartition { topic, partition })
@@ -63,11 +63,11 @@ pub(super) async fn watch(
         // A topic that is gone has nothing more to give.
         let ends = timeout(PATIENCE, try_join_all(ends).map(Result::unwrap_or_default));
         let ends = ends.await.ok();
-        let records = ends.as_ref().and_then(|ends| lag(&level, ends));
+        let records = ends.as_ref().and_then(|ends| lag(&fill, ends));
         series.metrics.set_source_lag(&series.labels, records);
         sleep(REST).await;
         tokio::select! {
-            changed = levels.changed() => changed.ok()?,
+            changed = fills.changed() => changed.ok()?,
             changed = images.changed() => changed.ok()?,
             () = moved(leaders, ends.as_deref().unwrap_or_default()) => {}
             () = sleep(REST_MAX) => {}
@@ -76,8 +76,8 @@ pub(super) async fn watch(
 }
 
 /// In offsets. `None` before the queue knows where it begins.
-fn lag(level: &Level, ends: &[(TopicPartition, Ends)]) -> Option<i64> {
-    let source = &level.source;
+fn lag(fill: &Fill, ends: &[(TopicPartition, Ends)]) -> Option<i64> {
+    let source = &fill.source;
     let of_partition = |(place, ends): &(TopicPartition, Ends)| {
         let cursor = source.cursors.get(&place.partition).copied();
         // All of a partition that was added is new, and so is a topic that was made anew.

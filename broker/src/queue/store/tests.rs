@@ -206,3 +206,21 @@ fn what_was_synced_is_not_cut_off_though_the_recovery_point_in_the_file_lags() {
         queue = next;
     }
 }
+
+#[test]
+fn nothing_is_left_of_a_queue_that_is_deleted_beside_its_first_sync() {
+    let dir = tempfile::tempdir().unwrap();
+    for round in 0..500 {
+        let dir = dir.path().join(round.to_string());
+        let mut queue = store(&dir);
+        put(&mut queue, message("body"));
+        queue.append().unwrap();
+        let task = queue.begin_sync().unwrap().unwrap();
+        std::thread::scope(|scope| {
+            // It fails where the directory has gone first.
+            scope.spawn(|| task.run().is_ok());
+            queue.delete().unwrap();
+        });
+        assert!(!dir.exists());
+    }
+}

@@ -97,7 +97,7 @@ impl Reader {
         }
     }
 
-    /// By partition an offset below which nothing is left to hand out, if that has moved since the last time. It is
+    /// For partitions whose read was used up since the last time, an offset below which nothing is left to hand out. It is
     /// further than behind the last record where markers follow that.
     pub(in crate::queue) fn take_passed(&mut self) -> BTreeMap<i32, Offset> {
         std::mem::take(&mut self.passed)

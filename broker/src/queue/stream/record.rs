@@ -14,9 +14,9 @@ use model::Offset;
 use model::batch::{Builder, DELIVER_AT, Record};
 
 use super::start::STREAM_OFFSET;
-use crate::amqp::values;
 use crate::queue::message::Message;
 use crate::queue::protocol::codec;
+use crate::values;
 
 /// Header of a record with everything of a message but its body; the first byte is the version.
 pub(super) const ENVELOPE: &str = "millrace-amqp";
@@ -98,7 +98,7 @@ fn text(value: &value::Value) -> Option<Bytes> {
         | V::Decimal { .. }
         | V::Timestamp(_)
         | V::Array(_)
-        | V::Table(_) => match values::json(value) {
+        | V::Table(_) => match values::json::of(value) {
             serde_json::Value::String(text) => text.into(),
             json => json.to_string().into(),
         },

@@ -15,7 +15,7 @@ use super::super::GroupId;
 use super::super::codec;
 use super::super::types::{Entry, LogId, Vote, log_id, term};
 use super::Files;
-use super::record::{Kind, Record};
+use super::record::{HEADER_BYTES, Kind, Record};
 
 /// Payload bytes of one group kept in memory once they are on disk, and entries.
 const CACHED_BYTES_MAX: usize = 4 << 20;
@@ -228,6 +228,13 @@ impl Log {
             .filter_map(|slot| slot.at)
             .map(|at| at.file)
             .min()
+    }
+
+    /// Bytes that the live entries of one file take there, but for padding.
+    pub(super) fn bytes_in(&self, file: u64) -> usize {
+        let slots = self.slots.iter();
+        let slots = slots.filter(|slot| slot.at.is_some_and(|at| at.file == file));
+        slots.map(|slot| HEADER_BYTES + slot.len).sum()
     }
 
     /// The live entries of one file, to be written again.

@@ -133,6 +133,29 @@ async fn files_are_used_again_and_old_entries_are_carried_along() {
 }
 
 #[tokio::test]
+async fn a_file_of_which_little_is_live_is_freed_before_there_are_too_many() {
+    for (purged, is_freed) in [(20, false), (22, true)] {
+        let dir = tempfile::tempdir().expect("directory");
+        with_wal(dir.path(), async |wal| {
+            let mut next = 0;
+            while !file::path(dir.path(), 2).exists() {
+                append(wal, next..next + 1, 1, 300).await;
+                next += 1;
+                if next == 23 {
+                    wal.log(GROUP).lock().purge(log_id(1, purged - 1));
+                }
+            }
+        })
+        .await;
+        assert_eq!(!file::path(dir.path(), 1).exists(), is_freed);
+        with_wal(dir.path(), async |wal| {
+            assert!(terms(wal).contains_key(&22))
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
 async fn a_crash_before_a_purge_and_a_truncation_are_written_leaves_no_gap() {
     let dir = tempfile::tempdir().expect("directory");
     let other = GroupId(9);
@@ -301,7 +324,7 @@ async fn what_a_log_that_has_failed_refuses_keeps_no_proposal_waiting() {
 }
 
 #[tokio::test]
-#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
 async fn a_full_disk_is_known_while_there_is_room_for_votes_and_waited_for_after_that() {
     let dir = tempfile::tempdir().expect("directory");
     let config = Config {

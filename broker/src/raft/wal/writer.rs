@@ -20,6 +20,9 @@ use super::{Config, Done, Files, Logs, Request, bytes_of, file, is_out_of_space,
 const ROUND_BYTES_MAX: usize = 8 << 20;
 /// Emptied files kept to be used again.
 const SPARES_MAX: usize = 2;
+/// A file of which at most one part in so many is live is freed at once. A sync of a file that was written before
+/// takes a third of the time of one whose blocks are new, and a start reads every file.
+const SPARSE: usize = 16;
 const PADDING: [u8; 8] = [0; 8];
 /// Between two looks whether a full disk has room again.
 const ROOM_AGAIN: Duration = Duration::from_millis(500);
@@ -294,7 +297,7 @@ impl Writer {
         }
     }
 
-    /// Frees old files; past the bound, writes again what holds the oldest.
+    /// Frees old files; writes again what holds the oldest, if that is little or the files are too many.
     ///
     /// The indexes are ahead of the disk: the purge or truncation that frees a file may still wait to
     /// be written. So what they say when they are asked is made durable before a file goes.
@@ -315,7 +318,9 @@ impl Writer {
                 state.extend(log.state_records(*group));
             }
             if held_from <= oldest {
-                if self.files.read().len() <= self.config.files_max {
+                let live_bytes: usize = logs.values().map(|log| log.lock().bytes_in(oldest)).sum();
+                let is_sparse = live_bytes <= self.config.file_bytes / SPARSE;
+                if !is_sparse && self.files.read().len() <= self.config.files_max {
                     return Ok(());
                 }
                 let mut live = Vec::new();

@@ -124,7 +124,7 @@ fn closed_segments_go_though_no_new_one_can_be_made() {
 }
 
 #[test]
-#[ignore = "fills the file system of TMPDIR: mount one of some 24 MB there"]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
 fn an_active_segment_is_deleted_on_a_disk_without_a_free_block() {
     let dir = tempfile::tempdir().unwrap();
     let config = Config {

@@ -119,3 +119,20 @@ fn followers_join_a_leader_that_recovers_with_less_than_it_was_elected_with() {
     );
     assert!(r.is_watermark_settled());
 }
+
+#[test]
+fn followers_join_a_leader_whose_cut_failed_for_good() {
+    let ends = Ends {
+        end: Offset(3),
+        synced: Offset(3),
+        ..Ends::default()
+    };
+    let mut r = Replica::new(BrokerId(1), rules(2), ends, Offset(2), Producers::default());
+    fail(&mut r, 0);
+    r.cut_half_way(Offset(2));
+    r.assign(membership(1, 1, &[1]), 1);
+    assert_eq!(
+        r.position_of(BrokerId(2), at(2), 3),
+        [proposal(1, 1, &[1, 2])]
+    );
+}

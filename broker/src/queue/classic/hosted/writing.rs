@@ -45,7 +45,7 @@ impl Hosted {
             }),
             Ok(None) => {
                 for unsynced in self.unsynced.drain(..) {
-                    outbox.confirm(unsynced.session, unsynced.publish);
+                    unsynced.confirm(outbox);
                 }
                 None
             }
@@ -107,10 +107,8 @@ impl Hosted {
     pub(super) fn refuse(&mut self, unsynced: Vec<Unsynced>, outbox: &mut Outbox) {
         let mut withdrawn = Vec::new();
         for unsynced in unsynced {
-            outbox.refuse(unsynced.session, unsynced.publish);
-            if self.machine.withdraw(unsynced.position) {
-                withdrawn.push(unsynced.position);
-            }
+            withdrawn.extend(unsynced.positions().filter(|at| self.machine.withdraw(*at)));
+            unsynced.refuse(outbox);
         }
         self.store.withdraw(&withdrawn);
     }

@@ -79,7 +79,7 @@ impl Fixture {
         self.apply(&Command::Feed(feed)) == [1_u8][..]
     }
 
-    fn level(&self) -> Level {
+    fn fill(&self) -> Fill {
         self.outlook.fed.borrow().queues[&1].clone()
     }
 
@@ -99,7 +99,7 @@ async fn a_record_enters_once_whoever_proposes_it() {
     );
     assert!(fixture.feed(TOPIC, part(Some(2), &["c"])));
     assert_eq!(fixture.ready(), 3);
-    assert_eq!(fixture.level().source.cursors[&0], 3);
+    assert_eq!(fixture.fill().source.cursors[&0], 3);
     // A topic made anew has offsets of its own.
     let other = TopicId(Uuid::from_u128(8));
     assert!(!fixture.feed(other, part(Some(3), &["x"])));
@@ -113,11 +113,11 @@ async fn what_finds_no_room_comes_again() {
         ("x-overflow", Value::String("reject-publish".to_owned())),
     ];
     let mut fixture = Fixture::new(&arguments);
-    let rooms = std::iter::successors(fixture.level().room, |room| room.after(1));
+    let rooms = std::iter::successors(fixture.fill().room, |room| room.after(1));
     assert_eq!(rooms.skip(1).count(), 2);
     assert!(!fixture.feed(TOPIC, part(None, &["a", "b", "c"])));
-    assert_eq!(fixture.level().source.cursors[&0], 2);
-    assert!(fixture.level().room.is_none());
+    assert_eq!(fixture.fill().source.cursors[&0], 2);
+    assert!(fixture.fill().room.is_none());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -129,7 +129,7 @@ async fn snapshots_keep_how_far_topics_have_come() {
     other.shard.restore(&mut Cursor::new(bytes)).unwrap();
     assert!(!other.feed(TOPIC, part(None, &["a"])));
     assert!(other.feed(TOPIC, part(Some(1), &["b"])));
-    assert_eq!(other.level().source.cursors[&0], 2);
+    assert_eq!(other.fill().source.cursors[&0], 2);
 }
 
 #[tokio::test(flavor = "multi_thread")]

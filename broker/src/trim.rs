@@ -1,11 +1,9 @@
-//! Gives memory back to the system once logs have gone quiet.
+//! Gives memory back to the system after a peak.
 //!
-//! What thousands of logs keep of their newest batches lies between what lives longer. Let go of, it leaves holes, which
-//! the C library keeps for itself until it is asked.
+//! What thousands of logs keep of their newest batches, and queues of their messages, lies between what lives longer. Let
+//! go of, it leaves holes, which the C library keeps for itself until it is asked.
 
-use std::{sync::Weak, time::Duration};
-
-use commitlog::Budget;
+use std::time::Duration;
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(10);
@@ -13,7 +11,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(10);
 /// Less is not worth the walk over all that is allocated.
 const WORTH_BYTES: usize = 8 << 20;
 
-/// The most that tails held since memory was last given back.
+/// The most that was held since memory was last given back.
 #[derive(Debug, Default)]
 struct Peak(usize);
 
@@ -29,13 +27,15 @@ impl Peak {
     }
 }
 
-/// Looks until the budget is gone.
-pub(super) async fn when_quiet(tails: Weak<Budget>) {
+/// Looks at `used_bytes` until that is `None`.
+pub(crate) async fn when_quiet(used_bytes: impl Fn() -> Option<usize>) {
     let mut peak = Peak::default();
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
-        let Some(tails) = tails.upgrade() else { return };
-        if peak.has_passed(tails.used_bytes()) {
+        let Some(used_bytes) = used_bytes() else {
+            return;
+        };
+        if peak.has_passed(used_bytes) {
             tokio::task::spawn_blocking(trim);
         }
     }

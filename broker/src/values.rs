@@ -5,7 +5,8 @@ use bytes::Bytes;
 use machine::metadata::topology::equivalence;
 use machine::routing::Property;
 use machine::value;
-use serde_json::Value as Json;
+
+pub(crate) mod json;
 
 /// Of a repeated name the first one counts, as RabbitMQ has it.
 pub(crate) fn from_wire(table: &Table) -> value::Table {
@@ -26,28 +27,8 @@ pub(crate) fn property(properties: &Properties, property: Property) -> Option<St
 }
 
 /// What RabbitMQ calls the type of a field.
-pub(super) fn type_name(value: &Value) -> &'static str {
+pub(crate) fn type_name(value: &Value) -> &'static str {
     equivalence::type_name(&value_from_wire(value))
-}
-
-/// What is there for readers of JSON: text where it has no word for a value.
-pub(crate) fn json(value: &value::Value) -> Json {
-    use value::Value as V;
-    match value {
-        V::Void => Json::Null,
-        V::Bool(b) => Json::Bool(*b),
-        V::Int(n) => Json::from(*n),
-        V::Float(f) => Json::from(*f),
-        V::Decimal { scale, unscaled } => Json::from(format!("{unscaled}e-{scale}")),
-        V::String(text) => Json::from(text.as_str()),
-        V::Bytes(bytes) => Json::from(String::from_utf8_lossy(bytes)),
-        V::Timestamp(seconds) => Json::from(*seconds),
-        V::Array(values) => values.iter().map(json).collect(),
-        V::Table(table) => {
-            let entries = table.iter();
-            entries.map(|(k, v)| (k.clone(), json(v))).collect()
-        }
-    }
 }
 
 fn value_from_wire(value: &Value) -> value::Value {
@@ -73,7 +54,7 @@ fn value_from_wire(value: &Value) -> value::Value {
     }
 }
 
-pub(super) fn value_to_wire(value: &value::Value) -> Value {
+pub(crate) fn value_to_wire(value: &value::Value) -> Value {
     use value::Value as V;
     match value {
         V::Void => Value::Void,
