@@ -358,16 +358,6 @@ impl Handle {
         self.0.this
     }
 
-    /// Whether `broker` is this one, or answers it.
-    pub fn reaches(&self, broker: BrokerId) -> bool {
-        match &self.0.keeper {
-            Keeper::Memory(_) => true,
-            Keeper::Group { mesh, .. } => {
-                broker == self.0.this || mesh.alive().borrow().is_alive(broker)
-            }
-        }
-    }
-
     /// What this broker hears of those who could tell it news.
     pub fn contact(&self) -> Contact {
         match &self.0.keeper {

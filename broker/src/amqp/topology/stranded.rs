@@ -9,6 +9,8 @@ use machine::metadata::topology::deletion::{is_stranded, stranded_command};
 use tokio::time::timeout;
 
 use super::{Client, Error};
+use crate::queue::Caller;
+use crate::queue::Error::Unavailable;
 
 /// How long a declare waits for the home, unless both queues are exclusive. Clients declare others all the time, so
 /// a declare does not show that anybody has lost its connection.
@@ -19,19 +21,16 @@ const VERDICT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// For a declare that has failed on the queue of that name: whether to try again, as its home is fenced now. A client
 /// that fails over may be here before the controller knows.
-pub(super) async fn await_verdict(client: &Client, name: &str) -> bool {
+pub(super) async fn await_verdict(client: &Client, hosts: &Caller, name: &str) -> bool {
     let Some(queue) = client.vhost().queues.get(name).cloned() else {
         return true;
     };
-    let metadata = &client.front.metadata;
-    match queue.kind {
-        QueueKind::Classic { home } if !queue.durable && !metadata.reaches(home) => {
-            let mut images = metadata.watch();
-            let stranded = images.wait_for(|image| is_stranded(image, &queue));
-            timeout(VERDICT_TIMEOUT, stranded).await.is_ok()
-        }
-        _ => false,
+    if queue.durable || !matches!(hosts.stats(&queue).await, Err(Unavailable(_))) {
+        return false;
     }
+    let mut images = client.front.metadata.watch();
+    let stranded = images.wait_for(|image| is_stranded(image, &queue));
+    timeout(VERDICT_TIMEOUT, stranded).await.is_ok()
 }
 
 /// Whether a declare on this broker may replace `queue`. Its own queues it still serves, fenced or not.

@@ -64,7 +64,7 @@ pub(in crate::amqp) async fn declare(
     if matches!(
         first,
         Err(Error::Locked { .. } | Error::Outage(Outage::HomeDown { .. }))
-    ) && stranded::await_verdict(client, &name).await
+    ) && stranded::await_verdict(client, hosts, &name).await
     {
         return declare_active(client, hosts, &name, declare).await;
     }
