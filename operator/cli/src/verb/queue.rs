@@ -79,7 +79,7 @@ enum Verb {
     Release(Which),
     /// Make the message that failed a dead letter, and deliver those behind it
     Skip(Which),
-    /// Make all that is parked dead letters, in order
+    /// Make all that is parked dead letters, in order; without a dead-letter exchange rejected ones are dropped
     Discard(Which),
     /// Delete a queue and its messages
     Delete {

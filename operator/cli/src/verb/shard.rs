@@ -37,6 +37,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Some(id) => vec![id],
         None => admin.shards().await?.iter().map(|shard| shard.id).collect(),
     };
+    let is_shrink = matches!(args.verb, Some(Verb::Shrink { .. }));
     match args.verb.unwrap_or(Verb::List) {
         Verb::List => {}
         Verb::Grow { broker } => {
@@ -56,7 +57,16 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
     let mut shards = admin.shards().await?;
     shards.retain(|shard| ids.contains(&shard.id));
-    show(format, &shards, |shards| members(shards))
+    show(format, &shards, |shards| members(shards))?;
+    let few = shards.iter().filter(|shard| shard.members.len() < 3);
+    let few: Vec<String> = few.map(|shard| shard.id.to_string()).collect();
+    if is_shrink && !few.is_empty() {
+        eprintln!(
+            "warning: shards {} have fewer than three members and stop when one fails; `millrace shard grow BROKER` adds one",
+            few.join(", ")
+        );
+    }
+    Ok(())
 }
 
 /// To take out who is no member is done already, so a mistyped number would pass for a success.

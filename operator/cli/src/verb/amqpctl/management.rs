@@ -51,6 +51,9 @@ impl Management {
         let body: Value = serde_json::from_str(&text).unwrap_or_default();
         match status {
             StatusCode::NOT_FOUND => Ok(None),
+            StatusCode::UNAUTHORIZED if self.base.username().is_empty() => {
+                bail!("the address names no user; write it as http://USER:PASSWORD@HOST:PORT")
+            }
             status if status.is_success() => Ok(Some(body)),
             status => match &body["reason"] {
                 Value::Null => bail!("the management API answered {status}"),
