@@ -126,6 +126,8 @@ class Brokers:
                 f"millrace.queue.memory.bytes={256 << 20}", f"millrace.log.scrub.interval.ms={SCRUB_S * 1000}",
                 # So that members of a shard come back by snapshots too.
                 f"millrace.raft.snapshot.log.bytes={256 << 10}",
+                # And files of the write-ahead log are filled, freed and used again.
+                f"millrace.wal.file.bytes={1 << 20}",
                 # Whatever an hour of records takes is read again in that time.
                 f"millrace.log.scrub.bytes.per.second={1 << 30}", f"log.retention.check.interval.ms={SCRUB_S * 1000}", ""]))
 
