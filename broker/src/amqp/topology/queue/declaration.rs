@@ -71,7 +71,8 @@ pub(in crate::amqp) async fn declare(
     first
 }
 
-/// Never 404 for a queue that is deleted meanwhile: that came before this declare, or after it.
+/// A deletion meanwhile came before this declare or after it, and is no reason for 404. That is the answer only when
+/// a home does not know a queue that stays in the image here for [`COUNTS_TIMEOUT`].
 async fn declare_active(
     client: &Client,
     hosts: &Caller,
