@@ -122,7 +122,7 @@ func (r *reader) value() (Value, error) {
 	return wordValue(word), nil
 }
 
-var typedWord = regexp.MustCompile(`^([tbBsuIilLTfdD]):(-?[0-9.]+)$`)
+var typedWord = regexp.MustCompile(`^([tbBsuIilLTfdD]):(-?[0-9.]+|NaN|[+-]Inf)$`)
 
 // wordValue is what a word without quotes stands for.
 func wordValue(word string) Value {
