@@ -22,6 +22,9 @@ use crate::values::json;
 /// Component under which the parameters of the cluster are kept.
 const GLOBAL: &str = "global";
 
+/// Components of plugins that move messages. Nothing here does, and whoever declares one must not count on it.
+const MOVING: [&str; 3] = ["shovel", "federation-upstream", "federation-upstream-set"];
+
 pub(super) fn routes() -> Router<Api> {
     Router::new()
         .route("/parameters", get(list))
@@ -156,6 +159,11 @@ pub(super) async fn set(
     name: String,
     body: &Body,
 ) -> Result<Declared, Failure> {
+    if MOVING.contains(&component.as_str()) {
+        return Err(Failure::bad_request(format!(
+            "a {component} would move nothing here; run a shovel on a RabbitMQ, with this cluster at its other end"
+        )));
+    }
     let set = Command::SetParameter {
         vhost,
         component,

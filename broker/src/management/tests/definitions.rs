@@ -54,10 +54,13 @@ async fn what_is_not_known_here_is_left_out_and_told() {
             { "name": "x", "vhost": "/", "type": "fanout", "durable": true, "auto_delete": false, "arguments": {} },
         ],
         "queues": [{ "name": "q", "vhost": "nope", "durable": true, "auto_delete": false, "arguments": {} }],
+        "parameters": [{ "name": "s", "vhost": "/", "component": "shovel", "value": { "src-queue": "q" } }],
         "odd": [{}],
     });
     let (status, told) = fixture.ask(Method::POST, "/definitions", given).await;
+    let moves_nothing = "a shovel would move nothing here; run a shovel on a RabbitMQ, with this cluster at its other end";
     let skipped = json!([
+        { "kind": "parameters", "name": "s", "vhost": "/", "reason": moves_nothing },
         { "kind": "exchanges", "name": "odd", "vhost": "/", "reason": "unknown exchange type 'x-odd'" },
         { "kind": "queues", "name": "q", "vhost": "nope", "reason": ["no_such_vhost", "nope"] },
     ]);
