@@ -1,6 +1,7 @@
 """One log, two doors: kafka-python and pika on the same topic."""
 
 import os
+import subprocess
 import time
 import uuid
 
@@ -138,3 +139,15 @@ def test_two_workers_share_a_topic_and_a_kafka_group_reads_it_whole():
     channel.queue_delete(queue)
     admin.delete_topics([topic])
     connection.close()
+
+
+def test_a_queue_whose_topic_is_missing_says_so():
+    def complaints(*words):
+        command = [os.environ["MILLRACE"], *words, "--admin", os.environ["ADMIN"]]
+        return subprocess.run(command, check=True, capture_output=True, text=True).stderr
+
+    queue, topic = name("q"), name("t")
+    assert f"topic '{topic}' does not exist" in complaints("queue", "put", queue, "--argument", f"x-source-topic={topic}")
+    with connect() as connection:
+        stream(connection.channel(), topic)
+    assert complaints("queue", "show", queue) == ""

@@ -69,7 +69,7 @@ enum Verb {
     /// (x-source-topic), and go on elsewhere in that
     Rewind {
         name: String,
-        /// `first`, `next`, an offset, or how long ago: 90s, 15m, 2h, 7d
+        /// `first`, `next`, an offset, or how long ago: 90s, 15m, 2h, 7D
         #[arg(long, value_parser = place)]
         from: RewindFrom,
     },
@@ -119,9 +119,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let (format, vhost) = (args.target.output, args.vhost);
     match args.verb {
         Verb::List => show(format, &admin.queues(&vhost).await?, |all| summary(all)),
-        Verb::Show { name } => show(format, &admin.queue(&vhost, &name).await?, |queue| {
-            summary(std::slice::from_ref(queue))
-        }),
+        Verb::Show { name } => {
+            let queue = admin.queue(&vhost, &name).await?;
+            show(format, &queue, |queue| summary(std::slice::from_ref(queue)))?;
+            warn_of_missing_source(&admin, &queue).await;
+            Ok(())
+        }
         Verb::Put {
             name,
             kind,
@@ -143,7 +146,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             let put: Put<Queue> = admin.put_queue(&vhost, &name, &spec).await?;
             show(format, &put, |put| {
                 summary(std::slice::from_ref(&put.object))
-            })
+            })?;
+            warn_of_missing_source(&admin, &put.object).await;
+            Ok(())
         }
         Verb::Replay {
             name,
@@ -212,6 +217,21 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 .await?;
             print(&format!("queue '{name}' is deleted\n"))
         }
+    }
+}
+
+/// A queue may be declared before its topic, so a name that is misspelt is refused by nobody.
+async fn warn_of_missing_source(admin: &Admin, queue: &Queue) {
+    let source = queue.arguments.get("x-source-topic");
+    if let Some(topic) = source.and_then(serde_json::Value::as_str)
+        && admin
+            .topic(topic)
+            .await
+            .is_err_and(|error| error.is_not_found())
+    {
+        eprintln!(
+            "topic '{topic}' does not exist, so nothing feeds this queue; create it, or check the name with millrace topic list"
+        );
     }
 }
 

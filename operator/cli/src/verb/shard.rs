@@ -94,6 +94,7 @@ async fn verify(admin: &Admin, ids: &[u32], format: Format) -> Result<()> {
         all.iter().all(ShardDigests::is_complete),
         "some member is away or behind; verify again when it has caught up"
     );
+    eprintln!("all members agree");
     Ok(())
 }
 

@@ -14,7 +14,7 @@ pub(super) struct Args {
     /// Leave out so many ready messages
     #[arg(long, default_value_t = 0)]
     skip: u32,
-    /// Show what the queue retains (x-retain) instead: from `first`, an offset, or how long ago: 90s, 15m, 2h, 7d
+    /// Show what the queue retains (x-retain) instead: from `first`, an offset, or how long ago: 90s, 15m, 2h, 7D
     #[arg(long, value_parser = place, conflicts_with = "skip")]
     from: Option<RewindFrom>,
     /// Show so many messages at most; fewer when they exceed 1 MiB
