@@ -37,6 +37,7 @@ GOALS = {
     ("A2", "msg/s"): (AT_LEAST, 8, RATIO),
     ("A2", "confirm p99 ms"): (AT_MOST, 0.333, RATIO),
     ("A2", "broker CPU us/msg"): (AT_MOST, 6, OWN),
+    ("Quorum, one message in flight", "msg/s"): (AT_LEAST, 1, RATIO),
     ("A3", "deliveries/s"): (AT_LEAST, 8, RATIO),
     ("A4", "msg/s"): (AT_LEAST, 5, RATIO),
     ("A5", "msg/s"): (AT_LEAST, 4, RATIO),

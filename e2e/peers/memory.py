@@ -2,13 +2,12 @@
 its own: what another row has freed would be used again."""
 
 import os
-import statistics
 import subprocess
 import time
 from functools import partial
 
 from meter import resident_mb
-from queues import abench, drain, short_rates
+from queues import abench, drain
 from servers import HERE
 
 # Buffers that are not used are given back by then.
@@ -21,8 +20,8 @@ def own_bytes(server) -> float:
 
 
 def held(kind: str, server, scale: float) -> dict:
-    """Growth from the first fifth of a backlog, which fills the caches, to all of it; the peak of a start over it; and
-    how fast it drains, beside a short queue."""
+    """Growth from the first fifth of a backlog, which fills the caches, to all of it; the peak of a start over it. All of
+    it has to come out again."""
     records = int(10_000_000 * scale)
     first = records // 5
     queue = ("-type", kind, "-queue", "held", "-size", 100, "-window", 5000, "-purge=false")
@@ -35,14 +34,8 @@ def held(kind: str, server, scale: float) -> dict:
     # Confirmed once the queue is back.
     abench(server, "publish", *queue, "-records", 1)
     found["peak MB of a start after kill -9"] = resident_mb(server.pid(0), "VmHWM")
-    # Before and after: the machine may be another by then.
-    short = partial(short_rates, server, records // 100, "-type", kind, "-queue", "short", "-size", 100)
-    rates = short()
-    long = drain(server, records + 1, *queue)
-    time.sleep(SETTLE_S)
-    rates += short()
-    return {f"Memory, {kind} backlog of {records:,}": found,
-            f"A6 {kind}, one broker, a backlog of {records:,} drained": {"of a short queue's rate": long / statistics.median(rates)}}
+    drain(server, records + 1, *queue)
+    return {f"Memory, {kind} backlog of {records:,}": found}
 
 
 def connections(server, scale: float) -> dict:

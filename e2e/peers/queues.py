@@ -3,6 +3,7 @@
 A run that does not get back what it put in does not count: it raises."""
 
 import statistics
+from functools import partial
 
 from meter import Meter, resident_mb, written_bytes
 from servers import last_json, script, wait_for
@@ -50,6 +51,8 @@ def quorum(server, scale: float) -> dict:
              through(server, scale, "quorum", 100, "-queues", 4, "-window", window, "-prefetch", prefetch) for window, prefetch in DEPTHS}
     paced = abench(server, "latency", "-type", "quorum", "-queue", "paced", "-queues", 4, "-size", 100, "-rate", 5000, "-duration", "10s")
     found["A2 quorum at 5000/s"] = {"confirm p99 ms": paced["confirm"]["p99_ms"], "end to end p99 ms": paced["e2e"]["p99_ms"]}
+    single = abench(server, "both", "-type", "quorum", "-queue", "single", "-size", 100, "-records", int(2_000 * scale), "-window", 1, "-prefetch", 1)
+    found["Quorum, one message in flight"] = {"msg/s": single["msgs_s"]}
     return found
 
 
@@ -85,20 +88,28 @@ def short_rates(server, records: int, *queue: object) -> list[float]:
     return rates
 
 
-def backlog(server, scale: float) -> dict:
-    """What is rejected goes to another queue, or back; a backlog is drained as fast as messages that have just come."""
+def returns(server, scale: float) -> dict:
+    """What is rejected goes to another queue, or back."""
     found = {}
     for kind in ("classic", "quorum"):
         r = abench(server, "reject", "-type", kind, "-queue", f"rejected-{kind}", "-size", 100, "-records", int(100_000 * scale), timeout=70)
         found[f"A5 {kind}, rejected and dead-lettered"] = {"msg/s": r["msgs_s"]}
         r = abench(server, "both", "-type", kind, "-queue", f"requeued-{kind}", "-size", 100, "-records", int(100_000 * scale), "-requeue", 10)
         found[f"A5 {kind}, a tenth requeued"] = {"msg/s": r["msgs_s"]}
-        queue, records = ("-type", kind, "-queue", f"drained-{kind}", "-size", 100), int(1_000_000 * scale)
-        short = short_rates(server, records // 20, *queue)
-        abench(server, "publish", *queue, "-records", records, "-window", 5000)
-        long = drain(server, records, *queue)
-        found[f"A6 {kind}, a backlog of {1_000_000 * scale:,.0f} drained"] = {"msg/s": long, "of a short queue's rate": long / statistics.median(short)}
     return found
+
+
+def backlog(kind: str, server, scale: float) -> dict:
+    """A backlog is drained as fast as messages that have just come. The short queue is measured before and after:
+    the machine may be another by then."""
+    records = int(10_000_000 * scale)
+    short = partial(short_rates, server, records // 200, "-type", kind, "-queue", "short", "-size", 100)
+    queue = ("-type", kind, "-queue", "long", "-size", 100)
+    rates = short()
+    abench(server, "publish", *queue, "-records", records, "-window", 5000, timeout=1800)
+    long = drain(server, records, *queue)
+    rates += short()
+    return {f"A6 {kind}, a backlog of {records:,} drained": {"msg/s": long, "of a short queue's rate": long / statistics.median(rates)}}
 
 
 def many(server, scale: float) -> dict:
@@ -133,4 +144,5 @@ def cut_off(server, scale: float) -> dict:
 
 # By the brokers that they need.
 ALONE = {"classic": classic, "copies": copies, "routes": routes, "many": many}
-REPLICATED = {"quorum": quorum, "backlog": backlog, "killed": killed}
+REPLICATED = {"quorum": quorum, "returns": returns, "backlog-classic": partial(backlog, "classic"),
+              "backlog-quorum": partial(backlog, "quorum"), "killed": killed}
