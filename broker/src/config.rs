@@ -135,7 +135,6 @@ impl Config {
                 wal_files_max: given.count("millrace.wal.files", 8)?,
                 wal_waiting_bytes_max: given.bytes("millrace.wal.waiting.bytes", 64 << 20)?,
                 snapshot_log_bytes: given.bytes("millrace.raft.snapshot.log.bytes", 16 << 20)?,
-                pace: given.millis("millrace.raft.pace.ms", 2)?,
                 entry_commands_max: given.count("millrace.raft.entry.commands", 4096)?,
                 entry_bytes_max: given.bytes("millrace.raft.entry.bytes", 256 << 10)?,
                 waiting_commands_max: given.count("millrace.raft.waiting.commands", 65_536)?,
@@ -154,6 +153,7 @@ impl Config {
                 disk_free_bytes_min: given
                     .count("millrace.disk.free.limit.bytes", queue.disk_free_bytes_min)?,
                 drivers: given.count("millrace.queue.drivers", 2)?,
+                linger: given.millis("millrace.queue.linger.ms", 1)?,
                 stranded_grace: given.millis("millrace.queue.stranded.grace.ms", 5_000)?,
             },
             settings: settings.clone(),

@@ -22,6 +22,7 @@ pub mod session;
 mod budget;
 mod cache;
 mod classic;
+mod codec;
 mod dead_letter;
 mod deletion;
 pub(crate) mod group_size;
@@ -115,6 +116,9 @@ pub struct Config {
     pub disk_free_bytes_min: u64,
     /// `millrace.queue.drivers`: threads that carry the classic queues of this broker.
     pub drivers: usize,
+    /// `millrace.queue.linger.ms`: how long a command for a busy shard may wait to become larger. Each costs every member
+    /// a sync and some wake-ups, which is as much as hundreds of messages do.
+    pub linger: Duration,
     /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
     /// are deleted. Publishes to them wait as long for their confirms.
     pub stranded_grace: Duration,
@@ -130,6 +134,7 @@ impl Default for Config {
             memory_bytes_max: budget::default_bytes(),
             disk_free_bytes_min: 128 << 20,
             drivers: 2,
+            linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
         }
     }

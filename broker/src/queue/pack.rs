@@ -1,6 +1,6 @@
 //! Messages as queues keep and pass them: encoded, and those that came together in one piece of memory.
 //!
-//! The encoding is that of the mesh, of the shards' commands and of the queues' logs (`protocol::codec::message`), so a
+//! The encoding is that of the mesh, of the shards' commands and of the queues' logs (`codec::message`), so a
 //! message goes from one to the other by a copy of its bytes, and costs no allocation of its own. Whatever is in a pack was
 //! written by [`Packer`] from a [`Message`] or a [`Head`], or has passed `codec::message::envelope_len`: it can be read.
 //!
@@ -18,9 +18,9 @@ use bytes::Bytes;
 
 pub(crate) use self::packer::Packer;
 pub(super) use self::packer::Packs;
+use super::codec;
+pub use super::codec::message::Head;
 use super::message::Message;
-use super::protocol::codec;
-pub use super::protocol::codec::message::Head;
 
 /// Messages of one pack, and about their bytes; a larger message is alone.
 pub(super) const MESSAGES_MAX: usize = 64;

@@ -5,8 +5,8 @@ use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::{MAX_PARKED, Resolution, group};
 
 use super::Queues;
+use super::codec::Malformed;
 use super::message::Reason;
-use super::protocol::codec::Malformed;
 use super::quorum::command::Command;
 use super::quorum::parking::{self, Resolve};
 

@@ -1,13 +1,16 @@
 //! What sessions ask of hosts and what hosts answer. The same for a thread next door and for another
-//! broker; `protocol/codec.rs` is its form on the mesh and in the shards' Raft log.
+//! broker; [`request`] and [`response`] are its form on the mesh and in the shards' Raft log.
 
-pub(crate) mod codec;
+pub(crate) mod request;
+pub(crate) mod response;
 
 use std::sync::Arc;
 
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
+use super::codec::Malformed;
 use super::pack::{Pack, Packed};
 use super::shared_store::Copies;
 
@@ -17,6 +20,20 @@ use super::shared_store::Copies;
 pub struct SessionKey {
     pub broker: BrokerId,
     pub number: u64,
+}
+
+impl SessionKey {
+    pub(crate) fn put(self, out: &mut BytesMut) {
+        out.put_i32(self.broker.0);
+        out.put_u64(self.number);
+    }
+
+    pub(crate) fn read(input: &mut Bytes) -> Result<Self, Malformed> {
+        Ok(Self {
+            broker: BrokerId(input.try_get_i32().map_err(|_| Malformed)?),
+            number: input.try_get_u64().map_err(|_| Malformed)?,
+        })
+    }
 }
 
 /// Id of a queue: `machine::metadata::image::Queue::id`.

@@ -12,6 +12,8 @@ mod broker_link;
 mod copies;
 mod doubts;
 mod frame;
+mod gathered;
+mod linger;
 mod open;
 mod pusher;
 mod shard_link;
@@ -34,9 +36,10 @@ use tokio::time::Instant;
 
 use self::doubts::Doubts;
 use self::frame::{Frame, Proposed};
+use self::gathered::Sent;
 use self::pusher::Push;
 use super::classic::Input;
-use super::inflight::{Arrived, Permit};
+use super::inflight::Arrived;
 use super::links::{Batch, Host, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
@@ -48,11 +51,6 @@ use crate::peer::{Alive, Handler, Mesh, Service};
 use crate::raft::Groups;
 
 pub(crate) use self::shards::Shards;
-
-/// Requests that a link puts into one frame.
-const FRAME_BATCHES_MAX: usize = 1_024;
-/// Bytes of publishes that a link puts into one frame; a larger batch goes alone.
-const FRAME_BYTES_MAX: usize = 1 << 20;
 
 /// How long a member may take to come to the entry of a digest.
 const DIGEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -82,12 +80,6 @@ struct Link {
     resume: Arc<Notify>,
     /// Of a link to the classic queues of a broker.
     doubts: Option<Arc<Doubts>>,
-}
-
-/// A batch on its way to its link.
-struct Sent {
-    at: Instant,
-    batch: Batch,
 }
 
 impl Remote {
@@ -371,41 +363,6 @@ impl Handler for Remote {
             }
         }
     }
-}
-
-/// What fits one frame.
-#[derive(Default)]
-struct Gathered {
-    batches: Batches,
-    /// To give back with its answer.
-    permits: Vec<Permit>,
-    /// When the oldest of it was sent.
-    since: Option<Instant>,
-}
-
-/// What of `waiting` fits one frame, by session.
-fn gather(first: Option<Sent>, waiting: &mut mpsc::UnboundedReceiver<Sent>) -> Gathered {
-    let mut gathered = Gathered::default();
-    let mut bytes = 0;
-    let mut next = first;
-    while let Some(Sent { at, batch }) = next.take() {
-        bytes += batch.permit.bytes();
-        gathered.permits.push(batch.permit);
-        gathered.since.get_or_insert(at);
-        match gathered.batches.last_mut() {
-            Some((session, requests)) if *session == batch.session.number => {
-                requests.extend(batch.requests);
-            }
-            _ => {
-                let session = batch.session.number;
-                gathered.batches.push((session, batch.requests));
-            }
-        }
-        if gathered.permits.len() < FRAME_BATCHES_MAX && bytes < FRAME_BYTES_MAX {
-            next = waiting.try_recv().ok();
-        }
-    }
-    gathered
 }
 
 /// Answers sessions of this broker.

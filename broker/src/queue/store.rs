@@ -25,8 +25,8 @@ use self::live::Live;
 use self::read_ahead::{Extent, ReadAhead};
 use self::record::{Batches, Unwritten};
 use super::cache::Cache;
+use super::codec;
 use super::pack::Packed;
-use super::protocol::codec;
 use super::shared_store::{self, HardLinks, Reference, Stored};
 
 /// Bytes of a segment of a queue's log.

@@ -1,7 +1,6 @@
 //! Bounds and times of the groups, and what openraft is told of them.
 
 use std::io;
-use std::time::Duration;
 
 use super::GroupId;
 
@@ -16,8 +15,6 @@ pub struct Config {
     pub wal_waiting_bytes_max: usize,
     /// `millrace.raft.snapshot.log.bytes`: log of one group after which it is snapshotted.
     pub snapshot_log_bytes: usize,
-    /// `millrace.raft.pace.ms`: how long a busy shard rests after an entry that is next to empty.
-    pub pace: Duration,
     /// `millrace.raft.entry.commands`: commands gathered into one entry.
     pub entry_commands_max: usize,
     /// `millrace.raft.entry.bytes`: bytes gathered into one entry; a single larger command goes alone.
@@ -35,7 +32,6 @@ impl Default for Config {
             wal_files_max: 8,
             wal_waiting_bytes_max: 64 << 20,
             snapshot_log_bytes: 16 << 20,
-            pace: Duration::from_millis(2),
             entry_commands_max: 4096,
             entry_bytes_max: 256 << 10,
             waiting_commands_max: 65_536,

@@ -1,7 +1,6 @@
 //! Turns waiting commands into entries: one entry in flight per group, the next gathers meanwhile.
 //!
-//! An idle group proposes at once. A busy shard rests after a small entry ([`rest`]), which halves the cost of a
-//! command for a little of its delay. The metadata wait for those whom they have just answered ([`Siblings`]).
+//! An idle group proposes at once. A busy one waits a moment for those whom it has just answered ([`Siblings`]).
 //!
 //! Nothing is proposed that the disk here has no room for, nor while too much waits to be written: the
 //! other members would commit it, and what this one still has to write would grow without bound.
@@ -14,7 +13,7 @@ use openraft::RaftMetrics;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::rt::WatchReceiver;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::applier::Applier;
 use super::group::Proposal;
@@ -30,9 +29,9 @@ const NEW_LEADER_PATIENCE: Duration = Duration::from_millis(500);
 const ASK_AGAIN: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(160));
 
 /// An entry of this size is worth its syncs and round trips.
-const WORTH_BYTES: u32 = 16 << 10;
+const WORTH_BYTES: usize = 16 << 10;
 
-/// How long after an answer of the metadata its receiver is expected to ask for more.
+/// How long after an answer its receiver is expected to ask for more.
 const SIBLINGS_PATIENCE: Duration = Duration::from_millis(1);
 
 type Reply = oneshot::Sender<Result<Bytes, ProposeError>>;
@@ -46,8 +45,8 @@ pub(super) struct Parts {
     pub(super) config: Arc<Config>,
 }
 
-/// How many commands the next entry is expected to get, and until when. Clients that declare one thing after another
-/// would otherwise fall into ever smaller groups, each with its sync and its new image (PostgreSQL's `commit_siblings`).
+/// How many commands the next entry is expected to get, and until when. Those who propose one thing after another
+/// would otherwise fall into ever smaller groups, each with its own sync (PostgreSQL's `commit_siblings`).
 #[derive(Clone, Copy)]
 struct Siblings {
     count: usize,
@@ -62,7 +61,6 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         wal,
         config,
     } = parts;
-    let mut next_at = Instant::now();
     let mut siblings = None;
     let mut clock_ms = 0;
     // A command that did not fit into the last entry.
@@ -74,14 +72,8 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         }) else {
             return;
         };
-        // A timer would end with the next millisecond at the earliest.
-        if Instant::now() < next_at {
-            sleep_until(next_at).await;
-        }
         let (commands, replies) =
             gather(first, &mut waiting, &mut held, siblings.take(), &config).await;
-        let bytes = commands.iter().map(Bytes::len).sum();
-        next_at = Instant::now() + rest(group, bytes, config.pace);
         if !wal.admits(group).await {
             answer(Err(ProposeError::NoRoom), replies);
             continue;
@@ -89,22 +81,12 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         clock_ms = wall_ms().max(clock_ms).max(applier.clock_ms());
         let payload = codec::encode_commands(clock_ms, &commands);
         let outcome = write(&raft, payload).await;
-        siblings = (group == GroupId::METADATA).then(|| Siblings {
+        siblings = Some(Siblings {
             count: replies.len() + waiting.len(),
             until: Instant::now() + SIBLINGS_PATIENCE,
         });
         answer(outcome, replies);
     }
-}
-
-/// How long after an entry of so many bytes the next is proposed. Whoever changes the metadata waits for one change
-/// before it asks for the next: resting would gather nothing more than [`Siblings`] do.
-fn rest(group: GroupId, bytes: usize, pace: Duration) -> Duration {
-    if group == GroupId::METADATA {
-        return Duration::ZERO;
-    }
-    let lacking = WORTH_BYTES.saturating_sub(u32::try_from(bytes).unwrap_or(u32::MAX));
-    pace * lacking / WORTH_BYTES
 }
 
 async fn gather(
@@ -119,7 +101,9 @@ async fn gather(
     let mut replies = vec![first.reply];
     while commands.len() < config.entry_commands_max {
         let next = match siblings {
-            Some(Siblings { count, until }) if commands.len() < count && Instant::now() < until => {
+            Some(Siblings { count, until })
+                if commands.len() < count && bytes < WORTH_BYTES && Instant::now() < until =>
+            {
                 timeout_at(until, waiting.recv()).await.ok().flatten()
             }
             _ => waiting.try_recv().ok(),
@@ -242,11 +226,16 @@ mod tests {
         assert_eq!(entry.now_or_never(), Some(3));
     }
 
-    #[test]
-    fn a_shard_rests_the_less_the_more_it_has_carried_and_the_metadata_never() {
-        let pace = Duration::from_millis(2);
-        let rests = [0, 8 << 10, 16 << 10, usize::MAX].map(|bytes| rest(GroupId(1), bytes, pace));
-        assert_eq!(rests, [pace, pace / 2, Duration::ZERO, Duration::ZERO]);
-        assert_eq!(rest(GroupId::METADATA, 0, pace), Duration::ZERO);
+    #[tokio::test(start_paused = true)]
+    async fn a_large_entry_waits_for_nobody() {
+        let (_to, mut waiting) = mpsc::channel(8);
+        let large = Proposal {
+            command: vec![0; WORTH_BYTES].into(),
+            ..proposal()
+        };
+        let until = Instant::now() + SIBLINGS_PATIENCE;
+        let (siblings, config) = (Some(Siblings { count: 2, until }), Config::default());
+        let entry = gather(large, &mut waiting, &mut None, siblings, &config).now_or_never();
+        assert!(entry.is_some());
     }
 }

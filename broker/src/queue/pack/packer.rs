@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::{BYTES_MAX, Contents, Head, MESSAGES_MAX, Pack, Packed, Place};
+use crate::queue::codec;
 use crate::queue::message::Message;
-use crate::queue::protocol::codec;
 
 /// Room for the lengths and numbers of an envelope.
 const NUMBERS_BYTES: usize = 32;

@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 
 use super::*;
 use crate::queue::message::{Death, Deaths, Reason};
-use crate::queue::protocol::codec::request::{put_requests, requests};
+use crate::queue::protocol::request::{put_requests, requests};
 use crate::queue::protocol::{Op, Request};
 use crate::queue::testing::message;
 

@@ -8,11 +8,13 @@ use machine::queue::{Effect, Enqueued, Got};
 use super::command::{self, Batches, Origin};
 use super::{LEVEL_4, Last, Shard};
 use crate::queue::browse::page;
+use crate::queue::codec;
 use crate::queue::host::{self, Answer, UNLIMITED_PREFETCH, Window};
 use crate::queue::outbox::Outbox;
 use crate::queue::pack::Packed;
-use crate::queue::protocol::codec;
-use crate::queue::protocol::{Delivered, Op, QueueId, Reply, Response, Resume, SessionKey};
+use crate::queue::protocol::{
+    Delivered, Op, QueueId, Reply, Response, Resume, SessionKey, response,
+};
 
 impl Shard {
     /// Answers with what each session hears; a batch that comes again, with what was answered then.
@@ -51,8 +53,8 @@ impl Shard {
         let answers = answers.drain();
         codec::put_uint(&mut reply, answers.len() as u64);
         for (session, responses) in answers {
-            codec::put_session(&mut reply, session);
-            codec::response::put_responses(&mut reply, &responses);
+            session.put(&mut reply);
+            response::put_responses(&mut reply, &responses);
         }
         let reply = reply.freeze();
         let last = Last {

@@ -9,8 +9,8 @@ use model::BrokerId;
 use super::parking::{self, Resolve};
 use super::retention::Recall;
 use super::source::{self, Feed, Source};
-use crate::queue::protocol::codec::{self, Malformed};
-use crate::queue::protocol::{QueueId, Request};
+use crate::queue::codec::{self, Malformed};
+use crate::queue::protocol::{QueueId, Request, SessionKey, request};
 
 /// Who sends a batch: one broker in one life, numbering its batches to this shard from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -182,14 +182,14 @@ impl Command {
         Ok(match codec::byte(&mut input)? {
             BATCH => {
                 let (broker, boot) = {
-                    let key = codec::session(&mut input)?;
+                    let key = SessionKey::read(&mut input)?;
                     (key.broker, key.number)
                 };
                 let seq = codec::uint(&mut input)?;
                 let mut batches = Vec::new();
                 for _ in 0..codec::count(&mut input)? {
                     let session = codec::uint(&mut input)?;
-                    batches.push((session, codec::request::requests(&mut input)?));
+                    batches.push((session, request::requests(&mut input)?));
                 }
                 Self::Batch(Origin { broker, boot, seq }, batches)
             }
@@ -237,16 +237,16 @@ impl Command {
 pub(crate) fn encode_batch(origin: Origin, batches: &Batches) -> Bytes {
     let mut out = BytesMut::new();
     out.put_u8(BATCH);
-    let key = crate::queue::protocol::SessionKey {
+    let key = SessionKey {
         broker: origin.broker,
         number: origin.boot,
     };
-    codec::put_session(&mut out, key);
+    key.put(&mut out);
     codec::put_uint(&mut out, origin.seq);
     codec::put_uint(&mut out, batches.len() as u64);
     for (session, requests) in batches {
         codec::put_uint(&mut out, *session);
-        codec::request::put_requests(&mut out, requests);
+        request::put_requests(&mut out, requests);
     }
     out.freeze()
 }

@@ -35,6 +35,9 @@ pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
 /// Before it is tried again, where something was in the way.
 const AGAIN: Duration = Duration::from_millis(100);
 
+/// After fewer bytes of messages a feeder lingers: records that come one by one would each have an entry of their own.
+const WORTH_BYTES: usize = 16 << 10;
+
 /// A feeder, for as long as it is held.
 struct Feeding(JoinHandle<()>);
 
@@ -123,7 +126,11 @@ impl Feeder {
             let room = self.room().await?;
             let parts = gather(&mut reader, &filter, &mut next, &mut cursors, room);
             if !parts.is_empty() {
+                let is_small = bytes_of(&parts) < WORTH_BYTES;
                 self.propose(topic, parts).await?;
+                if is_small {
+                    sleep(self.links.config().linger).await;
+                }
                 continue;
             }
             let (id, queue) = (self.id, &fill.queue);
@@ -296,6 +303,11 @@ fn gather(
         }
     }
     parts.into_values().collect()
+}
+
+fn bytes_of(parts: &[Part]) -> usize {
+    let messages = parts.iter().flat_map(|part| &part.messages);
+    messages.map(|(_, message)| message.size()).sum()
 }
 
 /// Moves the cursor of a partition, and its part with it.

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use super::LEVEL_4;
 use super::command::Command;
 use super::source::Fed;
-use crate::clock::{now, sleep_until};
+use crate::clock::{now, sleep, sleep_until};
 use crate::peer::Alive;
 use crate::queue::host;
 use crate::queue::links::Links;
@@ -186,6 +186,7 @@ impl Keeper {
                 carried_out &= self.bury(due.settled, due.level).await;
                 if due.deadline_ms.is_some_and(|at| at <= host::now_ms()) {
                     if self.propose(&Command::Tick).await {
+                        self.linger().await;
                         continue;
                     }
                     carried_out = false;
@@ -220,7 +221,7 @@ impl Keeper {
 
     /// Has the shard forget dead letters; it is told of those again that it does not hear of.
     async fn bury(&self, settled: Vec<u64>, level: i16) -> bool {
-        if level < LEVEL_4 {
+        if level < LEVEL_4 || settled.is_empty() {
             return true;
         }
         let mut buried = true;
@@ -234,7 +235,13 @@ impl Keeper {
                 self.outlook.known.lock().settled.extend(positions);
             }
         }
+        self.linger().await;
         buried
+    }
+
+    /// Messages that expire or die one after another would each have an entry of their own.
+    async fn linger(&self) {
+        sleep(self.links.config().linger).await;
     }
 
     /// Whether it was carried out. What was not is tried again, or left to the next leader.

@@ -4,9 +4,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::queue::{Parked, Resolution};
 
 use super::Shard;
+use crate::queue::codec::{self, Malformed};
 use crate::queue::parked::{ParkedKey, Report, Resolved};
 use crate::queue::protocol::QueueId;
-use crate::queue::protocol::codec::{self, Malformed};
 
 /// Keys that one answer describes, those that have been parked longest.
 const DESCRIBED_MAX: usize = 100;

@@ -16,8 +16,8 @@ use machine::metadata::topology::retention;
 
 use super::Shard;
 use super::source::Source;
+use crate::queue::codec::{self, Malformed};
 use crate::queue::protocol::QueueId;
-use crate::queue::protocol::codec::{self, Malformed};
 
 /// Acknowledged messages that a shard keeps for topics that take nothing, before it refuses publishes.
 pub(super) const ACKNOWLEDGED_MAX: usize = 250_000;

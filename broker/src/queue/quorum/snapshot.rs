@@ -30,10 +30,10 @@ use super::body_log::{BodyLog, Shelving};
 use super::letters::Letter;
 use super::retention::Retention;
 use super::{Hosted, LEVEL_4, Last, State, queues, source};
+use crate::queue::codec::{self, Malformed};
 use crate::queue::message::Message;
 use crate::queue::metrics::Labels;
 use crate::queue::pack::Packed;
-use crate::queue::protocol::codec::{self, Malformed};
 use crate::queue::traffic::Counts;
 
 /// The level from which on backlogs are written as they are in memory.

@@ -17,11 +17,11 @@ use uuid::Uuid;
 
 use super::room::Room;
 use super::{LEVEL_4, Shard, State};
+use crate::queue::codec::{self, Malformed};
 use crate::queue::host;
 use crate::queue::message::Message;
 use crate::queue::pack::Packed;
 use crate::queue::protocol::QueueId;
-use crate::queue::protocol::codec::{self, Malformed};
 
 /// How far a topic has come into a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

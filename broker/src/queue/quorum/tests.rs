@@ -16,8 +16,11 @@ use machine::value::{Table, Value};
 
 use super::command::{Origin, encode_batch, superseding};
 use super::*;
+use crate::queue::codec;
 use crate::queue::policies::Policies;
-use crate::queue::protocol::{Op, Outcome as Ends, Reply, Request, Response, Resume, codec};
+use crate::queue::protocol::{
+    Op, Outcome as Ends, Reply, Request, Response, Resume, SessionKey, response,
+};
 use crate::queue::testing::{Broker, message, text};
 use crate::queue::{self, ConsumeRequest, Outcome};
 
@@ -564,8 +567,8 @@ async fn publish_to_a_deleted_queue_is_confirmed_after_a_snapshot_too() {
 fn responses(replies: Vec<Bytes>) -> Vec<Response> {
     let mut reply = replies.into_iter().next().unwrap();
     assert_eq!(codec::count(&mut reply).unwrap(), 1);
-    codec::session(&mut reply).unwrap();
-    codec::response::responses(&mut reply).unwrap()
+    SessionKey::read(&mut reply).unwrap();
+    response::responses(&mut reply).unwrap()
 }
 
 fn queue(id: u64) -> Arc<Queue> {

@@ -11,7 +11,8 @@ use tokio::time::{Instant, timeout};
 
 use super::doubts::Doubts;
 use super::frame::Frame;
-use super::{Gathered, MALFORMED, Remote, Sent, gather};
+use super::gathered::{Gathered, Sent};
+use super::{MALFORMED, Remote};
 use crate::peer::{self, Mesh, Service};
 use crate::queue::links::{Links, unavailable};
 use crate::queue::protocol::{Op, Response, SessionKey};
@@ -50,7 +51,8 @@ pub(super) async fn run(
             }
             Woken::Back => doubts.open().release().unwrap_or_default(),
             Woken::Batch(first) => {
-                let mut frame = gather(Some(first), &mut waiting);
+                let mut frame = Gathered::default();
+                frame.add(first, &mut waiting);
                 doubts.open().add(&frame.batches);
                 // No publish to transient queues overtakes one that is held.
                 if holds_some || !alive.borrow().is_alive(broker) {

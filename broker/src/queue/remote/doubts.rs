@@ -8,8 +8,9 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::gathered::Gathered;
 use super::open::Open;
-use super::{Gathered, respond};
+use super::respond;
 use crate::clock::{now, sleep};
 use crate::queue::links::Links;
 

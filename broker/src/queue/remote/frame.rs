@@ -4,8 +4,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::{BrokerId, ShardId};
 
 use super::pusher::Push;
+use crate::queue::codec::{self, Malformed};
 use crate::queue::pressure::Shortage;
-use crate::queue::protocol::codec::{self, Malformed};
+use crate::queue::protocol::{request, response};
 use crate::queue::quorum::command::Batches;
 
 pub(super) enum Frame {
@@ -57,7 +58,7 @@ impl Frame {
                 codec::put_uint(&mut out, batches.len() as u64);
                 for (session, requests) in batches {
                     codec::put_uint(&mut out, *session);
-                    codec::request::put_requests(&mut out, requests);
+                    request::put_requests(&mut out, requests);
                 }
             }
             Self::Push(pushes) => {
@@ -65,7 +66,7 @@ impl Frame {
                 codec::put_uint(&mut out, pushes.len() as u64);
                 for push in pushes {
                     codec::put_uint(&mut out, push.session);
-                    codec::response::put_responses(&mut out, &push.responses);
+                    response::put_responses(&mut out, &push.responses);
                 }
             }
             Self::Digest(shard, index) => {
@@ -92,7 +93,7 @@ impl Frame {
                 let mut batches = Vec::new();
                 for _ in 0..codec::count(&mut input)? {
                     let session = codec::uint(&mut input)?;
-                    batches.push((session, codec::request::requests(&mut input)?));
+                    batches.push((session, request::requests(&mut input)?));
                 }
                 Self::Classic(batches)
             }
@@ -101,7 +102,7 @@ impl Frame {
                 for _ in 0..codec::count(&mut input)? {
                     pushes.push(Push {
                         session: codec::uint(&mut input)?,
-                        responses: codec::response::responses(&mut input)?,
+                        responses: response::responses(&mut input)?,
                     });
                 }
                 Self::Push(pushes)

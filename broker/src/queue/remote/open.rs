@@ -17,7 +17,7 @@ use machine::metadata::topology::deletion::STRANDED_LEVEL;
 use model::BrokerId;
 use tokio::time::Instant;
 
-use super::Gathered;
+use super::gathered::Gathered;
 use crate::queue::outbox::Outbox;
 use crate::queue::protocol::{Op, QueueId, Request, Response, SessionKey};
 use crate::queue::quorum::command::Batches;

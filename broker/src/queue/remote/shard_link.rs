@@ -11,13 +11,15 @@ use machine::metadata::image::QueueKind;
 use model::{BrokerId, ShardId};
 use tokio::sync::{Notify, mpsc};
 
+use super::Remote;
 use super::frame::{Frame, Proposed};
-use super::{Remote, Sent, gather};
-use crate::clock::sleep;
+use super::gathered::{Gathered, Sent};
+use super::linger::Linger;
+use crate::clock::{now, sleep, timeout};
 use crate::peer::Service;
+use crate::queue::codec::{self, Malformed};
 use crate::queue::links::{Links, unavailable};
-use crate::queue::protocol::codec::{self, Malformed};
-use crate::queue::protocol::{Op, Request, Response, SessionKey};
+use crate::queue::protocol::{Op, Request, Response, SessionKey, response};
 use crate::queue::quorum::command::{Batches, Origin, encode_batch, superseding};
 
 #[cfg(test)]
@@ -42,23 +44,28 @@ pub(super) async fn run(
     // The first batch is empty: the shard learns of this life and forgets consumers of the last.
     let mut greeting = true;
     let mut leaders = remote.0.shards.leaders(shard);
+    // How much the last batch carried, and when it was answered.
+    let (mut carried, mut answered) = (0, now());
     loop {
         let mut batches: Batches = Vec::new();
-        let mut first = None;
+        let mut gathered = Gathered::default();
+        let has_waited = !waiting.is_empty();
         if !greeting {
             tokio::select! {
                 biased;
                 () = resume.notified() => batches = resumes(&links, shard),
-                batch = waiting.recv() => match batch {
-                    Some(batch) => first = Some(batch),
-                    None => return,
-                },
+                batch = waiting.recv() => {
+                    let Some(first) = batch else { return };
+                    gathered.add(first, &mut waiting);
+                    let waited = if has_waited { gathered.count } else { 0 };
+                    let linger = Linger::after(carried, waited, answered, links.config().linger);
+                    fill(&mut gathered, linger, &mut waiting).await;
+                }
                 // Also if it is the one that is known: another may have led meanwhile, and what that pushed may be
                 // lost.
                 () = leaders.elected() => batches = resumes(&links, shard),
             }
         }
-        let gathered = gather(first, &mut waiting);
         batches.extend(gathered.batches);
         if batches.is_empty() && !greeting {
             continue;
@@ -100,7 +107,20 @@ pub(super) async fn run(
             }
             leader = Some(answer.by);
         }
+        (carried, answered) = (gathered.count, now());
         drop(gathered.permits);
+    }
+}
+
+async fn fill(
+    gathered: &mut Gathered,
+    linger: Linger,
+    waiting: &mut mpsc::UnboundedReceiver<Sent>,
+) {
+    while let Some(left) = linger.left(gathered.count, gathered.bytes, now())
+        && let Ok(Some(next)) = timeout(left, waiting.recv()).await
+    {
+        gathered.add(next, waiting);
     }
 }
 
@@ -261,8 +281,8 @@ pub(super) async fn propose(
 /// Hands out the answers. The boot of a life that is taken for a later one than this, if the shard knows such.
 fn hand_out(links: &Links, mut reply: Bytes) -> Result<Option<u64>, Malformed> {
     for _ in 0..codec::count(&mut reply)? {
-        let session: SessionKey = codec::session(&mut reply)?;
-        let responses: Vec<Response> = codec::response::responses(&mut reply)?;
+        let session = SessionKey::read(&mut reply)?;
+        let responses: Vec<Response> = response::responses(&mut reply)?;
         links.respond(session, responses);
     }
     Ok(superseding(reply))

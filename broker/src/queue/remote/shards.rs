@@ -10,11 +10,11 @@ use parking_lot::RwLock;
 use tokio::sync::watch;
 
 use super::frame::Proposed;
+use crate::queue::codec::Malformed;
 use crate::queue::links::Links;
 use crate::queue::metrics::Metrics;
 use crate::queue::progress::Progress;
 use crate::queue::protocol::QueueId;
-use crate::queue::protocol::codec::Malformed;
 use crate::queue::quorum::command::Command;
 use crate::queue::quorum::keeper::{self, Outlook};
 use crate::raft::{Group, Groups, ProposeError};

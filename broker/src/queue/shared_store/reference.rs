@@ -7,7 +7,7 @@ use std::path::Path;
 use bytes::{Buf, BufMut, BytesMut};
 use crc_fast::CrcAlgorithm;
 
-use crate::queue::protocol::codec::{self, Malformed};
+use crate::queue::codec::{self, Malformed};
 
 const EXTENSION: &str = ".bodies";
 /// Neighbours are read together.

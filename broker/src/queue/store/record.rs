@@ -11,9 +11,9 @@ use model::batch::{self, Builder, Record};
 use super::read_ahead::Extent;
 use super::{Error, offset, position};
 use crate::queue::cache::Cache;
+use crate::queue::codec::{self, Malformed};
 use crate::queue::message::Message;
 use crate::queue::pack::{Packed, Packs};
-use crate::queue::protocol::codec::{self, Malformed};
 use crate::queue::shared_store::{Reader, Reference};
 
 /// A batch is closed beyond this, so that reading one message back does not read much more.

@@ -14,8 +14,8 @@ use model::Offset;
 use model::batch::{Builder, DELIVER_AT, Record};
 
 use super::start::STREAM_OFFSET;
+use crate::queue::codec;
 use crate::queue::message::Message;
-use crate::queue::protocol::codec;
 use crate::values;
 
 /// Header of a record with everything of a message but its body; the first byte is the version.

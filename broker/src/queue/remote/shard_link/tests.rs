@@ -14,6 +14,8 @@ use crate::metadata::Handle;
 use crate::peer::simulated::Wire;
 use crate::peer::{self, Mesh};
 use crate::process;
+use crate::queue::inflight::Inflight;
+use crate::queue::links::{Batch, Host};
 use crate::queue::quorum::command::Command;
 use crate::queue::session::{Consumer, Events};
 use crate::queue::testing::queue_of;
@@ -30,6 +32,8 @@ struct Members(Mutex<Taken>);
 #[derive(Default)]
 struct Taken {
     requests: Vec<Request>,
+    /// When each command came, and with how many requests.
+    commands: Vec<(Duration, usize)>,
     /// The next answer is lost.
     loses: bool,
 }
@@ -47,6 +51,8 @@ impl Wire for Members {
             && let Ok(Command::Batch(_, batches)) = Command::decode(command)
         {
             let requests = batches.into_iter().flat_map(|(_, requests)| requests);
+            let requests = Vec::from_iter(requests);
+            taken.commands.push((process::elapsed(), requests.len()));
             taken.requests.extend(requests);
         }
         let nobody_is_answered = Bytes::from_static(&[0]);
@@ -163,6 +169,47 @@ fn a_shard_is_told_what_a_cancelled_consumer_holds_before_that_is_forgotten() {
         }
         let resumed = attached.members.resumed();
         assert_eq!(resumed, before + 1, "once");
+    };
+    process::simulate(|_| 0, main);
+}
+
+/// Sends so many requests at once, each in a batch of its own, and lets a [`STEP`] pass.
+async fn ask(links: &Links, count: usize) {
+    let session = links.sessions()[0].key();
+    let inflight = Arc::new(Inflight::new(1, links.budget().clone()));
+    for _ in 0..count {
+        let (queue, op) = (1, Op::Stats { call: 0 });
+        let batch = Batch {
+            session,
+            requests: vec![Request { queue, op }],
+            permit: inflight.take(0),
+        };
+        links.send(Host::Shard(ShardId(0)), batch);
+    }
+    sleep(STEP).await;
+}
+
+/// A tenth of the time for which a link lingers.
+const STEP: Duration = Duration::from_micros(100);
+
+#[test]
+fn a_link_waits_for_as_much_as_it_has_carried_and_no_longer_than_it_may() {
+    let main = || async {
+        let attached = attached().await;
+        attached.members.0.lock().commands.clear();
+        let began = process::elapsed();
+        // After a pause nothing is expected. Then the same window comes back in two parts, and then only one part.
+        for count in [3, 1, 2, 1] {
+            ask(&attached.links, count).await;
+        }
+        sleep(Duration::from_secs(1)).await;
+        let linger = attached.links.config().linger;
+        let expected = [
+            (began, 3),
+            (began + STEP * 2, 3),
+            (began + STEP * 2 + linger, 1),
+        ];
+        assert_eq!(attached.members.0.lock().commands, expected);
     };
     process::simulate(|_| 0, main);
 }

@@ -1,19 +1,14 @@
-//! Requests, responses and messages as bytes: on the mesh, in the shards' Raft log, and (messages
-//! without their bodies) as the key of a stored record.
+//! Numbers and messages as bytes: on the mesh, in the shards' Raft log, and (messages without their bodies) as the
+//! key of a stored record.
 //!
 //! LEB128 varints, length-prefixed strings and bytes. A decoder allocates no more than what is there:
 //! what it copies it has read, and a count is bounded by the bytes that follow it.
 
 pub(crate) mod message;
-pub(crate) mod request;
-pub(crate) mod response;
 
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use model::BrokerId;
-
-use super::SessionKey;
 
 /// The bytes are not what they should be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,11 +35,6 @@ pub(crate) fn put_bytes(out: &mut BytesMut, bytes: &[u8]) {
 #[inline(always)]
 fn put_optional(out: &mut BytesMut, number: Option<u64>) {
     put_uint(out, number.map_or(0, |number| number.saturating_add(1)));
-}
-
-pub(crate) fn put_session(out: &mut BytesMut, session: SessionKey) {
-    out.put_i32(session.broker.0);
-    out.put_u64(session.number);
 }
 
 pub(crate) fn put_positions(out: &mut BytesMut, positions: &[u64]) {
@@ -82,7 +72,7 @@ pub(crate) fn byte(input: &mut impl Buf) -> Result<u8, Malformed> {
     input.try_get_u8().map_err(|_| Malformed)
 }
 
-fn uint32(input: &mut Bytes) -> Result<u32, Malformed> {
+pub(super) fn uint32(input: &mut Bytes) -> Result<u32, Malformed> {
     u32::try_from(uint(input)?).map_err(|_| Malformed)
 }
 
@@ -116,13 +106,6 @@ fn text(input: &mut Bytes) -> Result<Arc<str>, Malformed> {
 #[inline(always)]
 fn optional(input: &mut impl Buf) -> Result<Option<u64>, Malformed> {
     Ok(uint(input)?.checked_sub(1))
-}
-
-pub(crate) fn session(input: &mut Bytes) -> Result<SessionKey, Malformed> {
-    Ok(SessionKey {
-        broker: BrokerId(input.try_get_i32().map_err(|_| Malformed)?),
-        number: input.try_get_u64().map_err(|_| Malformed)?,
-    })
 }
 
 pub(crate) fn positions(input: &mut Bytes) -> Result<Vec<u64>, Malformed> {

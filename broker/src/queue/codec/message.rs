@@ -180,7 +180,7 @@ pub(crate) fn envelope_len(input: &Bytes) -> Result<usize, Malformed> {
 
 /// Takes a message off `input`, and shows its envelope and its body to `take`.
 #[inline]
-pub(super) fn pass<T>(
+pub(crate) fn pass<T>(
     input: &mut Bytes,
     take: impl FnOnce(&[u8], &[u8]) -> T,
 ) -> Result<T, Malformed> {

@@ -1,8 +1,10 @@
-//! What sessions ask.
+//! What sessions ask, as bytes.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use super::{Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32};
+use crate::queue::codec::{
+    Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32,
+};
 use crate::queue::pack::Packer;
 use crate::queue::protocol::{Op, Outcome, QueueId, Request, Resume};
 

@@ -1,8 +1,10 @@
-//! What hosts answer.
+//! What hosts answer, as bytes.
 
 use bytes::{BufMut, Bytes, BytesMut};
 
-use super::{Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32};
+use crate::queue::codec::{
+    Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32,
+};
 use crate::queue::pack::Packs;
 use crate::queue::protocol::{Delivered, Reply, Response, Stats};
 
