@@ -14,6 +14,7 @@ mod letter;
 mod publishing;
 #[cfg(test)]
 mod tests;
+mod unconfirmed;
 
 use std::sync::Arc;
 

@@ -7,14 +7,14 @@ use std::time::Duration;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::policy::PARKED_FROM;
-use machine::ring::Ring;
 use machine::routing::{self, Routed};
 use machine::value::{Table, Value};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fate::{self, Fate};
-use super::{Dead, Input, Settled};
+use super::unconfirmed::{Pending, Target, Tried, Unconfirmed};
+use super::{Input, Settled};
 use crate::queue::links::Links;
 use crate::queue::message::{Message, Reason};
 use crate::queue::metrics::{Labels, Metrics};
@@ -35,11 +35,9 @@ pub(super) struct Task {
     events: Events,
     channel: ChannelId,
     routes: routing::Cache,
-    /// Published and not confirmed, by sequence number.
-    open: Ring<Box<Dead>>,
-    last: u64,
+    unconfirmed: Unconfirmed,
     /// Refused ones, in the order in which they are due.
-    again: VecDeque<(Instant, Box<Dead>)>,
+    again: VecDeque<(Instant, Pending)>,
     done: Vec<(QueueId, u64)>,
     settled: Settled,
 }
@@ -54,8 +52,7 @@ impl Task {
             session,
             events,
             routes: routing::Cache::default(),
-            open: Ring::default(),
-            last: 0,
+            unconfirmed: Unconfirmed::default(),
             again: VecDeque::new(),
             done: Vec::new(),
             settled,
@@ -74,9 +71,9 @@ impl Task {
                     }
                     for input in taken.drain(..) {
                         match input {
-                            Input::Dead(dead) => self.publish(dead).await,
+                            Input::Dead(dead) => self.publish(dead.into()).await,
                             Input::Forget => {
-                                self.open = Ring::default();
+                                self.unconfirmed.forget();
                                 self.again.clear();
                                 self.done.clear();
                             }
@@ -85,8 +82,8 @@ impl Task {
                 }
                 events = self.events.recv() => self.hear(events),
                 () = sleep_until(again.unwrap_or_else(Instant::now)), if again.is_some() => {
-                    if let Some((_, dead)) = self.again.pop_front() {
-                        self.publish(dead).await;
+                    if let Some((_, pending)) = self.again.pop_front() {
+                        self.publish(pending).await;
                     }
                 }
             }
@@ -97,19 +94,19 @@ impl Task {
         }
     }
 
-    async fn publish(&mut self, dead: Box<Dead>) {
-        let image = self.links.image();
-        match fate::of(&dead, &image, &mut self.routes, self.links.broker()) {
-            Fate::To(targets, letter) => self.send(&targets, letter, dead).await,
+    async fn publish(&mut self, pending: Pending) {
+        let (image, dead) = (self.links.image(), &pending.dead);
+        match fate::of(dead, &image, &mut self.routes, self.links.broker()) {
+            Fate::To(targets, letter) => self.send(&targets, letter, pending).await,
             Fate::Parked(letter) => match parked(&self.links, &dead.queue).await {
                 Some(queue) => {
                     let targets = Routed {
                         queues: vec![queue],
                         ..Routed::default()
                     };
-                    self.send(&targets, letter, dead).await;
+                    self.send(&targets, letter, pending).await;
                 }
-                None => self.again.push_back((Instant::now() + AGAIN, dead)),
+                None => self.again.push_back((Instant::now() + AGAIN, pending)),
             },
             Fate::Dropped(why) => {
                 let labels = Labels::of(&dead.queue);
@@ -120,17 +117,42 @@ impl Task {
         }
     }
 
-    async fn send(&mut self, targets: &Routed, letter: Message, dead: Box<Dead>) {
-        if !self.session.has_room() {
-            self.session.flush();
-            self.session.room().await;
+    /// To those of the targets that have not confirmed it at an earlier try.
+    async fn send(&mut self, targets: &Routed, letter: Message, pending: Pending) {
+        let later = targets.later.iter();
+        let later = later.flat_map(|later| {
+            later
+                .queues
+                .iter()
+                .map(|queue| (queue, Some(later.delay_ms)))
+        });
+        let at_once = targets.queues.iter().map(|queue| (queue, None));
+        let target = |(queue, delay_ms): &(&Arc<Queue>, Option<u64>)| Target {
+            queue: queue.id,
+            is_delayed: delay_ms.is_some(),
+        };
+        let copies = later.chain(at_once);
+        let copies =
+            Vec::from_iter(copies.filter(|copy| !pending.confirmed.contains(&target(copy))));
+        if copies.is_empty() {
+            // Who refused it is deleted or unbound.
+            return self
+                .done
+                .push((pending.dead.queue.id, pending.dead.position));
         }
-        self.last += 1;
-        let seq = Some(self.last);
-        let (queues, later) = (&targets.queues, targets.later.as_ref());
-        self.session
-            .publish_also_later(self.channel, seq, queues, later, letter);
-        self.open.insert(self.last, dead);
+        let first = self.unconfirmed.open(pending, copies.iter().map(target));
+        for (seq, (queue, delay_ms)) in (first..).zip(copies) {
+            if !self.session.has_room() {
+                self.session.flush();
+                self.session.room().await;
+            }
+            let copy = match delay_ms {
+                Some(delay_ms) => letter.clone().delayed(delay_ms),
+                None => letter.clone(),
+            };
+            self.session
+                .publish(self.channel, Some(seq), std::slice::from_ref(queue), copy);
+        }
     }
 
     fn hear(&mut self, events: Vec<Event>) {
@@ -140,13 +162,14 @@ impl Task {
                 continue;
             };
             for confirm in confirms {
-                let Some(dead) = self.open.remove(confirm.seq) else {
-                    continue;
+                let dead = match self.unconfirmed.answer(confirm.seq, confirm.ack) {
+                    None => continue,
+                    Some(Tried::Confirmed(dead)) => dead,
+                    Some(Tried::Refused(pending)) => {
+                        self.again.push_back((Instant::now() + AGAIN, pending));
+                        continue;
+                    }
                 };
-                if !confirm.ack {
-                    self.again.push_back((Instant::now() + AGAIN, dead));
-                    continue;
-                }
                 let id = dead.queue.id;
                 self.done.push((id, dead.position));
                 let count = published.entry((id, dead.reason));

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use machine::metadata::command::Command;
-use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::metadata::image::{Destination, Image, Queue, QueueKind};
 use machine::queue::Reason;
 use machine::routing;
 use machine::value::Value;
@@ -266,6 +266,47 @@ async fn a_letter_that_its_queue_refuses_comes_when_there_is_room() {
             reader.settle_all(Outcome::Ack);
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_letter_that_one_queue_refuses_comes_to_the_others_once() {
+    let broker = Broker::new();
+    let limited = [
+        ("x-max-length", Value::Int(1)),
+        ("x-overflow", Value::String("reject-publish".to_owned())),
+    ];
+    let full = broker.declare("full", true, &limited).await;
+    let roomy = broker.declare("roomy", true, &[]).await;
+    for queue in [&full, &roomy] {
+        let bind = Command::Bind {
+            vhost: "/".to_owned(),
+            source: "amq.fanout".to_owned(),
+            destination: Destination::Queue(queue.name.clone()),
+            routing_key: String::new(),
+            arguments: Default::default(),
+        };
+        broker.metadata.submit(bind).await.unwrap();
+    }
+    let to_both = [(
+        "x-dead-letter-exchange",
+        Value::String("amq.fanout".to_owned()),
+    )];
+    let queue = broker.declare("work", true, &to_both).await;
+    let mut client = broker.client();
+    assert!(client.put(&full, message("first")).await);
+    assert!(client.put(&queue, message("dead")).await);
+    reject(&mut client, &queue).await;
+
+    let (mut of_full, mut of_roomy) = (broker.client(), broker.client());
+    of_roomy.consume(&roomy, 0).await;
+    of_roomy.bodies(1).await;
+    of_full.consume(&full, 1).await;
+    for expected in ["first", "dead"] {
+        assert_eq!(of_full.bodies(1).await, [expected]);
+        of_full.settle_all(Outcome::Ack);
+    }
+    assert!(client.put(&roomy, message("last")).await);
+    assert_eq!(of_roomy.bodies(2).await, ["dead", "last"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
