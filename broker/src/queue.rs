@@ -19,6 +19,7 @@ pub mod protocol;
 pub mod replay;
 pub mod session;
 
+mod beginning;
 mod budget;
 mod cache;
 mod classic;
@@ -116,8 +117,9 @@ pub struct Config {
     pub disk_free_bytes_min: u64,
     /// `millrace.queue.drivers`: threads that carry the classic queues of this broker.
     pub drivers: usize,
-    /// `millrace.queue.linger.ms`: how long a command for a busy shard may wait to become larger. Each costs every member
-    /// a sync and some wake-ups, which is as much as hundreds of messages do.
+    /// `millrace.queue.linger.ms`: how long a command for a busy shard may wait to become larger. Each command costs every
+    /// member a sync and some wake-ups, as much as hundreds of messages do. A leader that feeds a queue, expires or buries
+    /// messages pauses for as long between small ones.
     pub linger: Duration,
     /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
     /// are deleted. Publishes to them wait as long for their confirms.

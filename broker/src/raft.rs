@@ -43,6 +43,9 @@ pub use config::Config;
 pub use group::{Group, ProposeError, Status};
 pub use groups::{Groups, Remains};
 
+/// An entry of this size is worth its syncs and round trips.
+pub(crate) const WORTH_BYTES: usize = 16 << 10;
+
 /// The Raft of one group.
 type Raft = openraft::Raft<TypeConfig, Applier>;
 

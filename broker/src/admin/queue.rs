@@ -88,7 +88,8 @@ pub(super) async fn put(
     let outcome = declared(&reply);
     let (image, queue) = find(&api, &vhost, &name)?;
     group_size::report(&image, &queue, &reply);
-    let object = shown(&api, &image, &queue).await;
+    let begun = api.parts.queues.await_beginning(&queue);
+    let (object, ()) = tokio::join!(shown(&api, &image, &queue), begun);
     Ok(Json(Put { outcome, object }))
 }
 

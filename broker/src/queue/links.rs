@@ -265,6 +265,14 @@ impl Links {
         self.remote.get()?.digest(shard, member, index).await
     }
 
+    /// See [`Remote::has_begun`].
+    pub(super) async fn has_begun(&self, shard: ShardId, member: BrokerId, queue: QueueId) -> bool {
+        match self.remote.get() {
+            Some(remote) => remote.has_begun(shard, member, queue).await,
+            None => false,
+        }
+    }
+
     /// See [`Remote::command`].
     pub(super) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
         self.remote.get()?.command(shard, command).await

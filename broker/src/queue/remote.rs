@@ -38,13 +38,14 @@ use self::doubts::Doubts;
 use self::frame::{Frame, Proposed};
 use self::gathered::Sent;
 use self::pusher::Push;
+use super::beginning;
 use super::classic::Input;
 use super::inflight::Arrived;
 use super::links::{Batch, Host, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
 use super::progress::Progress;
-use super::protocol::{Request, Response, SessionKey};
+use super::protocol::{QueueId, Request, Response, SessionKey};
 use super::quorum::command::Batches;
 use crate::clock::{timeout, wall_ms};
 use crate::peer::{Alive, Handler, Mesh, Service};
@@ -133,7 +134,19 @@ impl Remote {
         member: BrokerId,
         index: u64,
     ) -> Option<Bytes> {
-        let frame = Frame::Digest(shard, index).encode();
+        self.ask(member, &Frame::Digest(shard, index)).await
+    }
+
+    /// Waits until a member of a shard knows where a queue begins in its topic; false when it does not tell in time.
+    pub(crate) async fn has_begun(&self, shard: ShardId, member: BrokerId, queue: QueueId) -> bool {
+        self.ask(member, &Frame::Beginning(shard, queue))
+            .await
+            .is_some()
+    }
+
+    /// `None` when the broker has nothing to say, or is of a build that does not know the question.
+    async fn ask(&self, member: BrokerId, frame: &Frame) -> Option<Bytes> {
+        let frame = frame.encode();
         let answer = if member == self.0.links.broker() {
             self.call(member, frame).await
         } else {
@@ -338,6 +351,17 @@ impl Handler for Remote {
                 async move {
                     let digest = timeout(DIGEST_TIMEOUT, shards.digest(shard, index)).await;
                     digest.ok().flatten().unwrap_or_default()
+                }
+                .boxed()
+            }
+            Ok(Frame::Beginning(shard, queue)) => {
+                let shards = self.0.shards.clone();
+                async move {
+                    let begun = timeout(beginning::TIMEOUT, shards.begun(shard, queue)).await;
+                    begun
+                        .ok()
+                        .flatten()
+                        .map_or(Bytes::new(), |()| Bytes::from_static(&[1]))
                 }
                 .boxed()
             }

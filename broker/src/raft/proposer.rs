@@ -19,7 +19,7 @@ use super::applier::Applier;
 use super::group::Proposal;
 use super::types::{Payload, Replies, TypeConfig, broker_id};
 use super::wal::Wal;
-use super::{Config, GroupId, ProposeError, Raft, codec};
+use super::{Config, GroupId, ProposeError, Raft, WORTH_BYTES, codec};
 use crate::clock::wall_ms;
 
 /// A leader whose term is not committed yet, or whose lease has run out, refuses writes; it is asked
@@ -27,9 +27,6 @@ use crate::clock::wall_ms;
 const NEW_LEADER_PATIENCE: Duration = Duration::from_millis(500);
 /// Voters that did not answer in this time are asked again, the first time and at most.
 const ASK_AGAIN: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(160));
-
-/// An entry of this size is worth its syncs and round trips.
-const WORTH_BYTES: usize = 16 << 10;
 
 /// How long after an answer its receiver is expected to ask for more.
 const SIBLINGS_PATIENCE: Duration = Duration::from_millis(1);

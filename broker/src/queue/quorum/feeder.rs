@@ -27,16 +27,13 @@ use crate::queue::message::Message;
 use crate::queue::metrics::Metrics;
 use crate::queue::protocol::QueueId;
 use crate::queue::stream::{Reader, Start, first, message};
-use crate::raft::{Group, ProposeError};
+use crate::raft::{Group, ProposeError, WORTH_BYTES};
 
 /// The argument that says where in the topic a queue begins, as consumers of streams say it.
 pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
 
 /// Before it is tried again, where something was in the way.
 const AGAIN: Duration = Duration::from_millis(100);
-
-/// After fewer bytes of messages a feeder lingers: records that come one by one would each have an entry of their own.
-const WORTH_BYTES: usize = 16 << 10;
 
 /// A feeder, for as long as it is held.
 struct Feeding(JoinHandle<()>);
@@ -111,7 +108,7 @@ impl Feeder {
         let fill = self.fill()?;
         let streams = self.links.streams().ok_or(Changed)?;
         let leaders = streams.leaders().clone();
-        let (topic, partitions) = self.topic(&fill.queue).await?;
+        let (topic, partitions) = self.topic(&fill).await?;
         let begins = self.begin(&leaders, &fill, topic, partitions).await?;
         let offsets: Vec<Offset> = begins.iter().map(|begin| Offset(*begin)).collect();
         let mut cursors = begins;
@@ -129,6 +126,7 @@ impl Feeder {
                 let is_small = bytes_of(&parts) < WORTH_BYTES;
                 self.propose(topic, parts).await?;
                 if is_small {
+                    // Records that come one by one would each have an entry of their own.
                     sleep(self.links.config().linger).await;
                 }
                 continue;
@@ -165,8 +163,17 @@ impl Feeder {
     }
 
     /// The topic, once it is there.
-    async fn topic(&self, queue: &Queue) -> Result<(TopicId, i32), Changed> {
-        let mut images = self.links.images().ok_or(Changed)?;
+    async fn topic(&self, fill: &Fill) -> Result<(TopicId, i32), Changed> {
+        let (mut images, queue) = (self.links.images().ok_or(Changed)?, &fill.queue);
+        let declared = images.wait_for(|image| image.has_declared(self.id)).await;
+        let is_missing = source(&declared.map_err(|_| Changed)?.clone(), queue).is_none();
+        if is_missing && fill.source.cursors.is_empty() && begins_at_the_end(queue) {
+            // The queue begins in a topic that nobody has. The real one is then made anew, and all of it is new, also what is
+            // written before a feeder sees it.
+            self.propose(TopicId::default(), vec![Part::default()])
+                .await?;
+            return Err(Changed);
+        }
         let there = images.wait_for(|image| source(image, queue).is_some());
         let image = there.await.map_err(|_| Changed)?.clone();
         source(&image, queue).ok_or(Changed)
@@ -247,6 +254,12 @@ impl Feeder {
 
 pub(crate) fn is_fed(queue: &Queue) -> bool {
     topic_of(queue).is_some()
+}
+
+/// Whether it is fed from where its topic ends when the queue is made.
+pub(crate) fn begins_at_the_end(queue: &Queue) -> bool {
+    let start = || Start::of(&queue.arguments, SOURCE_OFFSET, 0);
+    is_fed(queue) && matches!(start(), Ok(Start::Next | Start::Last))
 }
 
 /// What a queue is fed from: the topic and how many partitions it has.

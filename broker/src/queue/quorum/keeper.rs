@@ -128,6 +128,17 @@ impl Outlook {
         }
     }
 
+    /// Waits until a queue knows where it begins in its topic.
+    pub(crate) async fn begun(&self, queue: QueueId) {
+        let has_begun = |fed: &Fed| {
+            fed.queues
+                .get(&queue)
+                .is_some_and(|fill| !fill.source.cursors.is_empty())
+        };
+        // The sender is a part of this.
+        drop(self.fed.subscribe().wait_for(has_begun).await);
+    }
+
     /// Whether every one of these is declared in the shard.
     pub(crate) fn declares(&self, queues: impl IntoIterator<Item = QueueId>) -> bool {
         let known = self.known.lock();
@@ -183,13 +194,17 @@ impl Keeper {
                     }
                     compared = carried_out.then(|| image.vhosts.clone());
                 }
+                let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
-                if due.deadline_ms.is_some_and(|at| at <= host::now_ms()) {
-                    if self.propose(&Command::Tick).await {
-                        self.linger().await;
-                        continue;
-                    }
-                    carried_out = false;
+                let is_due = due.deadline_ms.is_some_and(|at| at <= host::now_ms());
+                let ticked = is_due && self.propose(&Command::Tick).await;
+                carried_out &= ticked || !is_due;
+                if buries || ticked {
+                    // Messages that die or expire one after another would each have an entry of their own.
+                    sleep(self.links.config().linger).await;
+                }
+                if ticked {
+                    continue;
                 }
                 let gone = gone(&mut silent, &alive.borrow_and_update());
                 for broker in gone {
@@ -221,7 +236,7 @@ impl Keeper {
 
     /// Has the shard forget dead letters; it is told of those again that it does not hear of.
     async fn bury(&self, settled: Vec<u64>, level: i16) -> bool {
-        if level < LEVEL_4 || settled.is_empty() {
+        if level < LEVEL_4 {
             return true;
         }
         let mut buried = true;
@@ -235,13 +250,7 @@ impl Keeper {
                 self.outlook.known.lock().settled.extend(positions);
             }
         }
-        self.linger().await;
         buried
-    }
-
-    /// Messages that expire or die one after another would each have an entry of their own.
-    async fn linger(&self) {
-        sleep(self.links.config().linger).await;
     }
 
     /// Whether it was carried out. What was not is tried again, or left to the next leader.

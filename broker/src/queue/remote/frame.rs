@@ -6,7 +6,7 @@ use model::{BrokerId, ShardId};
 use super::pusher::Push;
 use crate::queue::codec::{self, Malformed};
 use crate::queue::pressure::Shortage;
-use crate::queue::protocol::{request, response};
+use crate::queue::protocol::{QueueId, request, response};
 use crate::queue::quorum::command::Batches;
 
 pub(super) enum Frame {
@@ -22,6 +22,8 @@ pub(super) enum Frame {
     Shortage(Option<Shortage>),
     /// Asks for the digest that the receiver took of a shard at an index; answered with it, or with nothing.
     Digest(ShardId, u64),
+    /// Answered with a byte when the receiver knows where a queue of a shard begins in its topic, or with nothing.
+    Beginning(ShardId, QueueId),
 }
 
 /// What became of a command.
@@ -42,6 +44,7 @@ const PUSH: u8 = 3;
 const RESYNC: u8 = 4;
 const SHORTAGE: u8 = 5;
 const DIGEST: u8 = 6;
+const BEGINNING: u8 = 7;
 
 impl Frame {
     pub(super) fn encode(&self) -> Bytes {
@@ -73,6 +76,11 @@ impl Frame {
                 out.put_u8(DIGEST);
                 out.put_u32(shard.0);
                 codec::put_uint(&mut out, *index);
+            }
+            Self::Beginning(shard, queue) => {
+                out.put_u8(BEGINNING);
+                out.put_u32(shard.0);
+                codec::put_uint(&mut out, *queue);
             }
             Self::Resync => out.put_u8(RESYNC),
             Self::Shortage(shortage) => {
@@ -110,6 +118,10 @@ impl Frame {
             DIGEST => {
                 let shard = ShardId(input.try_get_u32().map_err(|_| Malformed)?);
                 Self::Digest(shard, codec::uint(&mut input)?)
+            }
+            BEGINNING => {
+                let shard = ShardId(input.try_get_u32().map_err(|_| Malformed)?);
+                Self::Beginning(shard, codec::uint(&mut input)?)
             }
             RESYNC => Self::Resync,
             SHORTAGE => Self::Shortage(Shortage::of_bits(codec::byte(&mut input)?)),

@@ -29,7 +29,7 @@ pub(super) struct Gathered {
     pub(super) since: Option<Instant>,
     /// Messages that are published or settled, and other requests.
     pub(super) count: usize,
-    /// Of the messages that are published.
+    /// Bytes of memory that the published messages take.
     pub(super) bytes: usize,
 }
 

@@ -44,12 +44,11 @@ pub(super) async fn run(
     // The first batch is empty: the shard learns of this life and forgets consumers of the last.
     let mut greeting = true;
     let mut leaders = remote.0.shards.leaders(shard);
-    // How much the last batch carried, and when it was answered.
-    let (mut carried, mut answered) = (0, now());
+    // How much the last command carried, when it was answered, and whether more waited by then.
+    let (mut carried, mut answered, mut has_waited) = (0, now(), false);
     loop {
         let mut batches: Batches = Vec::new();
         let mut gathered = Gathered::default();
-        let has_waited = !waiting.is_empty();
         if !greeting {
             tokio::select! {
                 biased;
@@ -59,7 +58,7 @@ pub(super) async fn run(
                     gathered.add(first, &mut waiting);
                     let waited = if has_waited { gathered.count } else { 0 };
                     let linger = Linger::after(carried, waited, answered, links.config().linger);
-                    fill(&mut gathered, linger, &mut waiting).await;
+                    wait_for_more(&mut gathered, linger, &mut waiting).await;
                 }
                 // Also if it is the one that is known: another may have led meanwhile, and what that pushed may be
                 // lost.
@@ -84,6 +83,8 @@ pub(super) async fn run(
             }
             origin = next;
             let answer = propose(&remote, shard, &command, leader).await;
+            // Before anybody hears the answer: what that brings about is expected anyway.
+            has_waited = !waiting.is_empty();
             match answer.reply.map(|reply| hand_out(&links, reply)) {
                 Ok(Ok(None)) => arrived(&links, &part),
                 Ok(Ok(Some(boot))) => {
@@ -112,7 +113,8 @@ pub(super) async fn run(
     }
 }
 
-async fn fill(
+/// Adds what comes while `linger` lasts.
+async fn wait_for_more(
     gathered: &mut Gathered,
     linger: Linger,
     waiting: &mut mpsc::UnboundedReceiver<Sent>,

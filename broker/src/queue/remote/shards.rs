@@ -98,6 +98,13 @@ impl Shards {
         (taken_at == index).then_some(digest)
     }
 
+    /// Waits until the shard has written down where a queue begins in its topic. `None` when it is not carried here.
+    pub(super) async fn begun(&self, shard: ShardId, queue: QueueId) -> Option<()> {
+        let outlook = self.0.here.read().get(&shard)?.outlook.clone();
+        outlook.begun(queue).await;
+        Some(())
+    }
+
     /// One member after another.
     pub(super) fn member(&self, shard: ShardId, turn: usize) -> Option<BrokerId> {
         let image = self.0.links.image();

@@ -227,6 +227,26 @@ async fn a_queue_that_is_rewound_to_a_time_gets_the_records_from_there_on() {
 }
 
 #[tokio::test]
+async fn next_is_what_is_written_after_the_declare_also_to_a_topic_that_comes_later() {
+    let cluster = Cluster::start_with(1, &[], &[GUEST]).await;
+    let mut producer = kafka::client::Client::connect(&cluster, 0).await;
+    let mut setup = connect(&cluster, 0).await;
+    for round in 0..20 {
+        let name = |what: &str| format!("{what}-{round}");
+        let (topic, early, late) = (name("orders"), name("early"), name("late"));
+        setup.ask(fed(&early, &topic, "next")).await;
+        kafka::create(&cluster, &topic, 1, 1, &[]).await;
+        producer.produce(&topic, kafka::batch(&["a"])).await;
+        setup.ask(fed(&late, &topic, "next")).await;
+        producer.produce(&topic, kafka::batch(&["b"])).await;
+        for (queue, expected) in [(early, "a"), (late, "b")] {
+            let mut worker = worker(&cluster, 0, &queue, 1).await;
+            assert_eq!(taken(&mut worker).await.2, expected, "{queue}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn each_record_enters_the_queue_once_whoever_leads() {
     const KILLED: usize = 2;
     const RECORDS: usize = 120;

@@ -126,7 +126,13 @@ async fn describe(
     }
     // Its home may not have heard of it yet.
     client.front.metadata.await_others().await;
-    let stats = counts(hosts, queue).await?;
+    let begun = async {
+        if !declare.passive {
+            client.front.queues.await_beginning(queue).await;
+        }
+    };
+    let (stats, ()) = tokio::join!(counts(hosts, queue), begun);
+    let stats = stats?;
     Ok(Declared {
         name: queue.name.clone(),
         messages: stats.ready,

@@ -36,6 +36,8 @@ struct Taken {
     commands: Vec<(Duration, usize)>,
     /// The next answer is lost.
     loses: bool,
+    /// How long an answer takes.
+    delay: Duration,
 }
 
 impl Wire for Members {
@@ -61,7 +63,14 @@ impl Wire for Members {
         } else {
             Proposed::Applied(nobody_is_answered)
         };
-        futures::future::ready(Ok(reply.encode())).boxed()
+        let delay = taken.delay;
+        async move {
+            if !delay.is_zero() {
+                sleep(delay).await;
+            }
+            Ok(reply.encode())
+        }
+        .boxed()
     }
 }
 
@@ -209,6 +218,23 @@ fn a_link_waits_for_as_much_as_it_has_carried_and_no_longer_than_it_may() {
             (began + STEP * 2, 3),
             (began + STEP * 2 + linger, 1),
         ];
+        assert_eq!(attached.members.0.lock().commands, expected);
+    };
+    process::simulate(|_| 0, main);
+}
+
+#[test]
+fn the_parts_of_a_window_that_take_turns_come_together() {
+    let main = || async {
+        let attached = attached().await;
+        attached.members.0.lock().commands.clear();
+        attached.members.0.lock().delay = STEP * 3 / 2;
+        let began = process::elapsed();
+        // The second part comes while the first is under way, the third is that first one again.
+        for count in [1, 2, 1] {
+            ask(&attached.links, count).await;
+        }
+        let expected = [(began, 1), (began + STEP * 2, 3)];
         assert_eq!(attached.members.0.lock().commands, expected);
     };
     process::simulate(|_| 0, main);
