@@ -11,7 +11,7 @@ use super::Queues;
 use super::quorum::feeder;
 use crate::clock::timeout;
 
-/// That a shard or a partition has no leader is no reason why a declare should fail.
+/// How long a declare waits. That a shard or a partition has no leader is no reason why it should fail.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Queues {

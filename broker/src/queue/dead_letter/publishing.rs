@@ -7,13 +7,14 @@ use std::time::Duration;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::policy::PARKED_FROM;
+use machine::queue::{Config, Kind, Overflow};
 use machine::routing::{self, Routed};
 use machine::value::{Table, Value};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fate::{self, Fate};
-use super::unconfirmed::{Pending, Target, Tried, Unconfirmed};
+use super::unconfirmed::{Pending, Tried, Unconfirmed};
 use super::{Input, Settled};
 use crate::queue::links::Links;
 use crate::queue::message::{Message, Reason};
@@ -119,40 +120,29 @@ impl Task {
 
     /// To those of the targets that have not confirmed it at an earlier try.
     async fn send(&mut self, targets: &Routed, letter: Message, pending: Pending) {
-        let later = targets.later.iter();
-        let later = later.flat_map(|later| {
-            later
-                .queues
-                .iter()
-                .map(|queue| (queue, Some(later.delay_ms)))
-        });
-        let at_once = targets.queues.iter().map(|queue| (queue, None));
-        let target = |(queue, delay_ms): &(&Arc<Queue>, Option<u64>)| Target {
-            queue: queue.id,
-            is_delayed: delay_ms.is_some(),
-        };
-        let copies = later.chain(at_once);
-        let copies =
-            Vec::from_iter(copies.filter(|copy| !pending.confirmed.contains(&target(copy))));
-        if copies.is_empty() {
-            // Who refused it is deleted or unbound.
-            return self
-                .done
-                .push((pending.dead.queue.id, pending.dead.position));
+        let publishes = pending.publishes(targets, |queue| is_never_full(&self.links, queue));
+        if publishes.is_empty() {
+            // Who refused it is deleted or unbound, and all others have it.
+            let dead = pending.dead;
+            self.metrics
+                .dead_lettered(&Labels::of(&dead.queue), dead.reason, 1);
+            self.uncount_if_deleted(&dead.queue);
+            self.done.push((dead.queue.id, dead.position));
+            return;
         }
-        let first = self.unconfirmed.open(pending, copies.iter().map(target));
-        for (seq, (queue, delay_ms)) in (first..).zip(copies) {
+        for (seq, publish) in (self.unconfirmed.next_seq()..).zip(&publishes) {
             if !self.session.has_room() {
                 self.session.flush();
                 self.session.room().await;
             }
-            let copy = match delay_ms {
+            let copy = match publish.delay_ms {
                 Some(delay_ms) => letter.clone().delayed(delay_ms),
                 None => letter.clone(),
             };
             self.session
-                .publish(self.channel, Some(seq), std::slice::from_ref(queue), copy);
+                .publish(self.channel, Some(seq), &publish.queues, copy);
         }
+        self.unconfirmed.open(pending, publishes);
     }
 
     fn hear(&mut self, events: Vec<Event>) {
@@ -192,6 +182,12 @@ impl Task {
             self.metrics.forget_deaths(&Labels::of(queue));
         }
     }
+}
+
+/// Whether it makes room for whatever comes.
+fn is_never_full(links: &Links, queue: &Queue) -> bool {
+    let arguments = links.policies().arguments_of(&links.image(), queue);
+    Config::fitting(Kind::Classic, &arguments).0.overflow == Overflow::DropHead
 }
 
 /// The queue that parked messages of `source` are in, made with the first of them.

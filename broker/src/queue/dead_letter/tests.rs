@@ -14,6 +14,7 @@ use model::BrokerId;
 use super::Dead;
 use super::fate::{self, Fate};
 use super::letter::{cycles, letter};
+use super::unconfirmed::{Pending, Tried, Unconfirmed};
 use crate::queue::testing::{Broker, Client, message};
 use crate::queue::{Death, Deaths, Message, Outcome};
 
@@ -70,6 +71,37 @@ fn a_message_that_nobody_rejects_does_not_come_to_a_queue_twice() {
         let rejected = die(&letter, "c", Reason::Rejected);
         assert!(!cycles(&rejected, "a"));
         assert!(cycles(&die(&rejected, "c", reason), "c"));
+    }
+}
+
+#[test]
+fn queues_that_are_never_full_share_a_publish_until_it_is_refused() {
+    let dead = Box::new(dead(&message("m"), "q", Reason::Rejected));
+    let queue = |id| {
+        Arc::new(Queue {
+            id,
+            ..Queue::clone(&dead.queue)
+        })
+    };
+    let targets = routing::Routed {
+        queues: [1, 2, 3].map(queue).into(),
+        ..routing::Routed::default()
+    };
+    let (mut pending, mut unconfirmed) = (Pending::from(dead), Unconfirmed::default());
+    // Queue 1 may be full. The first publish of each try is confirmed, the second refused.
+    for expected in [[vec![1], vec![2, 3]], [vec![2], vec![3]]] {
+        let publishes = pending.publishes(&targets, |queue| queue.id != 1);
+        let ids = publishes
+            .iter()
+            .map(|publish| Vec::from_iter(publish.queues.iter().map(|queue| queue.id)));
+        assert_eq!(Vec::from_iter(ids), expected);
+        let seq = unconfirmed.next_seq();
+        unconfirmed.open(pending, publishes);
+        assert!(unconfirmed.answer(seq, true).is_none());
+        let Some(Tried::Refused(again)) = unconfirmed.answer(seq + 1, false) else {
+            panic!("not to be tried again");
+        };
+        pending = again;
     }
 }
 

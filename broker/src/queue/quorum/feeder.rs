@@ -35,6 +35,10 @@ pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
 /// Before it is tried again, where something was in the way.
 const AGAIN: Duration = Duration::from_millis(100);
 
+/// Where a queue begins whose topic is not there. The real one then counts as made anew: all of it is new, also what is written
+/// before a feeder sees it.
+const NO_TOPIC: TopicId = TopicId(uuid::Uuid::nil());
+
 /// A feeder, for as long as it is held.
 struct Feeding(JoinHandle<()>);
 
@@ -168,10 +172,8 @@ impl Feeder {
         let declared = images.wait_for(|image| image.has_declared(self.id)).await;
         let is_missing = source(&declared.map_err(|_| Changed)?.clone(), queue).is_none();
         if is_missing && fill.source.cursors.is_empty() && begins_at_the_end(queue) {
-            // The queue begins in a topic that nobody has. The real one is then made anew, and all of it is new, also what is
-            // written before a feeder sees it.
-            self.propose(TopicId::default(), vec![Part::default()])
-                .await?;
+            self.propose(NO_TOPIC, vec![Part::default()]).await?;
+            // `fill` is not as it was.
             return Err(Changed);
         }
         let there = images.wait_for(|image| source(image, queue).is_some());
