@@ -15,7 +15,7 @@
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
 //! From level 7 on policies bound streams, queues filter the topic that they are fed from, and are placed by a
 //! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`. Level 8 adds no command: classic queues share
-//! bodies on disk.
+//! bodies on disk. Level 9 adds the rules that `docs/upgrades.md` lists.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -39,7 +39,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 8 };
+    pub const BUILD: Self = Self { min: 1, max: 9 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
