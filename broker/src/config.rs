@@ -34,6 +34,8 @@ pub struct Config {
     pub log_dir: PathBuf,
     /// `controller.quorum.voters`: who carries the metadata group, with the address of their PEER listener.
     pub voters: Vec<Voter>,
+    /// `millrace.cluster.brokers`: every broker with the address of its PEER listener; empty when not given.
+    pub brokers: Vec<Voter>,
     pub peer: crate::peer::Config,
     pub raft: crate::raft::Config,
     pub queue: crate::queue::Config,
@@ -122,6 +124,10 @@ impl Config {
             listeners,
             log_dir: given.text("log.dirs", "/var/lib/millrace")?.into(),
             voters,
+            brokers: match given.optional("millrace.cluster.brokers") {
+                Some(_) => given.voters("millrace.cluster.brokers", "0@broker-0:7644")?,
+                None => Vec::new(),
+            },
             peer: crate::peer::Config {
                 heartbeat: given.millis("millrace.peer.heartbeat.ms", 50)?,
                 suspect_after: given.millis("millrace.peer.suspect.ms", 600)?,

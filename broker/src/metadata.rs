@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use crate::clock::wall_ms;
 use crate::config::Voter;
 use crate::peer::{Mesh, Service};
-use crate::raft::{Group, GroupId, Groups, Members, ProposeError};
+use crate::raft::{Bootstrap, Group, Groups, Members, ProposeError};
 use forwarding::{Answer, Forwarded};
 use quorum::{Question, Quorum, Told};
 use replica::Replica;
@@ -36,6 +36,7 @@ mod config;
 mod contact;
 mod followers;
 mod forwarding;
+mod growth;
 mod leadership;
 mod liveness;
 mod neighbours;
@@ -48,6 +49,7 @@ mod voters;
 
 pub use config::Config;
 pub use contact::Contact;
+pub use growth::Growth;
 pub use leadership::Leadership;
 pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
@@ -130,6 +132,11 @@ impl Handle {
             return Err(io::Error::other("the metadata group has no voters"));
         };
         let (image, _) = watch::channel(Arc::new(Image::genesis()));
+        let listed = config.brokers.iter().map(|broker| broker.id);
+        let bootstrap = Bootstrap {
+            brokers: listed.chain(ids.iter().copied()).collect(),
+            listen: config.discovery,
+        };
         let members = Members {
             voters: ids,
             preferred,
@@ -139,7 +146,7 @@ impl Handle {
         };
         let replica = Replica::new(image.clone());
         let group = groups
-            .start_group(GroupId::METADATA, members, replica)
+            .start_metadata_group(members, bootstrap, replica)
             .await?;
         let quorum = Quorum::new(group.clone(), mesh.clone(), image.subscribe());
         let (drifting, uninformed) = watch::channel(false);
@@ -170,7 +177,14 @@ impl Handle {
         tokio::spawn(neighbours::follow(
             handle.watch(),
             voters.to_vec(),
+            config.brokers.clone(),
             mesh.clone(),
+        ));
+        tokio::spawn(growth::supervise(
+            handle.clone(),
+            group.clone(),
+            mesh.clone(),
+            config.growth,
         ));
         tokio::spawn(liveness::supervise(
             handle.clone(),

@@ -91,6 +91,8 @@ pub enum Service {
     Leader = 11,
     /// Answered when a broker has applied the metadata up to an index.
     Applied = 12,
+    /// Tells a voter with an empty disk that the caller holds the metadata log.
+    Bootstrap = 13,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.

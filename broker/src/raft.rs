@@ -41,7 +41,7 @@ mod wal;
 
 pub use config::Config;
 pub use group::{Group, ProposeError, Status};
-pub use groups::{Groups, Remains};
+pub use groups::{Bootstrap, Groups, Remains};
 
 /// An entry of this size is worth its syncs and round trips.
 pub(crate) const WORTH_BYTES: usize = 16 << 10;

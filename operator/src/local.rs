@@ -298,7 +298,7 @@ fn lay_out(options: &Options, dir: &DataDir) -> Result<Layout, Error> {
     Ok(Layout {
         cluster_id: dir.cluster.id.clone(),
         brokers,
-        voters: dir.cluster.voters,
+        voters: layout::voters(brokers),
         data: dir.path.clone(),
         ports: Ports::moved(offset, brokers).ok_or(Error::PortOffset { offset })?,
         queue_memory_bytes: options.queue_memory_bytes,

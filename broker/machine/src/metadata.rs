@@ -14,6 +14,7 @@ pub mod command;
 mod config;
 mod eligible;
 pub mod feature;
+pub mod growth;
 pub mod image;
 mod leading;
 pub mod parameter;

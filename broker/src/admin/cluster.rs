@@ -25,11 +25,13 @@ pub(super) async fn overview(State(api): State<Api>) -> Json<Cluster> {
     let metadata = &api.parts.metadata;
     let mut voters: Vec<i32> = metadata.voters().iter().map(|v| v.0).collect();
     voters.sort_unstable();
+    let growth = crate::metadata::Config::of(&api.parts.config).growth;
     Json(Cluster {
         cluster_id: api.parts.config.cluster_id.clone(),
         index: image.index,
         answered_by: metadata.this_broker().0,
         controller: metadata.controller().map(|id| id.0),
+        growing: growth.pending(&image, voters.len()),
         voters,
         brokers: brokers(&image),
         partitions: partitions(&api.parts.config, &image),

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::config;
+use super::Growth;
+use crate::config::{self, Voter};
 
 /// What the file of the group's leader says, where the elections take it from there.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,6 +22,12 @@ pub struct Config {
     /// preferred replicas, which could lead, before they are given back. `None` where
     /// `auto.leader.rebalance.enable` is false.
     pub rebalance_after: Option<Duration>,
+    pub growth: Growth,
+    /// `millrace.cluster.brokers`: a voter with an empty disk asks these before it starts a cluster.
+    pub brokers: Vec<Voter>,
+    /// `millrace.cluster.discovery.ms`: how long it listens for other brokers. Zero where they are listed, or where
+    /// other voters have to answer.
+    pub discovery: Duration,
 }
 
 impl Config {
@@ -34,6 +41,15 @@ impl Config {
                 in_sync_min: config.setting_or("min.insync.replicas", 1),
             },
             rebalance_after: rebalances.then(|| Duration::from_secs(seconds)),
+            growth: Growth {
+                size: config.setting_or("millrace.quorum.size", 3),
+                offsets_factor: config.setting_or("offsets.topic.replication.factor", 3),
+            },
+            brokers: config.brokers.clone(),
+            discovery: match config.brokers.is_empty() && config.voters.len() == 1 {
+                true => config.millis_or("millrace.cluster.discovery.ms", Duration::from_secs(1)),
+                false => Duration::ZERO,
+            },
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Keeps the mesh reaching out to every broker of the cluster: voters where the configuration says,
 //! the others where they registered. One that was unregistered while it runs still has to hear of it:
-//! it is a neighbour until it is gone.
+//! it is a neighbour until it is gone. Before the first broker has registered, the configured list of brokers counts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,11 +12,16 @@ use tokio::sync::watch;
 use crate::config::Voter;
 use crate::peer::{Address, Mesh};
 
-pub(super) async fn follow(mut image: watch::Receiver<Arc<Image>>, voters: Vec<Voter>, mesh: Mesh) {
+pub(super) async fn follow(
+    mut image: watch::Receiver<Arc<Image>>,
+    voters: Vec<Voter>,
+    listed: Vec<Voter>,
+    mesh: Mesh,
+) {
     let mut known: BTreeMap<BrokerId, Address> = BTreeMap::new();
     let mut alive = mesh.alive();
     loop {
-        let mut wanted = addresses(&image.borrow_and_update(), &voters);
+        let mut wanted = addresses(&image.borrow_and_update(), &voters, &listed);
         let unregistered: Vec<_> = {
             let alive = alive.borrow_and_update();
             let lingers = |id: &BrokerId| !wanted.contains_key(id) && alive.is_alive(*id);
@@ -39,7 +44,7 @@ pub(super) async fn follow(mut image: watch::Receiver<Arc<Image>>, voters: Vec<V
     }
 }
 
-fn addresses(image: &Image, voters: &[Voter]) -> BTreeMap<BrokerId, Address> {
+fn addresses(image: &Image, voters: &[Voter], listed: &[Voter]) -> BTreeMap<BrokerId, Address> {
     let registered = image.brokers.values().filter_map(|broker| {
         let peer = broker
             .endpoints
@@ -51,7 +56,8 @@ fn addresses(image: &Image, voters: &[Voter]) -> BTreeMap<BrokerId, Address> {
         };
         Some((broker.id, address))
     });
-    let configured = voters.iter().map(|voter| {
+    let listed = listed.iter().filter(|_| image.brokers.is_empty());
+    let configured = listed.chain(voters).map(|voter| {
         let address = Address {
             host: voter.host.clone(),
             port: voter.port,

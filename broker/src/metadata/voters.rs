@@ -179,7 +179,7 @@ pub(super) async fn change(
     Some(done.map_err(|error| VoterRefusal::TimedOut(error.to_string())))
 }
 
-async fn caught_up(group: &Group, id: BrokerId) -> bool {
+pub(super) async fn caught_up(group: &Group, id: BrokerId) -> bool {
     let until = Instant::now() + CATCH_UP_TIMEOUT;
     loop {
         let last = group.status().last_index;

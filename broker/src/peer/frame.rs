@@ -73,6 +73,7 @@ impl Service {
             10 => Self::Survey,
             11 => Self::Leader,
             12 => Self::Applied,
+            13 => Self::Bootstrap,
             _ => return None,
         })
     }

@@ -27,8 +27,10 @@ use super::{
 };
 use crate::peer::{Mesh, Service};
 
+mod bootstrap;
 mod erasure;
 
+pub use bootstrap::Bootstrap;
 pub use erasure::Remains;
 
 /// How long a stopping broker waits for one group to be led by another.

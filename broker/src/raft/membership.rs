@@ -1,4 +1,4 @@
-//! Who may vote in a group, changed while it runs: one voter more or one fewer, by joint consensus.
+//! Who may vote in a group, changed while it runs: voters come and go by joint consensus.
 //!
 //! A broker is made a voter only when it is a candidate: it names itself among the voters in its
 //! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it
@@ -126,6 +126,12 @@ impl Group {
         let change = ChangeMembers::AddVoterIds([node_id(broker)].into());
         self.change_unless(|raft| voters(raft).contains(&broker), change)
             .await
+    }
+
+    /// Makes several members voters in one change. Only on the leader.
+    pub async fn add_voters(&self, brokers: &[BrokerId]) -> Result<(), ProposeError> {
+        let nodes = brokers.iter().copied().map(node_id).collect();
+        self.change(ChangeMembers::AddVoterIds(nodes)).await
     }
 
     /// Takes the vote from a member, which goes on following. Only on the leader, and not the leader itself:

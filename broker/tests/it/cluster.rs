@@ -112,6 +112,25 @@ impl Cluster {
         self.voters = voters_at(self.address, voters.iter().copied());
     }
 
+    /// Brokers that start from now on have this `key=value` too.
+    pub(crate) fn add_setting(&mut self, setting: &str) {
+        self.settings.push(setting.to_owned());
+    }
+
+    /// Brokers that start from now on are given the list of all brokers.
+    pub(crate) fn list_brokers(&mut self) {
+        let all = voters_at(self.address, 0..self.brokers.len());
+        self.add_setting(&format!("millrace.cluster.brokers={all}"));
+    }
+
+    /// Waits for the error that ends a broker of this process.
+    pub(crate) async fn failure(&mut self, id: usize) -> String {
+        let Some(Broker::Here(node, _)) = &mut self.brokers[id] else {
+            panic!("broker {id} does not run in this process");
+        };
+        timeout(LONG, node.failed()).await.unwrap().to_string()
+    }
+
     /// A place for one more broker, which [`Self::start_broker`] starts.
     pub(crate) fn enlarge(&mut self) -> usize {
         self.brokers.push(None);

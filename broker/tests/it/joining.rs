@@ -117,7 +117,7 @@ async fn voters(cluster: &Cluster, by: usize) -> Vec<BrokerId> {
 
 #[tokio::test]
 async fn voters_come_and_go_live_and_a_leader_that_goes_hands_over() {
-    let mut cluster = Cluster::start(1).await;
+    let mut cluster = Cluster::start_with(1, &[], &["millrace.quorum.size=1"]).await;
     create(&cluster, 0, "alone", &[0]).await;
     let observer = cluster.enlarge();
     cluster.start_broker(observer).await;

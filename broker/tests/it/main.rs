@@ -6,6 +6,7 @@
 #[allow(dead_code, reason = "the unit tests use all of it")]
 mod amqp_client;
 mod cluster;
+mod growth;
 mod joining;
 mod kafka;
 mod management;

@@ -17,12 +17,12 @@ use crate::cluster::{Cluster, LONG};
 /// The first queue goes there.
 const SHARD: u32 = 0;
 /// Snapshots come so soon that a new member needs one.
-const SETTINGS: &[&str] = &[
+pub(crate) const SETTINGS: &[&str] = &[
     "millrace.amqp.guest.loopback=true",
     "millrace.raft.snapshot.log.bytes=65536",
 ];
 
-async fn connect(cluster: &Cluster, broker: usize) -> Client {
+pub(crate) async fn connect(cluster: &Cluster, broker: usize) -> Client {
     let address = cluster.address(broker, Listener::Amqp);
     let mut client = Client::connect(address.parse().unwrap()).await;
     let declare = queue::Declare {
@@ -40,7 +40,7 @@ fn body(number: u32) -> Vec<u8> {
     number.to_be_bytes().repeat(256)
 }
 
-async fn publish(client: &mut Client, numbers: Range<u32>) {
+pub(crate) async fn publish(client: &mut Client, numbers: Range<u32>) {
     for number in numbers {
         let publish = basic::Publish {
             routing_key: "work".into(),
@@ -57,7 +57,7 @@ async fn publish(client: &mut Client, numbers: Range<u32>) {
     }
 }
 
-async fn expect(client: &mut Client, numbers: Range<u32>) {
+pub(crate) async fn expect(client: &mut Client, numbers: Range<u32>) {
     let consume = basic::Consume {
         queue: "work".into(),
         ..basic::Consume::default()
@@ -107,6 +107,19 @@ async fn digest_of(admin: &Admin, members: &[i32]) -> Option<String> {
     told.sort_unstable();
     assert_eq!(told, members);
     digests.members.remove(0).digest
+}
+
+/// Waits until all members of the queue's shard have the same state.
+pub(crate) async fn await_equal_members(cluster: &Cluster) {
+    let admin = admin(cluster);
+    let asking = async {
+        let is_equal =
+            |digests: api::admin::ShardDigests| digests.is_complete() && !digests.differ();
+        while !admin.digests(SHARD).await.is_ok_and(is_equal) {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    timeout(LONG, asking).await.unwrap();
 }
 
 #[tokio::test]

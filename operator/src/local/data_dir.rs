@@ -38,7 +38,7 @@ pub struct Cluster {
     format: u32,
     pub id: String,
     pub brokers: u16,
-    /// Fixed when the cluster is made: brokers added later follow the metadata without a vote.
+    /// Voters that the cluster was made with.
     pub voters: u16,
 }
 

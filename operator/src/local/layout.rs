@@ -18,7 +18,7 @@ const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
 pub struct Layout {
     pub cluster_id: String,
     pub brokers: u16,
-    /// Members of the metadata quorum: the first so many brokers.
+    /// Brokers that may vote in the metadata quorum: the first so many.
     pub voters: u16,
     pub data: PathBuf,
     pub ports: Ports,
@@ -126,8 +126,8 @@ impl Layout {
         let min_insync = defaults
             .min_in_sync
             .unwrap_or_else(|| (replication - 1).max(1));
-        let quorum: Vec<String> = (0..self.voters)
-            .map(|v| format!("{v}@127.0.0.1:{}", self.ports.peer + v))
+        let all: Vec<String> = (0..self.brokers)
+            .map(|id| format!("{id}@127.0.0.1:{}", self.ports.peer + id))
             .collect();
         let mut text = format!(
             "# Written by millrace local at each start; changes here are lost.\n\
@@ -137,6 +137,7 @@ impl Layout {
              listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}\n\
              log.dirs={dir}\n\
              controller.quorum.voters={quorum}\n\
+             millrace.cluster.brokers={all}\n\
              default.replication.factor={replication}\n\
              offsets.topic.replication.factor={offsets}\n\
              min.insync.replicas={min_insync}\n\
@@ -146,7 +147,8 @@ impl Layout {
             cluster = self.cluster_id,
             zone = Self::zone(i),
             dir = path_text(&self.broker_dir(i)),
-            quorum = quorum.join(","),
+            quorum = all[..usize::from(self.voters)].join(","),
+            all = all.join(","),
             offsets = self.brokers.min(3),
             memory = self.queue_memory_bytes / usize::from(self.brokers.max(1)),
         );

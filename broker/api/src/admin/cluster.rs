@@ -15,6 +15,9 @@ pub struct Cluster {
     pub controller: Option<i32>,
     /// Voters of the metadata group; other brokers are learners.
     pub voters: Vec<i32>,
+    /// What the controller still has to replicate since the cluster has grown, one phrase each.
+    #[serde(default)]
+    pub growing: Vec<String>,
     pub brokers: Vec<Broker>,
     pub partitions: PartitionCounts,
 }

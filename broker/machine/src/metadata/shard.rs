@@ -29,6 +29,10 @@ pub struct Shard {
     /// Counts the changes that were begun.
     #[serde(default)]
     pub epoch: u32,
+    /// A request has left it with one member or an even number, so it does not grow by itself ([`super::growth`]).
+    /// No command's result depends on it, and older builds ignore it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shrunk: bool,
 }
 
 /// A change of a shard's members.
@@ -67,6 +71,7 @@ impl Shard {
             directories: Vec::new(),
             change: None,
             epoch: 0,
+            shrunk: false,
         }
     }
 
@@ -108,6 +113,9 @@ pub(super) fn begin(image: &mut Image, id: ShardId, change: Change) -> Result<Re
     }
     shard.change = Some(change);
     shard.epoch = shard.epoch.wrapping_add(1);
+    let members = shard.target().len();
+    let is_short = members == 1 || members.is_multiple_of(2);
+    shard.shrunk = is_short && (shard.shrunk || matches!(change, Change::Remove(_)));
     if change == Change::Remove(shard.preferred) {
         // Or it would be handed back the leadership that it has to give up.
         shard.preferred = least_preferred(image, &shard);

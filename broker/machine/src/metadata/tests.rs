@@ -9,6 +9,7 @@ mod brokers;
 mod deletions;
 mod eligible;
 mod feature;
+mod growth;
 mod histories;
 mod invariants;
 mod reassignment;

@@ -17,17 +17,24 @@ pub(crate) struct Args {
     /// A key=value that goes over the file's; may be given more than once
     #[arg(long = "override", value_name = "KEY=VALUE")]
     overrides: Vec<String>,
+    /// Every broker as ID@host:port, for millrace.cluster.brokers. An older build ignores the variable.
+    #[arg(long, env = "MILLRACE_CLUSTER_BROKERS", hide = true)]
+    cluster_brokers: Option<String>,
     /// End when the process that started this one ends, however it ends
     #[arg(long, hide = true)]
     exit_with_parent: bool,
 }
 
-pub(crate) fn run(args: Args) -> Result<()> {
+pub(crate) fn run(mut args: Args) -> Result<()> {
     if args.exit_with_parent {
         follow_parent()?;
     }
     runtime::log("info,openraft=error");
     raise_descriptor_limit();
+    if let Some(brokers) = &args.cluster_brokers {
+        args.overrides
+            .push(format!("millrace.cluster.brokers={brokers}"));
+    }
     let config = broker::Config::load(&args.config, &args.overrides)?;
     runtime::all_cores(broker::run(config))
 }
