@@ -22,7 +22,7 @@ impl Serve for Request {
         Response {
             error_code: ErrorCode::None.code(),
             api_keys: dispatch::offered().map(|(key, v)| line(key, v)).collect(),
-            supported_features: features::supported(),
+            supported_features: features::supported(call.version),
             finalized_features_epoch: i64::try_from(image.index).unwrap_or(i64::MAX),
             finalized_features: features::finalized(&image),
             ..Response::default()
@@ -68,3 +68,6 @@ fn line(key: ApiKey, versions: Versions) -> ApiVersion {
         max_version: versions.max,
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -48,13 +48,21 @@ impl Feature {
     }
 }
 
-/// What this broker could do.
-pub(super) fn supported() -> Vec<SupportedFeatureKey> {
-    let told = FEATURES.iter().map(|feature| SupportedFeatureKey {
-        name: Str::from_static(feature.name),
-        min_version: feature.supported.min,
-        max_version: feature.supported.max,
-    });
+/// First version of `ApiVersions` whose clients accept a minimum level of 0. Java clients that send an older one
+/// fail on such a feature, so Kafka leaves it out for them (KAFKA-17011, KAFKA-17492).
+const LEVEL_ZERO_FROM: i16 = 4;
+
+/// The features that this broker supports, for a reply to `ApiVersions` in `version`.
+pub(super) fn supported(version: i16) -> Vec<SupportedFeatureKey> {
+    let is_readable = |feature: &&Feature| version >= LEVEL_ZERO_FROM || feature.supported.min > 0;
+    let told = FEATURES
+        .iter()
+        .filter(is_readable)
+        .map(|feature| SupportedFeatureKey {
+            name: Str::from_static(feature.name),
+            min_version: feature.supported.min,
+            max_version: feature.supported.max,
+        });
     told.collect()
 }
 
