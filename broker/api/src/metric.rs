@@ -10,6 +10,11 @@ pub const GROUP_LAG_RECORDS: &str = "millrace_group_lag_records";
 pub const GROUP_LAG_SECONDS: &str = "millrace_group_lag_seconds";
 /// Gauge, seconds: the same, of the topic's worst partition. Labels `group`, `topic`.
 pub const GROUP_LAG_SECONDS_MAX: &str = "millrace_group_lag_seconds_max";
+/// Gauge, records that are deleted and lie at or beyond the group's committed offset. It is 0 again once the group
+/// commits past them. Labels `group`, `topic`.
+pub const GROUP_OVERTAKEN_RECORDS: &str = "millrace_group_overtaken_records";
+/// Counter: records that were deleted before the group committed them. Labels `group`, `topic`.
+pub const GROUP_LOST_RECORDS: &str = "millrace_group_lost_records";
 /// Gauge: partitions that members of the group read and on which it has committed nothing: they have no
 /// lag series. Labels `group`.
 pub const GROUP_PARTITIONS_UNCOMMITTED: &str = "millrace_group_partitions_uncommitted";

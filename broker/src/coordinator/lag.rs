@@ -7,10 +7,11 @@
 
 mod membership;
 mod position;
+mod progress;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Weak};
 
 use api::admin::{Group, GroupPartition, GroupSummary};
@@ -20,6 +21,7 @@ use model::{BrokerId, Offset, TopicId, TopicPartition};
 
 use super::clock::wall_ms;
 use super::{Inner, ask, remote};
+use progress::{Progress, is_overtaken};
 
 pub(super) use position::{
     Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions,
@@ -47,6 +49,19 @@ struct Committed {
     offset: i64,
 }
 
+/// What is remembered of each group on each partition that it has committed on.
+type Memory = HashMap<(GroupId, TopicPartition), Progress>;
+
+/// One round of measuring.
+struct Measurement<'a> {
+    image: &'a Image,
+    positions: HashMap<Ask, Position>,
+    /// The commits that still stood after the leaders had answered. Empty unless a group looked overtaken.
+    confirmed: HashSet<(GroupId, Ask)>,
+    this: BrokerId,
+    now_ms: i64,
+}
+
 /// Measures until the coordinators are dropped.
 pub(super) async fn monitor(coordinators: Weak<Inner>) {
     let Some(inner) = coordinators.upgrade() else {
@@ -55,17 +70,18 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
     let mut ticks = tokio::time::interval(inner.config.lag_every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     drop(inner);
+    let mut memory = Memory::new();
     loop {
         ticks.tick().await;
         let Some(inner) = coordinators.upgrade() else {
             return;
         };
-        let report = measure(&inner).await;
+        let report = measure(&inner, &mut memory).await;
         inner.report.send_replace(Arc::new(report));
     }
 }
 
-async fn measure(inner: &Inner) -> Report {
+async fn measure(inner: &Inner, memory: &mut Memory) -> Report {
     let standings = standings(inner).await;
     let image = inner.metadata.image();
     let asks = by_leader(&standings, &image);
@@ -79,13 +95,37 @@ async fn measure(inner: &Inner) -> Report {
         .flatten()
         .filter_map(|(ask, position)| Some((ask, position?)))
         .collect();
-    let this = inner.metadata.this_broker();
-    let now_ms = wall_ms();
+    let confirmed = confirm_commits(inner, &image, &positions).await;
+    let measurement = Measurement {
+        image: &image,
+        positions,
+        confirmed,
+        this: inner.metadata.this_broker(),
+        now_ms: wall_ms(),
+    };
+    let before = std::mem::take(memory);
     let groups = standings
         .into_iter()
-        .map(|standing| assess(standing, &image, &positions, this, now_ms))
+        .map(|standing| assess(standing, &measurement, &before, memory))
         .collect();
     Report { groups }
+}
+
+/// Reads the commits again if a group looks overtaken. A client that commits and then deletes what it has read, as
+/// Kafka Streams does, may have done both while the leaders were asked.
+async fn confirm_commits(
+    inner: &Inner,
+    image: &Image,
+    positions: &HashMap<Ask, Position>,
+) -> HashSet<(GroupId, Ask)> {
+    let mut confirmed = HashSet::new();
+    if (positions.iter()).any(|(ask, position)| is_overtaken(ask.offset.0, *position)) {
+        for standing in standings(inner).await {
+            let asks = standing.offsets.iter().filter_map(|c| question(c, image));
+            confirmed.extend(asks.map(|ask| (standing.id.clone(), ask)));
+        }
+    }
+    confirmed
 }
 
 async fn standings(inner: &Inner) -> Vec<Standing> {
@@ -168,18 +208,27 @@ fn leader(place: TopicPartition, image: &Image) -> Option<BrokerId> {
 
 fn assess(
     standing: Standing,
-    image: &Image,
-    positions: &HashMap<Ask, Position>,
-    this: BrokerId,
-    now_ms: i64,
+    measurement: &Measurement<'_>,
+    before: &Memory,
+    memory: &mut Memory,
 ) -> Group {
+    let now_ms = measurement.now_ms;
     let partitions: Vec<GroupPartition> = standing
         .offsets
         .iter()
         .filter_map(|committed| {
-            let ask = question(committed, image)?;
-            let position = positions.get(&ask).copied();
-            Some(partition(committed, position, now_ms))
+            let ask = question(committed, measurement.image)?;
+            let key = (standing.id.clone(), ask.place);
+            let mut progress = before.get(&key).copied().unwrap_or_default();
+            let position = measurement.position(&standing.id, ask).map(|position| {
+                progress.observe(committed.offset, position, now_ms);
+                Position {
+                    written_ms: progress.behind_since_ms,
+                    ..position
+                }
+            });
+            memory.insert(key, progress);
+            Some(partition(committed, position, progress.lost, now_ms))
         })
         .collect();
     let description = standing.description;
@@ -195,22 +244,41 @@ fn assess(
             members: description.members.len(),
             lag_records: partitions.iter().filter_map(|p| p.lag_records).sum(),
             lag_seconds,
+            lost_records: partitions.iter().map(|p| p.lost_records).sum(),
         },
-        coordinator: this.0,
+        coordinator: measurement.this.0,
         protocol: description.protocol.to_string(),
         membership: membership::of(&description),
         partitions,
     }
 }
 
-fn partition(committed: &Committed, position: Option<Position>, now_ms: i64) -> GroupPartition {
+impl Measurement<'_> {
+    /// The leader's answer. Its log start is left out where it would prove a loss against an outdated commit.
+    fn position(&self, group: &GroupId, ask: Ask) -> Option<Position> {
+        let mut position = *self.positions.get(&ask)?;
+        if is_overtaken(ask.offset.0, position) && !self.confirmed.contains(&(group.clone(), ask)) {
+            position.start = None;
+        }
+        Some(position)
+    }
+}
+
+fn partition(
+    committed: &Committed,
+    position: Option<Position>,
+    lost_records: i64,
+    now_ms: i64,
+) -> GroupPartition {
     GroupPartition {
         topic: committed.topic.to_string(),
         partition: committed.partition,
         committed: committed.offset,
+        start: position.and_then(|p| p.start).map(|start| start.0),
         end: position.map(|p| p.end.0),
         lag_records: position.map(|p| records_behind(committed.offset, p)),
         lag_seconds: position.and_then(|p| seconds_behind(committed.offset, p, now_ms)),
+        lost_records,
     }
 }
 

@@ -153,6 +153,7 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
         });
     let help = "Age of the first record that the group has not committed, on its worst partition";
     gauges(&mut encoder, metric::GROUP_LAG_SECONDS_MAX, help, worst)?;
+    encode_losses(report, &mut encoder)?;
     let uncommitted = report.groups.iter().map(|g| {
         let count = i64::try_from(g.uncommitted().len()).unwrap_or(i64::MAX);
         ([("group", g.summary.id.clone())], count)
@@ -170,6 +171,38 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
         "Members of the group",
         members,
     )
+}
+
+/// Both series are there at 0 too, so that a rule sees the first increase.
+fn encode_losses(report: &Report, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
+    let mut by_topic: BTreeMap<(&str, &str), (i64, u64)> = BTreeMap::new();
+    for group in &report.groups {
+        for partition in &group.partitions {
+            let key = (&*group.summary.id, &*partition.topic);
+            let (overtaken, lost) = by_topic.entry(key).or_default();
+            *overtaken += partition.overtaken_records();
+            *lost += u64::try_from(partition.lost_records).unwrap_or(0);
+        }
+    }
+    if by_topic.is_empty() {
+        return Ok(());
+    }
+    let series = || {
+        by_topic.iter().map(|(&(group, topic), counts)| {
+            let labels = [("group", group.to_owned()), ("topic", topic.to_owned())];
+            (labels, *counts)
+        })
+    };
+    let help = "Deleted records between the group's committed offsets and the starts of the logs";
+    let overtaken = series().map(|(labels, (overtaken, _))| (labels, overtaken));
+    gauges(encoder, metric::GROUP_OVERTAKEN_RECORDS, help, overtaken)?;
+    let name = within(metric::GROUP_LOST_RECORDS, "millrace_group_");
+    let help = "Records that were deleted before the group committed them";
+    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+    for (labels, (_, lost)) in series() {
+        ConstCounter::new(lost).encode(family.encode_family(&labels)?)?;
+    }
+    Ok(())
 }
 
 fn worst_by_topic(report: &Report) -> BTreeMap<(&str, &str), f64> {

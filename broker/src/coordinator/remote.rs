@@ -84,7 +84,7 @@ pub(super) async fn positions(
     let answer = mesh
         .call(leader, Service::Coordinator, request.freeze())
         .await?;
-    Ok(get_positions(answer))
+    Ok(get_positions(answer, asks.len()))
 }
 
 /// Groups of every broker that answers, by name.

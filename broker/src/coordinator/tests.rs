@@ -95,20 +95,24 @@ impl Broker {
         groups.into_iter().find(is).unwrap()
     }
 
-    async fn produce(&self, records: i64, written_ms: i64) {
+    async fn leader(&self) -> partition::Handle {
         let place = TopicPartition {
             topic: TOPIC,
             partition: 0,
         };
         let mut changes = self.partitions.roster().changes();
-        let handle = loop {
+        loop {
             if let Some(handle) = self.partitions.roster().get(place)
                 && handle.status().role == partition::Role::Leader
             {
                 break handle;
             }
             changes.changed().await.unwrap();
-        };
+        }
+    }
+
+    async fn produce(&self, records: i64, written_ms: i64) {
+        let handle = self.leader().await;
         let mut builder = batch::Builder::default();
         for _ in 0..records {
             builder.push(written_ms, None, Some(b"value"));
@@ -216,6 +220,40 @@ async fn a_group_is_late_by_the_age_of_its_first_uncommitted_record() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_overtaken_group_keeps_its_lag_in_seconds_and_its_loss_is_counted() {
+    let directory = tempfile::tempdir().unwrap();
+    let metadata = metadata::Handle::in_memory(BrokerId(0), image());
+    let broker = Broker::start(&metadata, directory.path());
+    broker.produce(10, clock::wall_ms() - 3_600_000).await;
+    broker.submit("g", commit(4)).await;
+    broker.behind("g", 6).await;
+    let labels = r#"{group="g",topic="t"}"#;
+    let has = |name: &str, value: &str| {
+        let line = format!("millrace_group_{name}{labels} {value}");
+        let metrics = broker.metrics();
+        assert!(metrics.contains(&line), "{line} in\n{metrics}");
+    };
+    has("lost_records_total", "0\n");
+
+    let leader = broker.leader().await;
+    leader.delete_records(model::Offset(10)).await.unwrap();
+    let is_deleted = |groups: &[Group]| groups[0].partitions[0].start == Some(10);
+    broker.measured(is_deleted).await;
+    let overtaken = broker.behind("g", 6).await.summary;
+    assert!(overtaken.lag_seconds >= Some(3_600.0), "{overtaken:?}");
+    assert_eq!(overtaken.lost_records, 6);
+    has("lag_seconds_max", "");
+    has("overtaken_records", "6\n");
+    has("lost_records_total", "6\n");
+
+    broker.submit("g", commit(10)).await;
+    let reset = broker.behind("g", 0).await.summary;
+    assert_eq!((reset.lag_seconds, reset.lost_records), (Some(0.0), 6));
+    has("overtaken_records", "0\n");
+    has("lost_records_total", "6\n");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn offsets_go_with_their_topic() {
     let directory = tempfile::tempdir().unwrap();
     let metadata = metadata::Handle::in_memory(BrokerId(0), image());
@@ -233,6 +271,6 @@ async fn offsets_go_with_their_topic() {
 
 #[test]
 fn bytes_from_another_broker_that_mean_nothing_are_answered_with_nothing() {
-    assert!(lag::get_positions(Bytes::from_static(b"short")).is_empty());
+    assert!(lag::get_positions(Bytes::from_static(b"short"), 1).is_empty());
     assert!(lag::get_asks(Bytes::from_static(b"short")).is_empty());
 }

@@ -33,3 +33,17 @@ groups:
           description: |
             Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has more records of its topics uncommitted than
             its slo.maxLagRecords allows. See whether its members run and keep up: millrace lag {{ $labels.group }}.
+      # The gauge holds while the group stays behind the start of the log. The counter covers a group that resets its offset
+      # and commits between two scrapes.
+      - alert: MillraceGroupOvertaken
+        expr: |
+          max by (namespace, cluster, group, topic) (millrace_group_overtaken_records) > 0
+            or
+          max by (namespace, cluster, group, topic) (increase(millrace_group_lost_records_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Group {{ $labels.group }} has lost records of {{ $labels.topic }}
+          description: |
+            Records of topic {{ $labels.topic }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} were deleted before group {{ $labels.group }}
+            committed them. Column LOST of millrace lag {{ $labels.group }} counts them. Raise the topic's retention or speed up the group.
+            If the group is no longer used, delete it.

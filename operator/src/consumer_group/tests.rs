@@ -10,6 +10,7 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
             members: 2,
             lag_records: 0,
             lag_seconds: None,
+            lost_records: 0,
         },
         coordinator: 0,
         protocol: "range".into(),
@@ -20,7 +21,9 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
                 topic: (*topic).into(),
                 partition: 0,
                 committed: 0,
+                start: None,
                 end: None,
+                lost_records: 0,
                 lag_records: Some(*records),
                 lag_seconds: *seconds,
             })

@@ -17,6 +17,9 @@ pub struct GroupSummary {
     /// Worst partition's age of the first uncommitted record, in seconds; 0 when nothing is
     /// uncommitted, absent when it never committed.
     pub lag_seconds: Option<f64>,
+    /// Sum of [`GroupPartition::lost_records`].
+    #[serde(default)]
+    pub lost_records: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -70,8 +73,24 @@ pub struct GroupPartition {
     pub partition: i32,
     /// Next offset to read.
     pub committed: i64,
+    /// The first offset that the log still has; absent while it is not known.
+    pub start: Option<i64>,
     /// High watermark; absent while the partition's leader cannot be asked.
     pub end: Option<i64>,
     pub lag_records: Option<i64>,
     pub lag_seconds: Option<f64>,
+    /// Records that were deleted before the group committed them, as counted by its present coordinator.
+    #[serde(default)]
+    pub lost_records: i64,
+}
+
+impl GroupPartition {
+    /// Deleted records between the committed offset and the start of the log.
+    #[must_use]
+    pub fn overtaken_records(&self) -> i64 {
+        match self.start {
+            Some(start) if (0..start).contains(&self.committed) => start - self.committed,
+            _ => 0,
+        }
+    }
 }

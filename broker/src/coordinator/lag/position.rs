@@ -21,6 +21,8 @@ pub(in crate::coordinator) struct Ask {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::coordinator) struct Position {
+    /// The first offset that the log still has. `None` from a leader of an older build.
+    pub(in crate::coordinator) start: Option<Offset>,
     /// Of what consumers can read.
     pub(in crate::coordinator) end: Offset,
     /// When the first record at or after the offset was written, or could be read where the topic delays
@@ -82,11 +84,12 @@ fn position(handle: &Handle, ask: Ask, known: Option<i64>) -> Option<Position> {
     if status.role != Role::Leader {
         return None;
     }
-    let end = status.readable_end;
+    let (start, end) = (Some(status.log_start), status.readable_end);
     // What retention has removed cannot be read any more: the oldest that is left counts.
     let offset = ask.offset.max(status.log_start);
     if offset >= end {
         return Some(Position {
+            start,
             end,
             written_ms: None,
         });
@@ -112,7 +115,11 @@ fn position(handle: &Handle, ask: Ask, known: Option<i64>) -> Option<Position> {
         }
         None
     });
-    Some(Position { end, written_ms })
+    Some(Position {
+        start,
+        end,
+        written_ms,
+    })
 }
 
 /// The time of the record at `offset`, by the producer's or the broker's clock as the topic has it. In
@@ -137,7 +144,8 @@ pub(super) fn written_at(run: &Bytes, offset: Offset) -> Option<i64> {
     (time >= 0).then_some(time)
 }
 
-// Between brokers: 28 bytes a question, 17 an answer, in the order asked.
+// Between brokers: 28 bytes a question, 17 an answer, in the order asked. The log starts follow the last answer,
+// 8 bytes each. An older build sends none, and ignores what follows the answers to its questions.
 
 pub(in crate::coordinator) fn put_asks(out: &mut BytesMut, asks: &[Ask]) {
     for ask in asks {
@@ -172,12 +180,24 @@ pub(in crate::coordinator) fn put_positions(out: &mut BytesMut, positions: &[Opt
         out.put_i64(position.map_or(-1, |p| p.end.0));
         out.put_i64(position.and_then(|p| p.written_ms).unwrap_or(-1));
     }
+    for position in positions {
+        out.put_i64(position.and_then(|p| p.start).map_or(-1, |start| start.0));
+    }
 }
 
-pub(in crate::coordinator) fn get_positions(mut bytes: Bytes) -> Vec<Option<Position>> {
-    let mut positions = Vec::with_capacity(bytes.remaining() / 17);
-    while let Some(position) = get_position(&mut bytes) {
-        positions.push(position);
+pub(in crate::coordinator) fn get_positions(
+    mut bytes: Bytes,
+    asked: usize,
+) -> Vec<Option<Position>> {
+    let mut positions: Vec<_> = (0..asked).map_while(|_| get_position(&mut bytes)).collect();
+    if positions.len() < asked {
+        return positions;
+    }
+    for position in &mut positions {
+        let start = bytes.try_get_i64().ok().filter(|start| *start >= 0);
+        if let Some(position) = position {
+            position.start = start.map(Offset);
+        }
     }
     positions
 }
@@ -187,6 +207,7 @@ fn get_position(bytes: &mut Bytes) -> Option<Option<Position>> {
     let end = Offset(bytes.try_get_i64().ok()?);
     let written_ms = bytes.try_get_i64().ok()?;
     Some(known.then_some(Position {
+        start: None,
         end,
         written_ms: (written_ms >= 0).then_some(written_ms),
     }))

@@ -5,6 +5,7 @@ use model::batch;
 
 fn at(end: i64, written_ms: Option<i64>) -> Position {
     Position {
+        start: Some(Offset(2)),
         end: Offset(end),
         written_ms,
     }
@@ -75,7 +76,44 @@ fn questions_and_answers_cross_between_brokers_unchanged() {
     let positions = vec![Some(at(9, Some(1))), Some(at(9, None)), None];
     let mut out = BytesMut::new();
     put_positions(&mut out, &positions);
-    assert_eq!(get_positions(out.freeze()), positions);
+    assert_eq!(get_positions(out.freeze(), 3), positions);
+}
+
+#[test]
+fn answers_keep_the_layout_that_older_builds_read_and_write() {
+    let mut older = vec![1];
+    older.extend(9_i64.to_be_bytes());
+    older.extend(5_i64.to_be_bytes());
+    let mut out = BytesMut::new();
+    put_positions(&mut out, &[Some(at(9, Some(5))); 2]);
+    assert!(out.starts_with(&older.repeat(2)));
+    let without_start = Position {
+        start: None,
+        ..at(9, Some(5))
+    };
+    let read = get_positions(older.repeat(2).into(), 2);
+    assert_eq!(read, [Some(without_start); 2]);
+}
+
+#[test]
+fn a_commit_that_moved_while_the_leader_answered_proves_no_loss() {
+    let ask = Ask {
+        place: TopicPartition {
+            topic: TopicId(uuid::Uuid::from_u128(7)),
+            partition: 0,
+        },
+        offset: Offset(1),
+    };
+    let measurement = Measurement {
+        image: &Image::default(),
+        positions: HashMap::from([(ask, at(9, None))]),
+        confirmed: HashSet::from([("stuck".into(), ask)]),
+        this: BrokerId(0),
+        now_ms: 0,
+    };
+    let start = |group: &str| measurement.position(&group.into(), ask).unwrap().start;
+    assert_eq!(start("stuck"), Some(Offset(2)));
+    assert_eq!(start("moved"), None);
 }
 
 #[test]

@@ -80,3 +80,42 @@ tests:
         exp_samples: [{ labels: '{}', value: 1 }]
     alert_rule_test:
       - { eval_time: 5m, alertname: MillraceLagRecordsAboveSLO, exp_alerts: [] }
+  - name: an overtaken group fires until it commits again, also under a new coordinator, and only it
+    interval: 1m
+    input_series:
+      - { series: 'millrace_group_overtaken_records{namespace="shop",cluster="main",group="slow",topic="ticks",pod="main-0"}', values: '0 0 6+0x7 stale' }
+      - { series: 'millrace_group_lost_records_total{namespace="shop",cluster="main",group="slow",topic="ticks",pod="main-0"}', values: '0 0 6+0x7 stale' }
+      - { series: 'millrace_group_overtaken_records{namespace="shop",cluster="main",group="slow",topic="ticks",pod="main-1"}', values: '_x10 6+0x30 0+0x10' }
+      - { series: 'millrace_group_lost_records_total{namespace="shop",cluster="main",group="slow",topic="ticks",pod="main-1"}', values: '_x10 6+0x41' }
+      - { series: 'millrace_group_overtaken_records{namespace="shop",cluster="main",group="fast",topic="ticks",pod="main-0"}', values: '0+0x50' }
+      - { series: 'millrace_group_lost_records_total{namespace="shop",cluster="main",group="fast",topic="ticks",pod="main-0"}', values: '0+0x50' }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: MillraceGroupOvertaken, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: MillraceGroupOvertaken
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, cluster: main, group: slow, topic: ticks }
+            exp_annotations:
+              summary: Group slow has lost records of ticks
+              description: |
+                Records of topic ticks in cluster shop/main were deleted before group slow
+                committed them. Column LOST of millrace lag slow counts them. Raise the topic's retention or speed up the group.
+                If the group is no longer used, delete it.
+      - { eval_time: 45m, alertname: MillraceGroupOvertaken, exp_alerts: [] }
+  - name: a group that skips the gap between two scrapes fires for a quarter of an hour
+    interval: 1m
+    input_series:
+      - { series: 'millrace_group_overtaken_records{namespace="shop",cluster="main",group="reset",topic="ticks",pod="main-0"}', values: '0+0x30' }
+      - { series: 'millrace_group_lost_records_total{namespace="shop",cluster="main",group="reset",topic="ticks",pod="main-0"}', values: '0 0 6+0x28' }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: MillraceGroupOvertaken
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: shop, cluster: main, group: reset, topic: ticks }
+            exp_annotations:
+              summary: Group reset has lost records of ticks
+              description: |
+                Records of topic ticks in cluster shop/main were deleted before group reset
+                committed them. Column LOST of millrace lag reset counts them. Raise the topic's retention or speed up the group.
+                If the group is no longer used, delete it.
+      - { eval_time: 20m, alertname: MillraceGroupOvertaken, exp_alerts: [] }

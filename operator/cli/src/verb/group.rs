@@ -55,8 +55,8 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
     }
 }
 
-fn summary(groups: &[GroupSummary]) -> Table<5> {
-    let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG", "LAG SECONDS"]);
+fn summary(groups: &[GroupSummary]) -> Table<6> {
+    let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG", "LAG SECONDS", "LOST"]);
     for group in groups {
         table.row([
             group.id.clone(),
@@ -64,6 +64,7 @@ fn summary(groups: &[GroupSummary]) -> Table<5> {
             group.members.to_string(),
             group.lag_records.to_string(),
             seconds(group.lag_seconds),
+            group.lost_records.to_string(),
         ]);
     }
     table
@@ -87,7 +88,7 @@ fn members(group: &Group) -> Table<4> {
     table
 }
 
-fn partitions(group: &Group) -> Table<6> {
+fn partitions(group: &Group) -> Table<7> {
     let mut table = Table::new([
         "TOPIC",
         "PARTITION",
@@ -95,6 +96,7 @@ fn partitions(group: &Group) -> Table<6> {
         "END",
         "LAG",
         "LAG SECONDS",
+        "LOST",
     ]);
     let committed = group.partitions.iter().map(|p| {
         [
@@ -104,12 +106,21 @@ fn partitions(group: &Group) -> Table<6> {
             known(p.end),
             known(p.lag_records),
             seconds(p.lag_seconds),
+            p.lost_records.to_string(),
         ]
     });
     let uncommitted = group.uncommitted().into_iter().map(|(topic, partition)| {
         let unknown = || known(None::<i64>);
         let (topic, partition) = (topic.to_owned(), partition.to_string());
-        [topic, partition, unknown(), unknown(), unknown(), unknown()]
+        [
+            topic,
+            partition,
+            unknown(),
+            unknown(),
+            unknown(),
+            unknown(),
+            unknown(),
+        ]
     });
     committed.chain(uncommitted).for_each(|row| table.row(row));
     table
