@@ -205,7 +205,7 @@ impl Connection {
             }
             Err(error) => tracing::info!(peer = %self.peer, %error, "AMQP connection lost"),
         }
-        Box::pin(self.leave(reason.is_ok())).await;
+        Box::pin(self.leave(reason.ok(), &stop)).await;
     }
 
     async fn work(&mut self, events: &mut Events, stop: &CancellationToken) -> io::Result<Closed> {

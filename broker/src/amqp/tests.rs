@@ -3,6 +3,7 @@
 mod bursts;
 mod channels;
 pub(crate) mod client;
+mod closing;
 mod errors;
 mod exchanges;
 mod limits;

@@ -95,10 +95,16 @@ pub(super) async fn shake(
                         client,
                     }));
                 }
+                Event::Closed {
+                    reason: Closed::ByClient { .. },
+                    ..
+                } => {
+                    // The handshake's timeout bounds the wait.
+                    socket.await_client_close(wire.output().split()).await;
+                    return Ok(None);
+                }
                 Event::Closed { reason, linger_ms } => {
-                    if !matches!(reason, Closed::ByClient { .. }) {
-                        tracing::info!(%peer, ?reason, "AMQP handshake failed");
-                    }
+                    tracing::info!(%peer, ?reason, "AMQP handshake failed");
                     tokio::time::sleep(Duration::from_millis(linger_ms)).await;
                     let output = wire.output().split();
                     socket.finish(output).await;

@@ -5,19 +5,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt as _;
+use amqp_wire::session::Closed;
+use bytes::BytesMut;
+use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 use machine::metadata::image::Queue;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::Connection;
 use super::operation::{Operation, Over};
+use super::socket::{DRAIN, Socket};
 use crate::amqp::channel::Channel;
 use crate::amqp::topology::{self, Client};
 use crate::queue::Session;
 
 /// How long a client that is to hear the end waits for what has to be given up; the rest is given up after it.
 const GIVE_UP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The longest wait for a client to close its socket after close-ok.
+const LINGER_MAX: Duration = Duration::from_secs(30);
 
 /// Exclusive queues that are deleted beside each other, and so share an entry of the metadata.
 const DELETIONS_AT_ONCE: usize = 64;
@@ -94,8 +102,33 @@ impl Connection {
         }
     }
 
-    /// Gives up everything, then says the last words if there is somebody `listening`.
-    pub(super) async fn leave(mut self, listening: bool) {
+    /// Gives up everything, then sends the last frames. `closed` is `None` when the connection was lost.
+    pub(super) async fn leave(self, closed: Option<Closed>, stop: &CancellationToken) {
+        let linger = linger(self.wire.heartbeat_s());
+        let (socket, output, unfinished) = self.release().await;
+        let last_frames = async {
+            match closed {
+                Some(Closed::ByClient { .. }) => {
+                    let stopped = async {
+                        stop.cancelled().await;
+                        sleep(DRAIN).await;
+                    };
+                    tokio::select! {
+                        () = socket.await_client_close(output) => {}
+                        () = sleep(linger) => {}
+                        () = stopped => {}
+                    }
+                }
+                Some(_) => socket.finish(output).await,
+                None => drop(socket),
+            }
+        };
+        tokio::join!(last_frames, OptionFuture::from(unfinished));
+    }
+
+    /// Gives up what the connection holds, so that it is no longer listed and counts against no user's limit.
+    /// Returns the socket, the last output, and the work that did not end within [`GIVE_UP_TIMEOUT`].
+    async fn release(mut self) -> (Socket, BytesMut, Option<BoxFuture<'static, ()>>) {
         let auto_delete = self.drop_channels();
         let Self {
             socket,
@@ -110,15 +143,18 @@ impl Connection {
             // Nobody waits for the answers: a consumer that is being attached leaves.
             operations.clear();
         }
-        let mut giving_up = Box::pin(give_up(client, session, operations, auto_delete));
-        let in_time = timeout(GIVE_UP_TIMEOUT, &mut giving_up).await.is_ok();
-        if listening {
-            wire.close_ok();
-            socket.finish(wire.output().split()).await;
-        }
-        if !in_time {
-            giving_up.await;
-        }
+        let mut giving_up = give_up(client, session, operations, auto_delete).boxed();
+        let is_late = timeout(GIVE_UP_TIMEOUT, &mut giving_up).await.is_err();
+        wire.close_ok();
+        (socket, wire.output().split(), is_late.then_some(giving_up))
+    }
+}
+
+/// How long a client may keep its socket open after close-ok: RabbitMQ's rule.
+fn linger(heartbeat_s: u16) -> Duration {
+    match heartbeat_s {
+        0 => LINGER_MAX,
+        seconds => LINGER_MAX.min(Duration::from_secs(seconds.into())),
     }
 }
 

@@ -7,6 +7,9 @@ use std::time::Duration;
 use bytes::{Buf, BytesMut};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::CLOSE_TIMEOUT;
 
 /// Bytes taken off a socket at once.
 const READ_LEN: usize = 256 * 1024;
@@ -15,7 +18,7 @@ const READ_LEN: usize = 256 * 1024;
 const SHORT_READ_LEN: usize = 16 * 1024;
 
 /// How long a closed connection is drained, so that the client can read why.
-const DRAIN: Duration = Duration::from_millis(500);
+pub(super) const DRAIN: Duration = Duration::from_millis(500);
 
 thread_local! {
     /// One per thread of the runtime: input is copied out of it at its real size, so a connection
@@ -136,16 +139,37 @@ impl Socket {
         let drain = async {
             self.write_all(&mut output).await?;
             socket2::SockRef::from(&self.stream).shutdown(std::net::Shutdown::Write)?;
-            loop {
-                self.readable().await?;
-                self.input.clear();
-                if self.try_read()? == Read::End {
-                    return io::Result::Ok(());
-                }
-            }
+            self.discard_input().await
         };
-        if let Ok(Err(error)) = tokio::time::timeout(DRAIN, drain).await {
+        if let Ok(Err(error)) = timeout(DRAIN, drain).await {
             tracing::trace!(%error, "connection ended before its last bytes were read");
+        }
+    }
+
+    /// Writes `output`, which ends with `connection.close-ok`, and waits until the client closes the socket.
+    ///
+    /// The broker's side stays open, as RabbitMQ's does. A client that reads in one thread and closes in another
+    /// would see the end of the stream before it has handled close-ok, and report a broken connection.
+    pub(super) async fn await_client_close(mut self, mut output: BytesMut) {
+        let wait = async {
+            timeout(CLOSE_TIMEOUT, self.write_all(&mut output)).await??;
+            self.discard_input().await
+        };
+        if let Err(error) = wait.await {
+            tracing::trace!(%error, "connection ended before close-ok was read");
+        }
+    }
+
+    /// Reads until the end of the stream, and keeps nothing.
+    async fn discard_input(&mut self) -> io::Result<()> {
+        loop {
+            self.input = BytesMut::new();
+            self.readable().await?;
+            if self.try_read_little()? == Read::End {
+                return Ok(());
+            }
+            // `readable` does not yield while the client keeps sending.
+            tokio::task::yield_now().await;
         }
     }
 }
