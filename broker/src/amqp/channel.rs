@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use amqp_wire::method::basic;
 use machine::metadata::image::Queue;
 use machine::value::Table;
+use tokio::sync::oneshot;
 
 use super::confirms::Confirms;
 use super::connection::Queued;
@@ -26,6 +28,8 @@ pub(super) struct Channel {
     pub(super) consumers: BTreeMap<Consumer, Tag>,
     /// A consumer whose host has not answered yet, and whether its client wants consume-ok.
     pub(super) attaching: Option<(Consumer, Tag, Answer)>,
+    /// While a `queue.delete` is under way: the `basic.cancel`s that follow its answer.
+    pub(super) cancels_after_delete: Option<Vec<basic::Cancel>>,
     /// Its consumer of direct replies.
     pub(super) replies: Option<ReplyConsumer>,
     /// Auto-delete queues that had a consumer of this channel.
@@ -39,14 +43,17 @@ pub(super) struct Channel {
 }
 
 /// A consumer as its client knows it.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Tag {
     pub(super) tag: Arc<str>,
+    pub(super) queue: Arc<Queue>,
     pub(super) no_ack: bool,
     /// `basic.qos` when it came; 0 = no limit.
     pub(super) prefetch: u16,
     /// `basic.cancel` came, and whether it wants an answer.
     pub(super) cancel: Option<Answer>,
+    /// Dropped with the consumer, which wakes the method that waits for its tag.
+    pub(super) ended: Option<oneshot::Sender<()>>,
     pub(super) terms: Arc<Terms>,
 }
 
@@ -91,6 +98,7 @@ impl Channel {
             mode: Mode::Plain,
             consumers: BTreeMap::new(),
             attaching: None,
+            cancels_after_delete: None,
             replies: None,
             auto_delete: Vec::new(),
             unacked: Unacked::default(),
@@ -102,7 +110,7 @@ impl Channel {
 
     /// May another delivery that needs an acknowledgement go out?
     pub(super) fn has_room(&self) -> bool {
-        self.window == 0 || self.unacked.len() < usize::from(self.window)
+        self.window == 0 || self.unacked.pushed_len() < usize::from(self.window)
     }
 
     pub(super) fn consumer_by_tag(&self, tag: &str) -> Option<Consumer> {

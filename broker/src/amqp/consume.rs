@@ -85,9 +85,11 @@ pub(super) fn request(
     };
     let known = Tag {
         tag,
+        queue: request.queue.clone(),
         no_ack: consume.no_ack,
         prefetch: channel.prefetch,
         cancel: None,
+        ended: None,
         terms: Arc::new(terms),
     };
     Ok((known, request))
@@ -233,7 +235,7 @@ pub(super) fn send_got(
     let delivery_tag = if no_ack {
         channel.unacked.next_tag()
     } else {
-        channel.unacked.wait(delivery.receipt)
+        channel.unacked.wait_got(delivery.receipt)
     };
     let (head, body) = delivery.message.open();
     let method = basic::GetOk {

@@ -1,8 +1,10 @@
 //! Deliveries of one channel that wait for the client's word, by delivery tag.
 
+use std::collections::BTreeSet;
+
 use machine::ring::Ring;
 
-use crate::queue::Receipt;
+use crate::queue::{Consumer, Receipt};
 
 /// No such delivery is waiting: RabbitMQ's 406.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -14,6 +16,10 @@ pub(super) struct Unacked {
     /// Tags of a channel start at 1 and are never used again.
     last_tag: u64,
     waiting: Ring<Receipt>,
+    /// The consumers that stand for `basic.get`, one per queue.
+    getters: BTreeSet<Consumer>,
+    /// How many of `waiting` came by `basic.get`.
+    got: usize,
 }
 
 impl Unacked {
@@ -29,6 +35,18 @@ impl Unacked {
         let tag = self.next_tag();
         self.waiting.insert(tag, receipt);
         tag
+    }
+
+    /// As [`Self::wait`], for the answer to a `basic.get`.
+    pub(super) fn wait_got(&mut self, receipt: Receipt) -> u64 {
+        self.getters.insert(receipt.consumer);
+        self.got += 1;
+        self.wait(receipt)
+    }
+
+    /// Deliveries to consumers. A prefetch counts only these.
+    pub(super) fn pushed_len(&self) -> usize {
+        self.waiting.len() - self.got
     }
 
     pub(super) fn len(&self) -> usize {
@@ -56,7 +74,7 @@ impl Unacked {
         mut each: impl FnMut(u64, Receipt),
     ) -> Result<(), UnknownTag> {
         if !multiple {
-            each(tag, self.waiting.remove(tag).ok_or(UnknownTag(tag))?);
+            each(tag, self.remove(tag).ok_or(UnknownTag(tag))?);
             return Ok(());
         }
         if tag != 0 && self.waiting.get(tag).is_none() {
@@ -65,7 +83,7 @@ impl Unacked {
         let taken = self.waiting.numbers();
         let taken: Vec<u64> = taken.take_while(|at| tag == 0 || *at <= tag).collect();
         for tag in taken {
-            if let Some(receipt) = self.waiting.remove(tag) {
+            if let Some(receipt) = self.remove(tag) {
                 each(tag, receipt);
             }
         }
@@ -79,6 +97,18 @@ impl Unacked {
 
     /// Puts back what a rolled back transaction had taken.
     pub(super) fn put_back(&mut self, taken: impl IntoIterator<Item = (u64, Receipt)>) {
-        self.waiting.extend(taken);
+        self.waiting
+            .extend(taken.into_iter().inspect(|(_, receipt)| {
+                self.got += usize::from(self.getters.contains(&receipt.consumer));
+            }));
+    }
+
+    #[inline]
+    fn remove(&mut self, tag: u64) -> Option<Receipt> {
+        let receipt = self.waiting.remove(tag)?;
+        if self.got > 0 && self.getters.contains(&receipt.consumer) {
+            self.got -= 1;
+        }
+        Some(receipt)
     }
 }

@@ -2,7 +2,8 @@
 //! lost its last consumer: a client that declares the same name next must get a new queue, not the one that goes.
 
 use amqp_wire::ShortStr;
-use amqp_wire::method::basic;
+use amqp_wire::method::{Method, basic};
+use tokio::sync::oneshot;
 
 use super::Connection;
 use super::leaving::await_deletion;
@@ -13,6 +14,9 @@ use crate::queue::Consumer;
 
 /// Class and method id.
 const CANCEL: (u16, u16) = (60, 30);
+
+/// What the broker was doing when a queue did not answer.
+const CANCELLING: &str = "cancelling a consumer of";
 
 impl Connection {
     pub(super) fn cancel(&mut self, number: u16, cancel: &basic::Cancel) {
@@ -35,7 +39,7 @@ impl Connection {
         }
         let answer = (!cancel.no_wait).then(|| cancel.consumer_tag.clone());
         if let Some(queue) = auto_delete {
-            let late = Outage::late(&queue, "cancelling a consumer of");
+            let late = Outage::late(&queue, CANCELLING);
             let client = self.client.clone();
             self.begin(number, CANCEL, late, async move {
                 await_deletion(&client, vec![queue]).await;
@@ -44,6 +48,31 @@ impl Connection {
         } else if let Some(tag) = answer {
             self.cancel_ok(number, consumer, tag);
         }
+    }
+
+    /// Puts off a method that names the tag of a consumer whose cancel is under way; `false` for any other tag.
+    ///
+    /// The method follows the consumer's last delivery. Otherwise the client would take that delivery for one of
+    /// the next consumer with the tag, which may have another queue or acknowledge differently.
+    pub(super) fn await_cancel(&mut self, number: u16, tag: &str, method: &basic::Method) -> bool {
+        let Some(channel) = self.channels.get_mut(&number) else {
+            return false;
+        };
+        let consumer = channel.consumer_by_tag(tag);
+        let known = consumer.and_then(|consumer| channel.consumers.get_mut(&consumer));
+        let Some(known) = known.filter(|known| known.cancel.is_some()) else {
+            return false;
+        };
+        let (ended, end) = oneshot::channel();
+        known.ended = Some(ended);
+        let late = Outage::late(&known.queue, CANCELLING);
+        let method = Method::Basic(method.clone());
+        self.begin(number, method.ids(), late, async move {
+            // The sender is dropped with the consumer.
+            let _dropped = end.await;
+            Ok(Done::Again(method))
+        });
+        true
     }
 
     /// Answers now, or with the consumer's last event if that is still to come.

@@ -82,6 +82,12 @@ impl Connection {
 
     fn basic(&mut self, number: u16, method: &basic::Method) -> Result<(), Error> {
         use basic::Method as M;
+        if let M::Consume(basic::Consume { consumer_tag, .. })
+        | M::Cancel(basic::Cancel { consumer_tag, .. }) = method
+            && self.await_cancel(number, consumer_tag, method)
+        {
+            return Ok(());
+        }
         match method {
             M::Consume(consume) => self.consume(number, consume),
             M::Get(get) => self.get(number, get),

@@ -239,7 +239,10 @@ impl Connection {
                 consumer_tag,
                 no_wait: true,
             };
-            self.wire.send(number, &cancel);
+            match &mut channel.cancels_after_delete {
+                Some(cancels) => cancels.push(cancel),
+                None => self.wire.send(number, &cancel),
+            }
         }
     }
 }

@@ -53,6 +53,8 @@ pub(super) enum Done {
     /// The queue is the channel's last declared one from now on.
     Declared(Arc<str>, Option<Method>),
     Attached,
+    /// The method had to wait, and is carried out now.
+    Again(Method),
     /// The consumer with that tag is owed cancel-ok.
     Cancelled(Option<Consumer>, ShortStr),
     Got {
@@ -175,6 +177,7 @@ impl Connection {
         let number = *self.numbers.get(&finished.channel)?;
         let channel = self.channels.get_mut(&number)?;
         channel.queued.under_way = false;
+        let cancels = channel.cancels_after_delete.take();
         match finished.outcome {
             Ok(Done::Silently) => {}
             Ok(Done::With(answer)) => self.wire.send_method(number, &answer),
@@ -185,6 +188,7 @@ impl Connection {
                 }
             }
             Ok(Done::Attached) => self.attached(number),
+            Ok(Done::Again(method)) => self.take_method(number, method, 0),
             Ok(Done::Cancelled(consumer, tag)) => self.cancel_ok(number, consumer, tag),
             Ok(Done::Got { got: None, .. }) => self.wire.send(number, &basic::GetEmpty::default()),
             Ok(Done::Got {
@@ -198,7 +202,11 @@ impl Connection {
                 channel.attaching = None;
                 let (class_id, method_id) = finished.ids;
                 self.fail(number, error.exception().caused_by_ids(class_id, method_id));
+                return Some(number);
             }
+        }
+        for cancel in cancels.into_iter().flatten() {
+            self.wire.send(number, &cancel);
         }
         Some(number)
     }

@@ -114,6 +114,9 @@ impl Connection {
                 let (client, hosts) = (self.client.clone(), self.session.caller());
                 let (unused, empty) = (delete.if_unused, delete.if_empty);
                 let no_wait = delete.no_wait;
+                if let Some(channel) = self.channels.get_mut(&number) {
+                    channel.cancels_after_delete = Some(Vec::new());
+                }
                 self.change(number, (50, 40), Outage::DeleteQueue, async move {
                     let gone = topology::queue::delete(&client, &hosts, &name, unused, empty);
                     let message_count = count(gone.await?);
