@@ -365,7 +365,7 @@ impl Machine {
             Some(delay_ms) => self.delayed.add(after(now_ms, delay_ms), message),
             None => self.ready.push(message),
         }
-        self.advance(now_ms, effects);
+        self.advance_with(Some(position), now_ms, effects);
         Enqueued::Accepted
     }
 
@@ -652,10 +652,14 @@ impl Machine {
 
     /// Delivers while someone has credit, then expires and trims what is left.
     fn advance(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
+        self.advance_with(None, now_ms, effects);
+    }
+
+    /// As [`Self::advance`], while the message at position `arriving` is being enqueued.
+    fn advance_with(&mut self, arriving: Option<u64>, now_ms: i64, effects: &mut Vec<Effect>) {
         self.release_due(now_ms);
         while !self.ready.is_empty() {
-            // A message with TTL 0 lives for this very moment: it may go to a waiting consumer.
-            self.expire_before(now_ms, effects);
+            self.expire_but(arriving, now_ms, effects);
             let Some(consumer) = self.consumers.next() else {
                 break;
             };

@@ -71,6 +71,9 @@ pub struct Config {
     pub every_return_counts: bool,
     /// Limits in bytes count the properties of messages beside their bodies.
     pub properties_count: bool,
+    /// A message with a TTL of 0 may be delivered, also again, during the whole millisecond in which it arrived.
+    /// Otherwise it goes only to a consumer that has credit as it arrives.
+    pub zero_ttl_lasts_a_millisecond: bool,
 }
 
 /// RabbitMQ's 406 `invalid arg 'x-…' for queue …`.
@@ -111,6 +114,16 @@ impl Config {
             retry: None,
             every_return_counts: false,
             properties_count: false,
+            zero_ttl_lasts_a_millisecond: false,
+        }
+    }
+
+    /// With the rules of a shard below level 9 of `metadata::feature`.
+    #[must_use]
+    pub fn before_level_9(self) -> Self {
+        Self {
+            zero_ttl_lasts_a_millisecond: true,
+            ..self
         }
     }
 
@@ -124,7 +137,7 @@ impl Config {
             parked_max: None,
             every_return_counts: true,
             properties_count: true,
-            ..self
+            ..self.before_level_9()
         }
     }
 

@@ -26,10 +26,23 @@ impl Machine {
         self.expire_where(effects, |message| message.deadline_ms <= now_ms);
     }
 
+    /// As [`Self::expire`], but spares the message at position `arriving`: with a TTL of 0 it may still go to a
+    /// consumer that waits.
     #[inline]
-    pub(super) fn expire_before(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
+    pub(super) fn expire_but(
+        &mut self,
+        arriving: Option<u64>,
+        now_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) {
+        let by_time = self.config.zero_ttl_lasts_a_millisecond;
         self.expire_where(effects, |message| {
-            message.deadline_ms <= now_ms && message.enqueued_ms != now_ms
+            let is_spared = if by_time {
+                message.enqueued_ms == now_ms
+            } else {
+                Some(message.position) == arriving
+            };
+            message.deadline_ms <= now_ms && !is_spared
         });
     }
 

@@ -221,8 +221,8 @@ impl Model {
         heads.into_values().map(|(_, at)| at).collect()
     }
 
-    fn expire(&mut self, now: i64, spare_new: bool) {
-        let dead = |m: &Ready| m.deadline_ms <= now && !(spare_new && m.enqueued_ms == now);
+    fn expire(&mut self, now: i64, arriving: Option<u64>) {
+        let dead = |m: &Ready| m.deadline_ms <= now && Some(m.position) != arriving;
         while let Some(at) = self.heads().into_iter().find(|at| dead(&self.ready[*at])) {
             let message = self.ready.remove(at);
             self.said.push(format!("{}!expired", message.position));
@@ -231,8 +231,12 @@ impl Model {
     }
 
     fn advance(&mut self, now: i64, length_max: Option<u64>) {
+        self.advance_with(None, now, length_max);
+    }
+
+    fn advance_with(&mut self, arriving: Option<u64>, now: i64, length_max: Option<u64>) {
         while self.head().is_some() {
-            self.expire(now, true);
+            self.expire(now, arriving);
             let held = |number: u32| self.held.iter().filter(|h| h.consumer == number).count();
             let free = self
                 .consumers
@@ -252,7 +256,7 @@ impl Model {
             self.consumers.push(consumer);
             self.deliver(consumer.0, message);
         }
-        self.expire(now, false);
+        self.expire(now, None);
         while length_max.is_some_and(|max| self.ready.len() as u64 > max) {
             let aside = |at: &usize| self.behind(self.ready[*at].key) == Some(*at);
             let oldest = (0..self.ready.len()).filter(aside);
@@ -431,7 +435,7 @@ fn walk(seed: u64, config: &Config, steps: usize) {
                     redelivered: false,
                     returned: None,
                 });
-                model.advance(now, config.length_max);
+                model.advance_with(Some(position), now, config.length_max);
             }
             Step::Attach {
                 consumer,
@@ -508,7 +512,7 @@ fn walk(seed: u64, config: &Config, steps: usize) {
             }
             Step::Get { no_ack } => {
                 let got = machine.get(now, key(GETTER), no_ack, &mut effects);
-                model.expire(now, false);
+                model.expire(now, None);
                 let next = model.take_next();
                 assert_eq!(
                     got.map(|g| g.position),

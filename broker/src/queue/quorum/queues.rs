@@ -132,6 +132,8 @@ pub(super) fn config(level: i16, arguments: &Table) -> (Config, Vec<InvalidArgum
     let (config, unfit) = Config::fitting(Kind::Quorum, arguments);
     if level < LEVEL_4 {
         (config.before_level_4(), unfit)
+    } else if level < 9 {
+        (config.before_level_9(), unfit)
     } else {
         (config, unfit)
     }

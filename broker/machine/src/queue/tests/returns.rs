@@ -145,3 +145,35 @@ fn what_comes_back_from_consumers_that_leave_together_comes_back_once() {
     scene.leave_together(&[1, 2, 3]).attach(4, 0);
     scene.says("4<1r1 4<2r1 4<3r1");
 }
+
+#[test]
+fn a_message_with_ttl_0_that_comes_back_in_the_same_millisecond_expires() {
+    for kind in [Kind::Classic, Kind::Quorum] {
+        for outcome in [Outcome::Requeue, Outcome::Fail] {
+            let mut scene = Scene::new(kind, |config| config.message_ttl_ms = Some(0));
+            scene.attach(1, 1).put([1]).says("1<1");
+            scene.settle(1, &[1], outcome).says("1!expired");
+            scene.put([2]).says("1<2");
+            scene.attach(2, 1).leave(1).says("2!expired");
+        }
+    }
+}
+
+#[test]
+fn a_message_with_ttl_0_that_had_to_wait_expires_in_the_same_millisecond() {
+    let mut scene = Scene::classic();
+    scene.put([1]).enqueue(2, Some(0), None);
+    scene.attach(1, 0).says("1<1 2!expired");
+}
+
+#[test]
+fn below_level_9_a_ttl_of_0_lasts_a_millisecond() {
+    let mut scene = Scene::new(Kind::Quorum, |config| {
+        config.message_ttl_ms = Some(0);
+        *config = config.clone().before_level_9();
+    });
+    scene.attach(1, 1).put([1]).says("1<1");
+    scene.settle(1, &[1], Outcome::Requeue).says("1<1r");
+    scene.now_ms += 1;
+    scene.settle(1, &[1], Outcome::Requeue).says("1!expired");
+}
