@@ -6,7 +6,10 @@ use bytes::{BufMut, Bytes};
 use crate::field::{Invalid, Reader, ShortStr, Writer};
 
 /// How deep tables and arrays may nest, the outermost table counted.
-pub const DEPTH_MAX: usize = 32;
+///
+/// It leaves room for a document of 100 levels in a header. As JSON, with the levels that the management API puts
+/// around it, a table stays below the 128 levels at which JSON parsers commonly stop.
+pub const DEPTH_MAX: usize = 110;
 
 /// Name and value pairs in the order they came; a name may repeat, the first one counts.
 #[derive(Clone, Debug, Default, PartialEq)]

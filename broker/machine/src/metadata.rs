@@ -12,6 +12,7 @@ pub mod bindings;
 mod broker;
 pub mod command;
 mod config;
+mod depth;
 mod eligible;
 pub mod feature;
 pub mod growth;

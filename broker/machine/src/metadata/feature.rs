@@ -75,6 +75,7 @@ impl Default for Level {
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
+        _ if super::depth::has_deep_value(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {

@@ -56,7 +56,7 @@ async fn queues_are_declared_compared_and_deleted() {
 async fn arguments_nest_no_deeper_than_in_amqp() {
     let fixture = Fixture::new().await;
     let nested = |levels| (1..levels).fold(json!({}), |inner, _| json!({ "a": inner }));
-    for (levels, expected) in [(32, "201"), (33, r#"400 ["not_a_table","arguments"]"#)] {
+    for (levels, expected) in [(110, "201"), (111, r#"400 ["not_a_table","arguments"]"#)] {
         let queue = json!({ "arguments": nested(levels) });
         fixture.check("PUT /queues/%2F/q", queue, expected).await;
     }
