@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use amqp_wire::session::Credentials;
+
 /// Bounds of the front; each is a `millrace.amqp.*` key of the broker's configuration.
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -47,6 +49,9 @@ pub struct Config {
     /// `millrace.amqp.nack.counts`: a nack with requeue counts towards the delivery limit of a quorum queue as
     /// a reject does, which it did up to RabbitMQ 4.2.
     pub nacks_count: bool,
+    /// `millrace.amqp.anonymous.login.user` and `millrace.amqp.anonymous.login.password`: the login of clients that
+    /// choose the mechanism ANONYMOUS. It is checked like any other.
+    pub anonymous: Option<Credentials>,
     /// `default.replication.factor`: of the topics that stream queues make.
     pub replication_factor: i16,
     /// `millrace.amqp.product` and `millrace.amqp.version`: what clients read in the server properties
@@ -76,6 +81,7 @@ impl Default for Config {
             contents_stall: Duration::from_secs(30),
             full_stall: Duration::from_secs(5),
             nacks_count: false,
+            anonymous: None,
             replication_factor: 1,
             product: wire.product,
             version: wire.version,
@@ -127,12 +133,25 @@ impl Config {
             contents_stall: broker.millis_or("millrace.amqp.contents.stall.ms", own.contents_stall),
             full_stall: broker.millis_or("millrace.amqp.full.stall.ms", own.full_stall),
             nacks_count: broker.setting_or("millrace.amqp.nack.counts", own.nacks_count),
+            anonymous: anonymous(broker),
             replication_factor: broker
                 .setting_or("default.replication.factor", own.replication_factor),
             product: text("millrace.amqp.product", own.product),
             version: text("millrace.amqp.version", own.version),
         }
     }
+}
+
+/// `None` unless a user is configured. The password's default is RabbitMQ's.
+fn anonymous(broker: &crate::Config) -> Option<Credentials> {
+    let user = broker.setting("millrace.amqp.anonymous.login.user");
+    // `none` is how RabbitMQ's configuration switches the mechanism off.
+    let user = user.filter(|user| !matches!(*user, "" | "none"))?;
+    let password = broker.setting("millrace.amqp.anonymous.login.password");
+    Some(Credentials {
+        user: user.to_owned(),
+        password: password.unwrap_or("guest").to_owned().into(),
+    })
 }
 
 /// Body that still fits one command of a shard, with properties of its largest frame and the history of

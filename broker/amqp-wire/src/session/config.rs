@@ -1,5 +1,7 @@
 //! What a session offers and enforces.
 
+use super::Credentials;
+
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Channels open at once; 1 to 65,535.
@@ -16,6 +18,8 @@ pub struct Config {
     pub version: String,
     /// More entries of the server properties: `platform`, `cluster_name` and the like.
     pub about: Vec<(String, String)>,
+    /// The login that the mechanism ANONYMOUS stands for. Without one the mechanism is not offered.
+    pub anonymous: Option<Credentials>,
 }
 
 /// A client may not ask for smaller frames than this (section 4.2.3).
@@ -34,6 +38,7 @@ impl Default for Config {
             product: "RabbitMQ".into(),
             version: "4.3.0".into(),
             about: Vec::new(),
+            anonymous: None,
         }
     }
 }

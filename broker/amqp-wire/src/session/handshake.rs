@@ -34,7 +34,7 @@ impl Session {
             version_major: 0,
             version_minor: 9,
             server_properties: self.server_properties(),
-            mechanisms: Bytes::from_static(sasl::MECHANISMS),
+            mechanisms: Bytes::from_static(sasl::mechanisms(self.config.anonymous.as_ref())),
             locales: Bytes::from_static(b"en_US"),
         };
         method::write(&mut self.output, 0, &start);
@@ -72,7 +72,8 @@ impl Session {
     pub(super) fn start_ok(&mut self, start_ok: connection::StartOk) -> Result<Event, Exception> {
         self.client_properties = start_ok.client_properties;
         self.mechanism = start_ok.mechanism.clone();
-        match Credentials::parse(&start_ok.mechanism, start_ok.response) {
+        let anonymous = self.config.anonymous.as_ref();
+        match Credentials::parse(&start_ok.mechanism, start_ok.response, anonymous) {
             Ok(credentials) => {
                 self.phase = Phase::Login;
                 Ok(Event::Login(credentials))

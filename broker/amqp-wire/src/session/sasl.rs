@@ -1,12 +1,17 @@
-//! The mechanisms PLAIN (RFC 4616) and AMQPLAIN (RabbitMQ's, a table).
+//! The mechanisms PLAIN (RFC 4616), AMQPLAIN (RabbitMQ's, a table) and ANONYMOUS (RFC 4505).
 
 use bytes::Bytes;
 
 use crate::field;
 use crate::table::{self, Value};
 
-/// Offered in this order.
-pub(super) const MECHANISMS: &[u8] = b"PLAIN AMQPLAIN";
+/// The mechanisms on offer. ANONYMOUS is last, so that a client that takes the first one it knows keeps its login.
+pub(super) fn mechanisms(anonymous: Option<&Credentials>) -> &'static [u8] {
+    match anonymous {
+        Some(_) => b"PLAIN AMQPLAIN ANONYMOUS",
+        None => b"PLAIN AMQPLAIN",
+    }
+}
 
 /// Who wants in. Never printed whole: the password is left out of `Debug`.
 #[derive(Clone, PartialEq, Eq)]
@@ -28,8 +33,13 @@ pub(super) enum Invalid {
 }
 
 impl Credentials {
-    pub(super) fn parse(mechanism: &str, response: Bytes) -> Result<Self, Invalid> {
+    pub(super) fn parse(
+        mechanism: &str,
+        response: Bytes,
+        anonymous: Option<&Self>,
+    ) -> Result<Self, Invalid> {
         match mechanism {
+            "ANONYMOUS" => anonymous.cloned().ok_or(Invalid::UnknownMechanism),
             "PLAIN" => Self::plain(&response),
             "AMQPLAIN" => Self::amqplain(response),
             _ => Err(Invalid::UnknownMechanism),

@@ -37,6 +37,7 @@ pub(super) fn wire_config(front: &Front) -> Config {
             ("cluster_name".into(), front.cluster_name.clone()),
             ("information".into(), "AMQP 0-9-1 front of Millrace".into()),
         ],
+        anonymous: config.anonymous.clone(),
         ..Config::default()
     }
 }
