@@ -49,7 +49,7 @@ pub use direct::{Direct, Got, NewExchange};
 pub use direct_reply::Replies;
 pub use logins::{Logins, UsersError};
 pub use metrics::Metrics;
-pub(crate) use topology::{check_queue_arguments, stream_command};
+pub(crate) use topology::{check_queue_arguments, queue_arguments_are_stored, stream_command};
 pub use tracking::Tracking;
 pub use users::{InvalidUsers, Users, users_file_line};
 pub(crate) use users::{hashed, is_hash};

@@ -32,7 +32,7 @@ mod tests;
 
 use serde::{Deserialize, Serialize};
 
-pub use config::{Config, InvalidArgument, Kind, MAX_PARKED, Overflow};
+pub use config::{Config, InvalidArgument, Kind, MAX_PARKED, NACK_COUNTS, Overflow};
 use consumers::{Consumer, Consumers, Taken};
 use delayed::Delayed;
 use disuse::Disuse;

@@ -72,7 +72,9 @@ pub(super) async fn put(
         let config = amqp::Config::from_broker(&api.parts.config);
         amqp::stream_command(&config, &api.image(), &vhost, &name, arguments).map_err(invalid)?
     } else {
-        amqp::check_queue_arguments(&vhost, &name, quorum, &arguments).map_err(invalid)?;
+        if !amqp::queue_arguments_are_stored(&api.image(), &vhost, &name, &arguments) {
+            amqp::check_queue_arguments(&vhost, &name, quorum, &arguments).map_err(invalid)?;
+        }
         Command::DeclareQueue {
             vhost: vhost.clone(),
             name: name.clone(),

@@ -46,8 +46,8 @@ pub struct Config {
     /// `millrace.amqp.full.stall.ms`: the same while `contents_bytes_max` is used up, and the longest time
     /// in which a client takes less than 64 KiB of what is sent to it while the broker is short of memory.
     pub full_stall: Duration,
-    /// `millrace.amqp.nack.counts`: a nack with requeue counts towards the delivery limit of a quorum queue as
-    /// a reject does, which it did up to RabbitMQ 4.2.
+    /// `millrace.amqp.nack.counts`: a nack with requeue, and a recover, count towards the delivery limit of a quorum
+    /// queue as they did up to RabbitMQ 4.2. The policy key `nack-counts` overrides it.
     pub nacks_count: bool,
     /// `millrace.amqp.anonymous.login.user` and `millrace.amqp.anonymous.login.password`: the login of clients that
     /// choose the mechanism ANONYMOUS. It is checked like any other.
@@ -132,7 +132,7 @@ impl Config {
                 .setting_or("millrace.amqp.contents.bytes", own.contents_bytes_max),
             contents_stall: broker.millis_or("millrace.amqp.contents.stall.ms", own.contents_stall),
             full_stall: broker.millis_or("millrace.amqp.full.stall.ms", own.full_stall),
-            nacks_count: broker.setting_or("millrace.amqp.nack.counts", own.nacks_count),
+            nacks_count: broker.is_set("millrace.amqp.nack.counts"),
             anonymous: anonymous(broker),
             replication_factor: broker
                 .setting_or("default.replication.factor", own.replication_factor),

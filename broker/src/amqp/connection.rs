@@ -105,6 +105,9 @@ async fn open(
     if let Some(wait_max) = front.config.publish_wait_max {
         session.wait_at_most(wait_max);
     }
+    if front.config.nacks_count {
+        session.count_requeues_by_default();
+    }
     let tracked = tracked::track(&opened, peer, local);
     let contents = Contents::new(opened.client.front.contents.claim());
     let connection = Connection {

@@ -66,6 +66,7 @@ pub(super) fn request(
 ) -> Result<(Tag, ConsumeRequest), reply_code::Error> {
     let tag = tag(channel, consume)?;
     let queue = client.queue(queue)?;
+    arguments::check_type(&queue, &consume.arguments).map_err(Error::from)?;
     let priority = arguments::priority(&queue, &consume.arguments).map_err(Error::from)?;
     let timeout_ms = arguments::timeout_ms(&queue, &consume.arguments).map_err(Error::from)?;
     let request = ConsumeRequest {
@@ -327,7 +328,11 @@ fn settle_now(
         Outcome::Reject => &metrics.messages_rejected,
     };
     counter.inc_by(taken.len() as u64);
-    session.settle(taken.into_iter().map(|(_, receipt)| receipt), outcome);
+    let receipts = taken.into_iter().map(|(_, receipt)| receipt);
+    match outcome {
+        Outcome::Requeue => session.requeue(receipts),
+        outcome => session.settle(receipts, outcome),
+    }
 }
 
 /// `basic.recover`: everything unacknowledged goes back to its queue.

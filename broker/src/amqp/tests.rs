@@ -4,12 +4,14 @@ mod bursts;
 mod channels;
 pub(crate) mod client;
 mod closing;
+mod consumers;
 mod errors;
 mod exchanges;
 mod limits;
 mod messages;
 mod pressure;
 mod replies;
+mod requeues;
 mod slow;
 
 use std::sync::Arc;

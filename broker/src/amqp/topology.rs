@@ -17,6 +17,7 @@ use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::image::{Binding, Destination, Exchange, Queue, Vhost};
 use model::BrokerId;
 
+pub(crate) use arguments::are_stored as queue_arguments_are_stored;
 pub(crate) use stream::command as stream_command;
 
 use super::Front;

@@ -10,6 +10,7 @@ mod gathered;
 mod packing;
 mod publishes;
 mod reading;
+mod requeues;
 mod shared;
 #[cfg(test)]
 mod tests;
@@ -148,6 +149,8 @@ pub struct Session {
     published_in: Option<u64>,
     /// Whether publishes may wait for so long only.
     is_hurried: bool,
+    /// Whether a client's requeue counts towards the delivery limit where the queue does not say.
+    requeues_count: bool,
     /// Consumer that stands for the unacknowledged gets of a channel on a queue.
     getters: HashMap<(ChannelId, u64), Consumer>,
 }
@@ -177,6 +180,7 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
         next_consumer: 0,
         published_in: None,
         is_hurried: false,
+        requeues_count: false,
         getters: HashMap::new(),
     };
     let events = Events::new(shared, links);
@@ -351,6 +355,15 @@ impl Session {
 
     /// Settles deliveries, in this order. A receipt that is no longer open is ignored.
     pub fn settle(&mut self, receipts: impl IntoIterator<Item = Receipt>, outcome: Outcome) {
+        self.settle_by(receipts, |_, _| outcome);
+    }
+
+    /// As [`Self::settle`]. `outcome` is asked once for each run of receipts of one consumer.
+    fn settle_by(
+        &mut self,
+        receipts: impl IntoIterator<Item = Receipt>,
+        outcome: impl Fn(&Self, &Queue) -> Outcome,
+    ) {
         let mut receipts = receipts.into_iter().peekable();
         while let Some(first) = receipts.next() {
             let mut positions = Vec::with_capacity(receipts.size_hint().0.min(SETTLED_AHEAD) + 1);
@@ -365,7 +378,7 @@ impl Session {
             let op = Op::Settle {
                 consumer,
                 positions,
-                outcome,
+                outcome: outcome(self, &queue),
             };
             self.gather(&queue, op);
         }

@@ -23,6 +23,7 @@ enum Form {
     /// Greater than 0.
     Positive,
     Integer,
+    Boolean,
     Text,
     /// As `7D`.
     Age,
@@ -151,6 +152,7 @@ const SETTINGS: &[Setting] = &[
         true,
     ),
     setting("message-ttl", Form::Number, Meeting::Smaller, QUEUES, true),
+    setting("nack-counts", Form::Boolean, Meeting::First, QUORUM, true),
     setting("overflow", OVERFLOW, Meeting::First, QUEUES, true),
     // No argument of a queue that is there: the metadata look it up for a new one.
     setting(
@@ -302,6 +304,7 @@ fn fault(form: Form, value: &Value) -> Option<String> {
         (Form::Number, Value::Int(number)) => *number >= 0,
         (Form::Positive, Value::Int(number)) => *number > 0,
         (Form::Integer, Value::Int(_)) | (Form::Text, Value::String(_)) => true,
+        (Form::Boolean, Value::Bool(_)) => true,
         (Form::Age, Value::String(age)) => age_ms(age).is_some(),
         (Form::OneOf(choices), Value::String(choice)) => choices.contains(&choice.as_str()),
         _ => false,
@@ -313,6 +316,7 @@ fn fault(form: Form, value: &Value) -> Option<String> {
         Form::Number => "must be a whole number, 0 or more".to_owned(),
         Form::Positive => "must be a whole number greater than 0".to_owned(),
         Form::Integer => "must be a whole number".to_owned(),
+        Form::Boolean => "must be true or false".to_owned(),
         Form::Text => "must be a string".to_owned(),
         Form::Age => "must be an age such as 90s, 15m, 2h or 7D".to_owned(),
         Form::OneOf(choices) => format!("must be one of {}", choices.join(", ")),

@@ -18,6 +18,10 @@ const CONSUMER_TIMEOUT_MS_DEFAULT: u64 = 1_800_000;
 /// The argument that has keys parked.
 pub const MAX_PARKED: &str = "x-max-parked";
 
+/// The argument that says whether a client's requeue counts towards the delivery limit. The client's broker reads it
+/// and settles with [`super::Outcome::Fail`]; the machine does not.
+pub const NACK_COUNTS: &str = "x-nack-counts";
+
 /// Highest priority of a quorum queue, and what a message without priority gets there.
 const QUORUM_PRIORITY_MAX: u8 = 31;
 const QUORUM_PRIORITY_DEFAULT: u8 = 4;

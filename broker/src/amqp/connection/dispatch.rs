@@ -93,8 +93,7 @@ impl Connection {
             M::Get(get) => self.get(number, get),
             M::Ack(ack) => self.settle(number, ack.delivery_tag, ack.multiple, Outcome::Ack),
             M::Nack(nack) => {
-                let failed = self.client.front.config.nacks_count;
-                let outcome = self.returned(nack.requeue, failed);
+                let outcome = self.returned(nack.requeue, false);
                 self.settle(number, nack.delivery_tag, nack.multiple, outcome)
             }
             M::Reject(reject) => {

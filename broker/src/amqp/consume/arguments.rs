@@ -6,10 +6,13 @@ mod tests;
 use amqp_wire::{Table, Value};
 use machine::metadata::image::{Queue, QueueKind};
 
+use crate::queue::stream::STREAM_OFFSET;
 use crate::values;
 
 const PRIORITY: &str = "x-priority";
 const TIMEOUT: &str = "x-consumer-timeout";
+const STREAM_FILTER: &str = "x-stream-filter";
+const MATCH_UNFILTERED: &str = "x-stream-match-unfiltered";
 
 /// What the consumer's queue does not take.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -28,6 +31,25 @@ impl Invalid {
     }
 }
 
+/// Refuses the arguments that only consumers of other queue types take.
+pub(super) fn check_type(queue: &Queue, arguments: &Table) -> Result<(), Invalid> {
+    let (kind, foreign): (_, &[&'static str]) = match queue.kind {
+        QueueKind::Classic { .. } => (
+            "rabbit_classic_queue",
+            &[TIMEOUT, STREAM_OFFSET, STREAM_FILTER, MATCH_UNFILTERED],
+        ),
+        QueueKind::Quorum { .. } => (
+            "rabbit_quorum_queue",
+            &[STREAM_OFFSET, STREAM_FILTER, MATCH_UNFILTERED],
+        ),
+        QueueKind::Stream { .. } => ("rabbit_stream_queue", &[PRIORITY, TIMEOUT]),
+    };
+    match foreign.iter().find(|name| arguments.get(name).is_some()) {
+        Some(name) => Err(Invalid::new(name, queue, format!(" of queue type {kind}"))),
+        None => Ok(()),
+    }
+}
+
 pub(super) fn priority(queue: &Queue, arguments: &Table) -> Result<i32, Invalid> {
     let Some(priority) = integer(PRIORITY, queue, arguments)? else {
         return Ok(0);
@@ -38,18 +60,6 @@ pub(super) fn priority(queue: &Queue, arguments: &Table) -> Result<i32, Invalid>
 
 /// Milliseconds for which the consumer may keep a delivery, 0 = as long as it likes. `None`: what its queue says.
 pub(super) fn timeout_ms(queue: &Queue, arguments: &Table) -> Result<Option<u64>, Invalid> {
-    let kind = match queue.kind {
-        QueueKind::Quorum { .. } => None,
-        QueueKind::Classic { .. } => Some("rabbit_classic_queue"),
-        QueueKind::Stream { .. } => Some("rabbit_stream_queue"),
-    };
-    if let Some(kind) = kind.filter(|_| arguments.get(TIMEOUT).is_some()) {
-        return Err(Invalid::new(
-            TIMEOUT,
-            queue,
-            format!(" of queue type {kind}"),
-        ));
-    }
     let Some(timeout_ms) = integer(TIMEOUT, queue, arguments)? else {
         return Ok(None);
     };

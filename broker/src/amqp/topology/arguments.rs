@@ -1,10 +1,11 @@
 //! Are the arguments of a queue, exchange or binding ones that it can have? (as RabbitMQ's
 //! `rabbit_amqqueue:check_arguments_type_and_value`, whose words these are)
 
-use machine::metadata::image::{Exchange, ExchangeKind};
+use machine::age::age_ms;
+use machine::metadata::image::{Exchange, ExchangeKind, Image};
 use machine::metadata::topology::equivalence::{text_of, type_name};
 use machine::metadata::topology::{SOURCE_TOPIC, retention};
-use machine::queue::{Config, Kind, MAX_PARKED};
+use machine::queue::{Config, Kind, MAX_PARKED, NACK_COUNTS};
 use machine::routing::filter::{self, Filter};
 use machine::routing::headers::has_known_mode;
 use machine::value::{Table, Value};
@@ -26,92 +27,145 @@ enum Rule {
     /// Any of these, or else a reason.
     Word(&'static [&'static str], fn(&str) -> String),
     Text,
+    /// As `7D`.
+    Age,
+    /// The code that reads the value checks it.
+    Any,
 }
 
 const NATURAL: Rule = Rule::Integer(0, i64::MAX, "value_too_large");
 const POSITIVE: Rule = Rule::Integer(1, i64::MAX, "value_too_large");
+const EXPIRES: Rule = Rule::Integer(1, TTL_MS_MAX, "value_too_large");
+const TTL: Rule = Rule::Integer(0, TTL_MS_MAX, "value_too_large");
+const PRIORITY: Rule = Rule::Integer(0, 255, "max_value_exceeded");
+const QUEUE_TYPE: Rule = Rule::Word(&["classic", "quorum", "stream"], |kind| {
+    format!("\"unsupported queue type '{kind}'\"")
+});
+const STRATEGY: Rule = Rule::Word(&["at-most-once", "at-least-once"], |_| {
+    "invalid_dlx_strategy".to_owned()
+});
+const OVERFLOW: Rule = Rule::Word(
+    &["drop-head", "reject-publish", "reject-publish-dlx"],
+    |_| "invalid_overflow".to_owned(),
+);
+const MODE: Rule = Rule::Word(&["default", "lazy"], |mode| {
+    format!("\"unsupported queue mode '{mode}'\"")
+});
+const LOCATOR: Rule = Rule::Word(&["client-local", "balanced"], |_| {
+    "invalid_queue_locator_arg".to_owned()
+});
 
-/// Arguments of queues whose values are looked at, in RabbitMQ's order.
-const RULES: &[(&str, Rule)] = &[
-    ("x-expires", Rule::Integer(1, TTL_MS_MAX, "value_too_large")),
-    (
-        "x-message-ttl",
-        Rule::Integer(0, TTL_MS_MAX, "value_too_large"),
-    ),
-    ("x-dead-letter-routing-key", Rule::Text),
-    (
-        "x-dead-letter-strategy",
-        Rule::Word(&["at-most-once", "at-least-once"], |_| {
-            "invalid_dlx_strategy".to_owned()
-        }),
-    ),
-    ("x-max-length", NATURAL),
-    ("x-max-length-bytes", NATURAL),
-    (
-        "x-max-priority",
-        Rule::Integer(0, 255, "max_value_exceeded"),
-    ),
-    (
-        "x-overflow",
-        Rule::Word(
-            &["drop-head", "reject-publish", "reject-publish-dlx"],
-            |_| "invalid_overflow".to_owned(),
-        ),
-    ),
-    (
-        "x-queue-mode",
-        Rule::Word(&["default", "lazy"], |mode| {
-            format!("\"unsupported queue mode '{mode}'\"")
-        }),
-    ),
-    ("x-queue-version", Rule::Version),
-    ("x-single-active-consumer", Rule::Boolean),
-    (
-        "x-queue-type",
-        Rule::Word(&["classic", "quorum", "stream"], |kind| {
-            format!("\"unsupported queue type '{kind}'\"")
-        }),
-    ),
-    ("x-quorum-initial-group-size", POSITIVE),
-    (SOURCE_TOPIC, Rule::Text),
-    (
-        "x-queue-leader-locator",
-        Rule::Word(&["client-local", "balanced"], |_| {
-            "invalid_queue_locator_arg".to_owned()
-        }),
-    ),
+/// Queue types, by the names that RabbitMQ's errors give them.
+const CLASSIC: &str = "rabbit_classic_queue";
+const QUORUM: &str = "rabbit_quorum_queue";
+const STREAM: &str = "rabbit_stream_queue";
+
+const ALL: &[&str] = &[CLASSIC, QUORUM, STREAM];
+const QUEUES: &[&str] = &[CLASSIC, QUORUM];
+
+const DEAD_LETTER_EXCHANGE: &str = "x-dead-letter-exchange";
+const DEAD_LETTER_ROUTING_KEY: &str = "x-dead-letter-routing-key";
+
+/// Each known argument, the queue types that take it, and its values, in the order in which RabbitMQ checks them.
+/// The other types refuse the argument. Unknown arguments are ignored.
+const ARGUMENTS: &[(&str, &[&str], Rule)] = &[
+    ("x-queue-type", ALL, QUEUE_TYPE),
+    ("x-expires", QUEUES, EXPIRES),
+    ("x-message-ttl", QUEUES, TTL),
+    (DEAD_LETTER_EXCHANGE, QUEUES, Rule::Text),
+    (DEAD_LETTER_ROUTING_KEY, QUEUES, Rule::Text),
+    ("x-dead-letter-strategy", &[QUORUM], STRATEGY),
+    ("x-max-length", QUEUES, NATURAL),
+    ("x-max-length-bytes", ALL, NATURAL),
+    ("x-max-in-memory-length", &[QUORUM], NATURAL),
+    ("x-max-in-memory-bytes", &[QUORUM], NATURAL),
+    ("x-max-priority", &[CLASSIC], PRIORITY),
+    ("x-overflow", QUEUES, OVERFLOW),
+    ("x-queue-mode", &[CLASSIC], MODE),
+    ("x-queue-version", &[CLASSIC], Rule::Version),
+    ("x-single-active-consumer", QUEUES, Rule::Boolean),
+    ("x-consumer-timeout", &[QUORUM], NATURAL),
+    ("x-consumer-disconnected-timeout", &[QUORUM], NATURAL),
+    ("x-quorum-initial-group-size", &[QUORUM], POSITIVE),
+    ("x-max-age", &[STREAM], Rule::Age),
+    ("x-stream-max-segment-size-bytes", &[STREAM], NATURAL),
+    ("x-stream-filter-size-bytes", &[STREAM], NATURAL),
+    ("x-initial-cluster-size", &[STREAM], POSITIVE),
+    ("x-queue-leader-locator", ALL, LOCATOR),
+    ("x-queue-master-locator", &[CLASSIC], Rule::Any),
+    ("x-delivery-limit", &[QUORUM], Rule::Any),
+    ("x-delayed-retry-type", &[QUORUM], Rule::Any),
+    ("x-delayed-retry-min", &[QUORUM], Rule::Any),
+    ("x-delayed-retry-max", &[QUORUM], Rule::Any),
+    // RabbitMQ does not know the rest.
+    ("x-delayed-retry-multiplier", &[QUORUM], Rule::Any),
+    ("x-delayed-retry-jitter", &[QUORUM], Rule::Any),
+    (NACK_COUNTS, &[QUORUM], Rule::Boolean),
+    (MAX_PARKED, &[QUORUM], Rule::Any),
+    (SOURCE_TOPIC, &[QUORUM], Rule::Text),
+    (SOURCE_OFFSET, &[QUORUM], Rule::Any),
+    (filter::KEY, &[QUORUM], Rule::Any),
+    (filter::HEADERS, &[QUORUM], Rule::Any),
+    (retention::AGE, &[QUORUM], Rule::Any),
+    (retention::BYTES, &[QUORUM], Rule::Any),
 ];
 
-const CLASSIC_ONLY: &[&str] = &["x-max-priority", "x-queue-mode", "x-queue-version"];
+/// Checks the values of the arguments that the queue type takes, then refuses those of other types.
+fn check_known(subject: &str, queue_type: &str, arguments: &Table) -> Result<(), Error> {
+    check_exchange_name(subject, DEAD_LETTER_EXCHANGE, arguments)?;
+    let mut foreign = None;
+    for (argument, types, rule) in ARGUMENTS {
+        let Some(value) = arguments.get(*argument) else {
+            continue;
+        };
+        if !types.contains(&queue_type) {
+            foreign.get_or_insert(argument);
+            continue;
+        }
+        rule.check(value)
+            .map_err(|why| invalid(subject, argument, &why))?;
+        if *argument == DEAD_LETTER_ROUTING_KEY && !arguments.contains_key(DEAD_LETTER_EXCHANGE) {
+            return Err(invalid(subject, argument, "routing_key_but_no_dlx_defined"));
+        }
+    }
+    match foreign {
+        None => Ok(()),
+        Some(argument) => Err(Error::InvalidArgument(format!(
+            "invalid arg '{argument}' for {subject} of queue type {queue_type}"
+        ))),
+    }
+}
 
-const QUORUM_ONLY: &[&str] = &[
-    "x-delivery-limit",
-    "x-quorum-initial-group-size",
-    "x-quorum-target-group-size",
-    "x-dead-letter-strategy",
-    "x-consumer-timeout",
-    "x-consumer-disconnected-timeout",
-    "x-delayed-retry-type",
-    "x-delayed-retry-min",
-    "x-delayed-retry-max",
-    "x-delayed-retry-multiplier",
-    "x-delayed-retry-jitter",
-    MAX_PARKED,
-    SOURCE_TOPIC,
-    SOURCE_OFFSET,
-    filter::KEY,
-    filter::HEADERS,
-    retention::AGE,
-    retention::BYTES,
-];
+fn invalid(subject: &str, argument: &str, why: &str) -> Error {
+    Error::InvalidArgument(format!("invalid arg '{argument}' for {subject}: {why}"))
+}
 
-/// Those of streams are checked where they become a topic's (`queue::stream`).
-const STREAM_ONLY: &[&str] = &[
-    "x-max-age",
-    "x-stream-max-segment-size-bytes",
-    "x-stream-filter-size-bytes",
-    "x-initial-cluster-size",
-];
+/// Whether the queue exists with exactly these arguments. Its declaration is then not checked again: an older build
+/// may have accepted arguments that a new queue cannot have.
+pub(crate) fn are_stored(image: &Image, vhost: &str, name: &str, arguments: &Table) -> bool {
+    let queue = image
+        .vhosts
+        .get(vhost)
+        .and_then(|vhost| vhost.queues.get(name));
+    // A classic queue may be declared with or without its type.
+    let is_compared = |(name, _): &(&String, &Value)| *name != "x-queue-type";
+    queue.is_some_and(|queue| {
+        let stored = queue.arguments.iter().filter(is_compared);
+        stored.eq(arguments.iter().filter(is_compared))
+    })
+}
+
+/// What concerns the stream's topic is checked in `queue::stream`.
+pub(super) fn check_stream(vhost: &str, name: &str, arguments: &Table) -> Result<(), Error> {
+    let subject = format!("queue '{name}' in vhost '{vhost}'");
+    check_known(&subject, STREAM, arguments)?;
+    match arguments.get("x-stream-filter-size-bytes") {
+        Some(Value::Int(size)) if !(16..=255).contains(size) => Err(Error::InvalidArgument(
+            "Invalid value for  x-stream-filter-size-bytes".to_owned(),
+        )),
+        _ => Ok(()),
+    }
+}
 
 pub(super) fn check_queue(
     vhost: &str,
@@ -120,35 +174,13 @@ pub(super) fn check_queue(
     arguments: &Table,
 ) -> Result<(), Error> {
     let subject = format!("queue '{name}' in vhost '{vhost}'");
-    let refuse = |argument: &str, why: &str| {
-        let text = format!("invalid arg '{argument}' for {subject}: {why}");
-        Err(Error::InvalidArgument(text))
-    };
-    check_exchange_name(&subject, "x-dead-letter-exchange", arguments)?;
-    for (argument, rule) in RULES {
-        if let Some(value) = arguments.get(*argument)
-            && let Err(why) = rule.check(value)
-        {
-            return refuse(argument, &why);
-        }
-    }
-    let has = |argument: &str| arguments.contains_key(argument);
-    if has("x-dead-letter-routing-key") && !has("x-dead-letter-exchange") {
-        return refuse(
-            "x-dead-letter-routing-key",
-            "routing_key_but_no_dlx_defined",
-        );
-    }
-    let (kind, kind_name, foreign) = if quorum {
-        (Kind::Quorum, "rabbit_quorum_queue", CLASSIC_ONLY)
+    let refuse = |argument: &str, why: &str| Err(invalid(&subject, argument, why));
+    let (kind, queue_type) = if quorum {
+        (Kind::Quorum, QUORUM)
     } else {
-        (Kind::Classic, "rabbit_classic_queue", QUORUM_ONLY)
+        (Kind::Classic, CLASSIC)
     };
-    let mut foreign = foreign.iter().chain(STREAM_ONLY);
-    if let Some(argument) = foreign.find(|argument| has(argument)) {
-        let text = format!("invalid arg '{argument}' for {subject} of queue type {kind_name}");
-        return Err(Error::InvalidArgument(text));
-    }
+    check_known(&subject, queue_type, arguments)?;
     if let Err(invalid) = Start::of(arguments, SOURCE_OFFSET, 0) {
         return Err(Error::InvalidArgument(format!("{invalid} ({subject})")));
     }
@@ -193,8 +225,14 @@ impl Rule {
                     Err(why(word))
                 }
             }
-            (Self::Boolean, Value::Bool(_)) | (Self::Text, Value::String(_)) => Ok(()),
-            (Self::Boolean | Self::Word(..) | Self::Text, _) => unacceptable(),
+            (Self::Age, Value::String(age)) => match age_ms(age) {
+                Some(_) => Ok(()),
+                None => Err("invalid_max_age".to_owned()),
+            },
+            (Self::Boolean, Value::Bool(_)) | (Self::Text, Value::String(_)) | (Self::Any, _) => {
+                Ok(())
+            }
+            (Self::Boolean | Self::Word(..) | Self::Text | Self::Age, _) => unacceptable(),
         }
     }
 }

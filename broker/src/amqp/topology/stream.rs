@@ -8,7 +8,7 @@ use machine::value::Table;
 use model::TopicId;
 use uuid::Uuid;
 
-use super::{Client, Error};
+use super::{Client, Error, arguments};
 use crate::amqp::Config;
 use crate::queue::stream::{self, Defaults};
 
@@ -29,6 +29,9 @@ pub(crate) fn command(
     name: &str,
     arguments: Table,
 ) -> Result<Command, String> {
+    if !arguments::are_stored(image, vhost, name, &arguments) {
+        arguments::check_stream(vhost, name, &arguments).map_err(|error| error.to_string())?;
+    }
     let defaults = Defaults {
         replication_factor: config.replication_factor,
         message_bytes_max: config.message_bytes_max,

@@ -40,7 +40,6 @@ const FOREIGN: &[&str] = &[
     "x-single-active-consumer",
     "x-delivery-limit",
     "x-quorum-initial-group-size",
-    "x-quorum-target-group-size",
     "x-consumer-timeout",
     retention::AGE,
     retention::BYTES,

@@ -17,7 +17,10 @@ fn queue(kind: QueueKind) -> Queue {
 
 fn told(kind: QueueKind, value: Value) -> Result<Option<u64>, String> {
     let arguments = Table(vec![(TIMEOUT.into(), value)]);
-    timeout_ms(&queue(kind), &arguments).map_err(|invalid| invalid.to_string())
+    let queue = queue(kind);
+    check_type(&queue, &arguments)
+        .and_then(|()| timeout_ms(&queue, &arguments))
+        .map_err(|invalid| invalid.to_string())
 }
 
 #[test]
