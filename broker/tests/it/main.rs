@@ -5,6 +5,7 @@
 #[path = "../../src/amqp/tests/client.rs"]
 #[allow(dead_code, reason = "the unit tests use all of it")]
 mod amqp_client;
+mod amqp_rules;
 mod cluster;
 mod growth;
 mod joining;

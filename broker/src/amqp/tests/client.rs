@@ -49,13 +49,19 @@ impl Client {
         Self::log_in_as(address, "guest", password, notified).await
     }
 
-    async fn log_in_as(address: SocketAddr, user: &str, password: &str, notified: bool) -> Self {
+    /// Up to the broker's start.
+    pub(crate) async fn dial(address: SocketAddr) -> Self {
         let stream = TcpStream::connect(address).await.unwrap();
         let mut client = Self {
             stream,
             input: BytesMut::new(),
         };
         client.raw(&frame::PROTOCOL_HEADER).await;
+        client
+    }
+
+    async fn log_in_as(address: SocketAddr, user: &str, password: &str, notified: bool) -> Self {
+        let mut client = Self::dial(address).await;
         client.hear().await;
         let capabilities = [
             "authentication_failure_close",
