@@ -15,6 +15,7 @@ mod api_versions;
 mod configs;
 mod connection;
 mod delete_records;
+mod describe_producers;
 mod directory;
 mod dispatch;
 mod elect_leaders;

@@ -10,6 +10,7 @@ use kafka_wire::messages::delete_records::{
 use kafka_wire::{ErrorCode, Versions};
 use machine::metadata::image::Image;
 use model::Offset;
+use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use super::dispatch::{Answer, Call, Serve};
@@ -24,20 +25,22 @@ impl Serve for Request {
     async fn serve(self, call: Call) -> Answer<Response> {
         let image = call.front.metadata.image();
         let patience = Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default());
-        let deadline = tokio::time::Instant::now() + patience;
-        let mut topics = Vec::with_capacity(self.topics.len());
-        for topic in self.topics {
-            let partitions = topic.partitions.iter().map(|asked| async {
-                let deleted = delete(&call.front, &image, &topic.name, asked);
-                let deleted = tokio::time::timeout_at(deadline, deleted).await;
-                line(asked, deleted.unwrap_or(Err(ErrorCode::RequestTimedOut)))
+        let deadline = Instant::now() + patience;
+        let (front, image) = (&*call.front, &*image);
+        // All partitions begin at once, so a slow follower delays only the partitions that it holds.
+        let topics = self.topics.iter().map(|topic| async move {
+            let partitions = topic.partitions.iter().map(|asked| async move {
+                line(
+                    asked,
+                    delete(front, image, &topic.name, asked, deadline).await,
+                )
             });
-            let partitions = join_all(partitions).await;
-            topics.push(DeleteRecordsTopicResult {
-                name: topic.name,
-                partitions,
-            });
-        }
+            DeleteRecordsTopicResult {
+                name: topic.name.clone(),
+                partitions: join_all(partitions).await,
+            }
+        });
+        let topics = join_all(topics).await;
         Response {
             topics,
             ..Response::default()
@@ -46,13 +49,22 @@ impl Serve for Request {
     }
 }
 
-/// The new beginning of the partition.
+/// How far the deletion has come on the in-sync replicas of a partition.
+enum Deleted {
+    /// All have deleted; the log starts at this offset.
+    Everywhere(Offset),
+    /// The leader has deleted, but a follower's log still started at this offset at the deadline.
+    TimedOut(Offset),
+}
+
+/// As in Kafka, `deadline` bounds only the wait for followers: the leader always deletes.
 async fn delete(
     front: &Front,
     image: &Image,
     topic: &str,
     asked: &DeleteRecordsPartition,
-) -> Result<Offset, ErrorCode> {
+    deadline: Instant,
+) -> Result<Deleted, ErrorCode> {
     if directory::topic(image, topic, Uuid::nil()).is_some_and(|known| known.internal) {
         return Err(ErrorCode::InvalidTopicException);
     }
@@ -73,16 +85,20 @@ async fn delete(
     } else {
         replica.delete_records(before).await.map_err(code)?
     };
-    replica.deleted_in_sync(start).await.map_err(code)?;
-    Ok(start)
+    // `timeout_at` polls the future first, so a deadline that has passed fails no partition that is done.
+    match timeout_at(deadline, replica.deleted_in_sync(start)).await {
+        Ok(deleted) => deleted.map(|()| Deleted::Everywhere(start)).map_err(code),
+        Err(_) => Ok(Deleted::TimedOut(replica.low_watermark())),
+    }
 }
 
 fn line(
     asked: &DeleteRecordsPartition,
-    deleted: Result<Offset, ErrorCode>,
+    deleted: Result<Deleted, ErrorCode>,
 ) -> DeleteRecordsPartitionResult {
     let (code, low_watermark) = match deleted {
-        Ok(start) => (ErrorCode::None, start.0),
+        Ok(Deleted::Everywhere(start)) => (ErrorCode::None, start.0),
+        Ok(Deleted::TimedOut(start)) => (ErrorCode::RequestTimedOut, start.0),
         Err(code) => (code, -1),
     };
     DeleteRecordsPartitionResult {

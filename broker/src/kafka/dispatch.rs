@@ -16,11 +16,11 @@ use kafka_wire::messages::{
     alter_replica_log_dirs, api_versions, create_acls, create_partitions, create_topics,
     delete_acls, delete_groups, delete_records, delete_topics, describe_acls,
     describe_client_quotas, describe_cluster, describe_configs, describe_groups, describe_log_dirs,
-    describe_quorum, describe_topic_partitions, elect_leaders, fetch, find_coordinator, heartbeat,
-    incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources,
-    list_groups, list_offsets, list_partition_reassignments, metadata, offset_commit,
-    offset_delete, offset_fetch, offset_for_leader_epoch, produce, remove_raft_voter, sync_group,
-    unregister_broker, update_features,
+    describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, fetch,
+    find_coordinator, heartbeat, incremental_alter_configs, init_producer_id, join_group,
+    leave_group, list_config_resources, list_groups, list_offsets, list_partition_reassignments,
+    metadata, offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch, produce,
+    remove_raft_voter, sync_group, unregister_broker, update_features,
 };
 use kafka_wire::{ApiKey, DecodeError, Message, Reader, Request, Str, Versions, Writer};
 
@@ -155,6 +155,7 @@ const TABLE: &[Entry] = &[
     Entry::of::<describe_quorum::Request>(),
     Entry::of::<update_features::Request>(),
     Entry::of::<describe_cluster::Request>(),
+    Entry::of::<describe_producers::Request>(),
     Entry::of::<unregister_broker::Request>(),
     Entry::of::<list_config_resources::Request>(),
     Entry::of::<add_raft_voter::Request>(),

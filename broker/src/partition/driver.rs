@@ -197,6 +197,9 @@ impl Driver {
             } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.delete_records(before));
             }),
+            Job::DescribeProducers { partition, answer } => self.with(partition, |hosted| {
+                let _unheard = answer.send(hosted.local.machine().producers().active().collect());
+            }),
             Job::FollowerAt {
                 partition,
                 from,

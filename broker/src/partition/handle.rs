@@ -7,6 +7,7 @@ use std::sync::{
 
 use arc_swap::ArcSwap;
 use commitlog::Reader;
+use machine::replica::producers::ActiveProducer;
 use model::{
     BrokerId, Epoch, Offset, TopicPartition,
     batch::{Batch, Header},
@@ -363,6 +364,26 @@ impl Handle {
             }
             changed.await;
         }
+    }
+
+    /// On a leader: the lowest log start among the in-sync replicas; -1 while a follower has not reported its own.
+    pub fn low_watermark(&self) -> Offset {
+        let now = self.0.snapshot.read().clone();
+        let followers = now.isr.iter().filter(|id| Some(**id) != now.leader);
+        followers
+            .map(|id| self.0.nearby.start_of(*id, now.leader_epoch))
+            .map(|start| start.unwrap_or(Offset::UNKNOWN))
+            .fold(self.0.reader.start_offset(), Offset::min)
+    }
+
+    /// The idempotent producers that this replica remembers, by id. `None` when the replica is closed.
+    pub async fn producers(&self) -> Option<Vec<ActiveProducer>> {
+        let (answer, answered) = oneshot::channel();
+        self.0.mailbox.send(Job::DescribeProducers {
+            partition: self.0.partition,
+            answer,
+        });
+        answered.await.ok()
     }
 
     /// Has the driver look where a reader found the log damaged: another replica may have it whole.

@@ -2,6 +2,8 @@
 
 pub(crate) mod client;
 mod delayed;
+mod delete_records;
+mod describe_producers;
 mod fetch;
 mod moving;
 mod produce;

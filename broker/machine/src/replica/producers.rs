@@ -36,6 +36,17 @@ struct Seen {
     placed: Placed,
 }
 
+/// The latest state of one producer in a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ActiveProducer {
+    pub id: i64,
+    pub epoch: i16,
+    /// Sequence of its last record; `None` when a truncation removed all remembered batches.
+    pub last_sequence: Option<i32>,
+    /// Newest timestamp of its last batch, milliseconds since 1970.
+    pub last_ms: i64,
+}
+
 pub(super) enum Known {
     /// Next in its sequence, or without one.
     Next,
@@ -189,6 +200,16 @@ impl Producers {
     /// Where the last batch of each producer ends.
     pub fn last_offsets(&self) -> impl Iterator<Item = (i64, Offset)> + '_ {
         self.0.iter().filter_map(|(id, p)| Some((*id, p.end()?)))
+    }
+
+    /// Every remembered producer, by id.
+    pub fn active(&self) -> impl Iterator<Item = ActiveProducer> + '_ {
+        self.0.iter().map(|(id, producer)| ActiveProducer {
+            id: *id,
+            epoch: producer.epoch,
+            last_sequence: producer.batches.back().map(|seen| seen.last_sequence),
+            last_ms: producer.last_ms,
+        })
     }
 
     pub fn len(&self) -> usize {

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use machine::replica::{Membership, Position};
+use machine::replica::{Membership, Position, producers::ActiveProducer};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use parking_lot::{Condvar, Mutex};
 use replica::Answer;
@@ -44,6 +44,10 @@ pub(in crate::partition) enum Job {
         partition: TopicPartition,
         before: Offset,
         answer: oneshot::Sender<Result<Offset, DeleteError>>,
+    },
+    DescribeProducers {
+        partition: TopicPartition,
+        answer: oneshot::Sender<Vec<ActiveProducer>>,
     },
     /// A follower says how far it has come.
     FollowerAt {
