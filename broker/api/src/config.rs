@@ -6,8 +6,10 @@
 
 mod definition;
 mod docs;
+mod effect;
 mod effective;
 mod given;
+mod protection;
 mod rule;
 mod throttled;
 pub mod topic;
@@ -16,6 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 pub use definition::{Definition, Kind, UpdateMode};
+pub use effect::BROKER_KEYS_READ;
 pub use effective::{Effective, Layers, Source, Synonym};
 pub use given::Unknown;
 pub use rule::Rule;
@@ -37,6 +40,14 @@ pub enum Refused {
     /// A key of our own that there is not.
     #[error("there is no configuration key {name}: {advice}")]
     Misnamed { name: String, advice: String },
+    /// A key that asks for a protection that brokers do not provide. Its value may be a secret and is left out.
+    #[error(
+        "{name} asks for {protection}, which this version does not provide: remove the key and restrict access in the network instead"
+    )]
+    Unprotected {
+        name: String,
+        protection: &'static str,
+    },
     #[error("Invalid value {value} for configuration {name}: {reason}")]
     Value {
         name: String,

@@ -2,19 +2,19 @@
 //! and in its range, and a key that nobody knows is told. For the broker that starts and for whoever writes
 //! its file.
 
-use super::{Catalogue, Refused};
+use super::{Catalogue, Refused, Scope, protection};
 
 /// Keys of our own begin with this: one that nobody knows is a mistake. Others may be meant for a part of
 /// Kafka that is not here, or for a plug-in.
-const OWN: &str = "millrace.";
+pub(super) const OWN: &str = "millrace.";
 /// A name that differs in more letters is another name.
 const TYPOS_MAX: usize = 3;
 
-/// A key that nothing reads.
+/// A key without effect: one that the catalogue does not have, or one of Kafka's that no broker reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unknown {
     pub key: String,
-    /// The key that was perhaps meant.
+    /// The key that was perhaps meant. Always `None` for a key of the catalogue.
     pub nearest: Option<&'static str>,
 }
 
@@ -22,10 +22,17 @@ impl Catalogue {
     /// Whether `key=value` can be in a file of these keys. `Some`: it can, and nothing reads it.
     ///
     /// # Errors
-    /// A value that the key cannot have; a key of our own that there is not.
+    /// A value that the key cannot have; a key of our own that there is not; a request for a protection that
+    /// brokers do not provide.
     pub fn check_given(&self, key: &str, value: &str) -> Result<Option<Unknown>, Refused> {
-        if self.get(key).is_some() {
-            return self.check(key, value).map(|_| None);
+        self.check_protection(key, value)?;
+        if let Some(definition) = self.get(key) {
+            definition.check(value)?;
+            let is_ignored = self.scope == Scope::Broker && !definition.has_effect();
+            return Ok(is_ignored.then(|| Unknown {
+                key: key.to_owned(),
+                nearest: None,
+            }));
         }
         let nearest = self.nearest(key);
         if key.starts_with(OWN) {
@@ -43,9 +50,26 @@ impl Catalogue {
         }))
     }
 
+    /// The part of [`Self::check_given`] that concerns encryption, authentication and authorization.
+    ///
+    /// # Errors
+    /// [`Refused::Unprotected`].
+    pub fn check_protection(&self, key: &str, value: &str) -> Result<(), Refused> {
+        match protection::asked_for(key, value) {
+            Some(protection) if self.scope == Scope::Broker => Err(Refused::Unprotected {
+                name: key.to_owned(),
+                protection,
+            }),
+            _ => Ok(()),
+        }
+    }
+
     fn nearest(&self, key: &str) -> Option<&'static str> {
+        let letters = key.chars().count();
         let distances = self
             .public()
+            // The distance is at least the difference in length, so a very long key costs no comparison.
+            .filter(|known| known.name.len().abs_diff(letters) <= TYPOS_MAX)
             .map(|known| (distance(known.name, key), known.name));
         let (typos, name) = distances.min()?;
         (typos <= TYPOS_MAX).then_some(name)

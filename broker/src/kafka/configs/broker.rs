@@ -49,6 +49,9 @@ pub(super) fn check(front: &Front, id: &ConfigResource, changes: &[Change]) -> R
             known().filter(of_each_broker),
         )?;
     }
+    for (name, value) in &set {
+        keys.check_protection(name, value)?;
+    }
     refuse(
         "This broker reads these configs when it starts: change them in its file and restart it",
         known()

@@ -304,3 +304,19 @@ async fn loggers_are_told_and_refused_in_kafkas_words() {
         "Unexpected node id. Expected 1, but received 2"
     );
 }
+
+#[tokio::test]
+async fn protection_is_refused_at_run_time_too() {
+    let server = testing::serve("").await;
+    let mut client = Client::connect(&server).await;
+    for (resource, key, value) in [
+        ("1", "listener.name.kafka.ssl.keystore.location", "/x"),
+        ("", "listener.name.kafka.plain.sasl.jaas.config", "x;"),
+        ("", "allow.everyone.if.no.acl.found", "false"),
+        ("1", "listener.security.protocol.map", "KAFKA:SSL"),
+    ] {
+        let (code, message) = alter(&mut client, (BROKER, resource), &[(key, SET, value)]).await;
+        assert_eq!(code, ErrorCode::InvalidConfig.code(), "{key}");
+        assert!(message.starts_with(&format!("{key} asks for")), "{message}");
+    }
+}

@@ -13,12 +13,15 @@ use model::TopicId;
 use uuid::Uuid;
 
 use super::{Failure, Lookup, submit};
+use crate::config::effective::broker_value;
 use crate::kafka::dispatch::{Answer, Call, Serve};
 use crate::kafka::quotas::Mutations;
 use crate::kafka::{Front, directory};
 
 /// First version whose clients know what to do when a quota is used up (KIP-599).
 const STRICT_FROM: i16 = 5;
+/// First version whose clients know `TOPIC_DELETION_DISABLED`.
+const DISABLED_FROM: i16 = 3;
 /// Topics of one request that are being deleted at a time.
 const AT_ONCE_MAX: usize = 64;
 
@@ -32,6 +35,15 @@ impl Serve for Request {
         });
         let (front, timeout_ms, version) = (&call.front, self.timeout_ms, call.version);
         let wanted: Vec<_> = self.topics.into_iter().chain(by_name).collect();
+        if broker_value(
+            &front.config,
+            &front.metadata.image(),
+            "delete.topic.enable",
+        )
+        .is_some_and(|enabled: String| enabled.eq_ignore_ascii_case("false"))
+        {
+            return disabled(wanted, version).into();
+        }
         let quota = &call.mutations(STRICT_FROM);
         let lookup = &Lookup::new(front);
         let named: Vec<_> = wanted
@@ -56,6 +68,22 @@ impl Serve for Request {
             ..Response::default()
         }
         .into()
+    }
+}
+
+/// The reply under `delete.topic.enable=false`.
+fn disabled(wanted: Vec<DeleteTopicState>, version: i16) -> Response {
+    let code = match version {
+        DISABLED_FROM.. => ErrorCode::TopicDeletionDisabled,
+        _ => ErrorCode::InvalidRequest,
+    };
+    let refuse = |topic: DeleteTopicState| {
+        let failure = Failure::new(code, "Topic deletion is disabled.");
+        told(topic.name, topic.topic_id, Err(failure))
+    };
+    Response {
+        responses: wanted.into_iter().map(refuse).collect(),
+        ..Response::default()
     }
 }
 

@@ -327,3 +327,23 @@ fn creation_under_way_is_not_begun_again_and_their_number_is_bounded() {
     creations.end("t");
     assert!(creations.begin("t"));
 }
+
+#[tokio::test]
+async fn no_topic_is_deleted_while_deletion_is_disabled() {
+    let (server, mut client) = connect("delete.topic.enable=false").await;
+    assert_eq!(create(&mut client, vec![topic("kept", 1, &[])]).await, [0]);
+    let request = delete_topics::Request {
+        topic_names: vec![Str::from_static("kept")],
+        timeout_ms: 30_000,
+        ..delete_topics::Request::default()
+    };
+    for (version, code) in [
+        (2, ErrorCode::InvalidRequest),
+        (5, ErrorCode::TopicDeletionDisabled),
+    ] {
+        let response = client.call(version, &request).await;
+        assert_eq!(response.responses[0].error_code, code.code());
+    }
+    let image = server.front.metadata.image();
+    assert!(image.topic_names.contains_key("kept"));
+}
