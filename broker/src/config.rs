@@ -8,14 +8,23 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use api::config::{Refused, Scope, Unknown, catalogue};
+use api::config::{Scope, Unknown, catalogue};
 use machine::metadata::image::{Endpoint, Listener};
 use model::BrokerId;
 
+pub(crate) mod available;
 pub mod effective;
+mod file;
+mod invalid;
 mod properties;
+mod sizing;
 #[cfg(test)]
 mod tests;
+
+pub use invalid::{Invalid, Problem};
+
+/// Several times the size of the catalogue. Each unknown key costs a search for a similar one.
+const KEYS_MAX: usize = 2_000;
 
 /// A broker's static configuration. Immutable after start; dynamic values live in the metadata image.
 #[derive(Clone, Debug)]
@@ -39,7 +48,7 @@ pub struct Config {
     pub peer: crate::peer::Config,
     pub raft: crate::raft::Config,
     pub queue: crate::queue::Config,
-    /// Every key as it was given, the above included.
+    /// Every key as it was given, the above included, and the defaults that were scaled down to fit this broker.
     pub settings: BTreeMap<String, String>,
     /// Keys among them that nothing reads.
     pub unknown: Vec<Unknown>,
@@ -53,81 +62,101 @@ pub struct Voter {
     pub port: u16,
 }
 
-/// A configuration that cannot be run, in one sentence that says what to do.
-#[derive(Debug, thiserror::Error)]
-pub enum Invalid {
-    #[error(
-        "cannot read the configuration file {path}: {source}; give a readable file with --config"
-    )]
-    Unreadable {
-        path: PathBuf,
-        source: std::io::Error,
-    },
-    #[error(
-        "line {line} of the configuration is not key=value: '{text}'; write one property a line"
-    )]
-    Line { line: usize, text: String },
-    #[error("the configuration lacks {key}; add a line {key}={example}")]
-    Missing {
-        key: &'static str,
-        example: &'static str,
-    },
-    /// A value that its key cannot have, in Kafka's words, or a key of our own that there is not.
-    #[error("{0}; correct it in the configuration")]
-    Refused(#[from] Refused),
-    #[error("{key}={value} is not valid: {reason}")]
-    Value {
-        key: String,
-        value: String,
-        reason: String,
-    },
-}
-
 impl Config {
-    /// Reads the file, lays `overrides` (`key=value` each) over it, and checks the result.
+    /// Reads the file, lays `overrides` (`key=value` each) over it, checks the result, and scales the defaults to the
+    /// memory limit and the volume of this process.
     pub fn load(path: &Path, overrides: &[String]) -> Result<Self, Invalid> {
-        let text = std::fs::read_to_string(path).map_err(|source| Invalid::Unreadable {
-            path: path.to_owned(),
-            source,
-        })?;
-        Self::parse(&text, overrides)
+        let config = Self::parse(&file::read(path)?, overrides)?;
+        let resources = sizing::Resources::measure(&config.log_dir);
+        config.fitted(&resources)
     }
 
-    /// As [`Config::load`], from text.
+    /// As [`Config::load`], from text and with unscaled defaults.
+    ///
+    /// A text that is a valid configuration as plain `key=value` lines is read that way, with its backslashes kept:
+    /// the operator and local mode write values unescaped, and so did every file of version 0.1.0. Any other text is
+    /// read as Java reads properties.
     pub fn parse(text: &str, overrides: &[String]) -> Result<Self, Invalid> {
-        let mut settings = properties::parse(text)?;
-        for line in overrides {
-            settings.append(&mut properties::parse(line)?);
+        let complete = |(mut settings, mut problems): file::Parsed| {
+            for line in overrides {
+                let (mut overridden, unreadable) = file::parse_plain(line);
+                settings.append(&mut overridden);
+                problems.extend(unreadable);
+            }
+            Self::from_settings(settings, problems)
+        };
+        let java = complete(file::parse_java(text));
+        // The plain reading would take `sasl.jaas.config: Module user=x` for an unknown key.
+        if java.as_ref().is_err_and(Invalid::asks_for_protection) {
+            return java;
         }
-        Self::from_settings(settings)
+        complete(file::parse_plain(text)).or(java)
     }
 
-    fn from_settings(settings: BTreeMap<String, String>) -> Result<Self, Invalid> {
-        let unknown = unknown(&settings)?;
-        let given = properties::Settings(&settings);
-        let node_id = given.number("node.id", "0", 0..=i32::MAX)?;
-        let listeners = given.endpoints(
-            "listeners",
-            "KAFKA://0.0.0.0:9092,AMQP://0.0.0.0:5672,ADMIN://0.0.0.0:9644,PEER://0.0.0.0:7644",
-        )?;
-        let advertised = match given.optional("advertised.listeners") {
-            Some(_) => given.endpoints("advertised.listeners", "KAFKA://broker-0:9092")?,
-            None => listeners.clone(),
-        };
-        let voters = given.voters("controller.quorum.voters", "0@broker-0:7644")?;
+    /// Logs one warning for each key that does not do what its author may expect.
+    pub fn log_warnings(&self) {
+        self.unknown.iter().for_each(warn_of_ignored);
+        for (key, value) in &self.settings {
+            if value.contains('\\') && !self.unknown.iter().any(|unknown| unknown.key == *key) {
+                tracing::warn!(
+                    key,
+                    "configuration value has a backslash, which is kept as text"
+                );
+            }
+        }
+    }
+
+    fn fitted(self, resources: &sizing::Resources) -> Result<Self, Invalid> {
+        let mut settings = self.settings.clone();
+        for (key, value) in sizing::scaled_defaults(&self, resources)? {
+            settings
+                .entry(key.to_owned())
+                .or_insert_with(|| value.to_string());
+        }
+        let config = Self::from_settings(settings, Vec::new())?;
+        sizing::warn_of_overcommit(&config, resources);
+        Ok(config)
+    }
+
+    /// `problems` are those found so far; the error has them and all others.
+    fn from_settings(
+        mut settings: BTreeMap<String, String>,
+        mut problems: Vec<Problem>,
+    ) -> Result<Self, Invalid> {
+        if settings.len() > KEYS_MAX {
+            return Err(Problem::TooManyKeys(settings.len()).into());
+        }
+        properties::resolve_aliases(&mut settings);
+        match Self::build(&settings, &mut problems) {
+            Ok(config) if problems.is_empty() => return Ok(config),
+            Ok(_) => {}
+            Err(problem) => problems.push(problem),
+        }
+        Err(Invalid::of(problems))
+    }
+
+    /// Goes on with a placeholder after a problem, so the result is usable only if `problems` stays empty.
+    fn build(
+        settings: &BTreeMap<String, String>,
+        problems: &mut Vec<Problem>,
+    ) -> Result<Self, Problem> {
+        let unknown = check_keys(settings, problems);
+        let given = properties::Settings(settings);
+        let node_id = noting(problems, given.node_id()).unwrap_or(BrokerId(0));
+        let listeners = noting(problems, given.listeners()).unwrap_or_default();
+        let advertised = noting(problems, given.advertised()).unwrap_or_default();
+        let advertised = complete(&listeners, advertised);
+        let voters = given.voters(&sole_voter(node_id, &advertised));
         let queue = crate::queue::Config::default();
         let config = Self {
-            node_id: BrokerId(node_id),
-            cluster_id: given.text("cluster.id", "my-cluster")?,
+            node_id,
+            cluster_id: noting(problems, given.cluster_id()).unwrap_or_default(),
             rack: given.optional("broker.rack").map(str::to_owned),
-            advertised: complete(&listeners, advertised),
+            advertised,
             listeners,
-            log_dir: given.text("log.dirs", "/var/lib/millrace")?.into(),
-            voters,
-            brokers: match given.optional("millrace.cluster.brokers") {
-                Some(_) => given.voters("millrace.cluster.brokers", "0@broker-0:7644")?,
-                None => Vec::new(),
-            },
+            log_dir: noting(problems, given.log_dir()).unwrap_or_default(),
+            voters: noting(problems, voters).unwrap_or_default(),
+            brokers: noting(problems, given.brokers()).unwrap_or_default(),
             peer: crate::peer::Config {
                 heartbeat: given.millis("millrace.peer.heartbeat.ms", 50)?,
                 suspect_after: given.millis("millrace.peer.suspect.ms", 600)?,
@@ -165,64 +194,41 @@ impl Config {
             settings: settings.clone(),
             unknown,
         };
-        config.check()?;
+        config.check(problems);
         Ok(config)
     }
 
-    fn check(&self) -> Result<(), Invalid> {
-        let refuse = |key: &str, value: String, reason: &str| {
-            Err(Invalid::Value {
+    /// Checks the keys that depend on each other.
+    fn check(&self, problems: &mut Vec<Problem>) {
+        let mut refuse = |key: &str, value: String, reason: &str| {
+            problems.push(Problem::Value {
                 key: key.to_owned(),
                 value,
                 reason: reason.to_owned(),
-            })
+            });
         };
-        if self.listener(Listener::Peer).is_none() {
-            return refuse(
-                "listeners",
-                self.setting("listeners").unwrap_or_default().to_owned(),
-                "it has no PEER listener; add PEER://host:7644",
-            );
-        }
-        if self.voters.len().is_multiple_of(2) {
-            return refuse(
-                "controller.quorum.voters",
-                self.setting("controller.quorum.voters")
-                    .unwrap_or_default()
-                    .to_owned(),
-                "an even number of voters survives no more failures than one fewer; name 1, 3 or 5",
-            );
-        }
-        if self.log_dir.as_os_str().to_string_lossy().contains(',') {
-            return refuse(
-                "log.dirs",
-                self.log_dir.display().to_string(),
-                "one directory is supported; name one",
-            );
-        }
         let command_bytes_max = self.raft.command_bytes_max(self.peer.frame_bytes_max);
         if self.raft.entry_bytes_max > command_bytes_max {
-            return refuse(
+            refuse(
                 "millrace.raft.entry.bytes",
                 self.raft.entry_bytes_max.to_string(),
                 "it must be at most half of millrace.wal.file.bytes and of millrace.peer.frame.bytes",
             );
         }
         if self.raft.waiting_commands_max > tokio::sync::Semaphore::MAX_PERMITS {
-            return refuse(
+            refuse(
                 "millrace.raft.waiting.commands",
                 self.raft.waiting_commands_max.to_string(),
                 "it is too large",
             );
         }
         if self.peer.suspect_after <= self.peer.heartbeat * 2 {
-            return refuse(
+            refuse(
                 "millrace.peer.suspect.ms",
                 self.peer.suspect_after.as_millis().to_string(),
                 "it must be more than twice millrace.peer.heartbeat.ms",
             );
         }
-        Ok(())
     }
 
     /// Where this broker listens for `listener`.
@@ -256,14 +262,40 @@ impl Config {
     }
 }
 
-/// Keys that nothing reads, when all else is as it should be.
-fn unknown(settings: &BTreeMap<String, String>) -> Result<Vec<Unknown>, Refused> {
-    let catalogue = catalogue(Scope::Broker);
-    let mut unknown = Vec::new();
-    for (key, value) in settings {
-        unknown.extend(catalogue.check_given(key, value)?);
+/// Logs the warning for a key without effect.
+pub(crate) fn warn_of_ignored(unknown: &Unknown) {
+    let key = invalid::excerpt(&unknown.key);
+    if catalogue(Scope::Broker).get(&unknown.key).is_some() {
+        tracing::warn!(key, "Kafka configuration key has no effect here");
+    } else {
+        let meant = unknown.nearest.unwrap_or("no key of that kind");
+        tracing::warn!(key, meant, "unknown configuration key is ignored");
     }
-    Ok(unknown)
+}
+
+/// Checks every key against the catalogue and returns those without effect.
+fn check_keys(settings: &BTreeMap<String, String>, problems: &mut Vec<Problem>) -> Vec<Unknown> {
+    let catalogue = catalogue(Scope::Broker);
+    let checked = settings
+        .iter()
+        .map(|(key, value)| catalogue.check_given(key, value).map_err(Problem::from));
+    checked
+        .filter_map(|checked| noting(problems, checked).flatten())
+        .collect()
+}
+
+fn noting<T>(problems: &mut Vec<Problem>, read: Result<T, Problem>) -> Option<T> {
+    read.map_err(|problem| problems.push(problem)).ok()
+}
+
+/// `controller.quorum.voters` of a cluster of this broker alone, as an example.
+fn sole_voter(id: BrokerId, advertised: &[Endpoint]) -> String {
+    let peer = advertised.iter().find(|e| e.listener == Listener::Peer);
+    let host = peer
+        .map(|e| e.host.as_str())
+        .filter(|host| !host.is_empty());
+    let port = peer.map_or(api::port::PEER, |e| e.port);
+    format!("{id}@{}:{port}", host.unwrap_or("localhost"))
 }
 
 /// A listener that is bound but not advertised is advertised as bound.

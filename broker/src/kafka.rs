@@ -65,6 +65,7 @@ pub struct Front {
     fetch_sessions: fetch::Sessions,
     creations: topics::Creations,
     quotas: quotas::Quotas,
+    ignored_keys: configs::IgnoredKeys,
     /// For requests, from their first byte until they are answered.
     requests: Arc<Room>,
     /// For replies, until their clients have taken them.
@@ -91,6 +92,7 @@ impl Front {
             members: Room::new(limits.group_bytes_max),
             connections: Connections::new(limits.connections.clone()),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
+            ignored_keys: configs::IgnoredKeys::default(),
             creations: topics::Creations::default(),
             quotas: quotas::Quotas::new(&config),
             producer_ids: cluster_metadata::ProducerIds::default(),
@@ -105,6 +107,7 @@ impl Front {
 
     /// Takes over what may change of the limits while the broker runs.
     pub fn reconfigure(&self, config: &Config) {
+        self.ignored_keys.warn_of_new(&self.config, config);
         let limits = Limits::from_config(config);
         if **self.limits.load() == limits {
             return;

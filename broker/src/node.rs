@@ -67,14 +67,7 @@ pub struct Node {
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
-    for unknown in &config.unknown {
-        let meant = unknown.nearest.unwrap_or("no key of that kind");
-        tracing::warn!(
-            key = unknown.key,
-            meant,
-            "unknown configuration key is ignored"
-        );
-    }
+    config.log_warnings();
     let sockets = Sockets::bind(&config).await?;
     let mut node = tokio::select! {
         node = Node::start(config, sockets) => node?,

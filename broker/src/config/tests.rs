@@ -1,8 +1,11 @@
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use machine::metadata::image::Listener;
 
 use super::Config;
+
+mod files;
 
 const SMALL: &str = "node.id=1\ncluster.id=c\nlisteners=KAFKA://:9092,PEER://[::1]:7644\nlog.dirs=/tmp/x\ncontroller.quorum.voters=1@a:7644\n";
 
@@ -136,28 +139,40 @@ fn another_unknown_key_is_told_and_does_no_harm() {
 }
 
 #[test]
-fn every_own_key_in_the_code_is_in_the_catalogue() {
-    fn visit(dir: &Path, found: &mut Vec<String>) {
+fn a_key_of_kafka_without_effect_is_told_too() {
+    let given = "num.io.threads=8\nlog.preallocate=true\nlog.retention.hours=1\nnum.partitions=3\n";
+    let config = Config::parse(SMALL, &[given.to_owned()]).expect("valid");
+    let ignored: Vec<_> = config.unknown.iter().map(|u| &*u.key).collect();
+    assert_eq!(ignored, ["log.preallocate", "num.io.threads"]);
+}
+
+/// Every quoted text in the production code of this package that looks like a configuration key.
+fn keys_in_the_code() -> BTreeSet<String> {
+    fn visit(dir: &Path, found: &mut BTreeSet<String>) {
         for item in std::fs::read_dir(dir).expect("readable") {
             let path = item.expect("readable").path();
-            if path.is_dir() {
+            if path.is_dir() && !path.ends_with("tests") {
                 visit(&path, found);
             } else if path.extension().is_some_and(|e| e == "rs") && !path.ends_with("tests.rs") {
                 let code = std::fs::read_to_string(&path).expect("text");
-                let quoted = code.split('"').filter(|part| {
-                    part.strip_prefix("millrace.")
-                        .is_some_and(|name| !name.is_empty())
-                });
                 let is_name = |c: char| c.is_ascii_lowercase() || c == '.';
-                found.extend(quoted.filter(|q| q.chars().all(is_name)).map(str::to_owned));
+                let quoted = code.split('"').filter(|q| q.chars().all(is_name));
+                found.extend(quoted.map(str::to_owned));
             }
         }
     }
-    let mut found = Vec::new();
+    let mut found = BTreeSet::new();
     visit(
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("src"),
         &mut found,
     );
+    found
+}
+
+#[test]
+fn every_own_key_in_the_code_is_in_the_catalogue() {
+    let mut found = keys_in_the_code();
+    found.retain(|key| key.starts_with("millrace.") && key != "millrace.");
     assert!(found.len() > 30, "the keys were not found in the code");
     let catalogues =
         [api::config::Scope::Broker, api::config::Scope::Topic].map(api::config::catalogue);
@@ -165,4 +180,32 @@ fn every_own_key_in_the_code_is_in_the_catalogue() {
         let known = catalogues.iter().any(|keys| keys.get(&key).is_some());
         assert!(known, "{key} is read but has no row in the catalogue");
     }
+}
+
+#[test]
+fn the_keys_that_get_no_warning_are_those_that_the_code_reads() {
+    // The code names these only to refuse a change of them as Kafka does.
+    let only_validated = [
+        "background.threads",
+        "cordoned.log.dirs",
+        "num.io.threads",
+        "num.network.threads",
+        "num.recovery.threads.per.data.dir",
+        "num.replica.fetchers",
+    ];
+    let found = keys_in_the_code();
+    for key in api::config::BROKER_KEYS_READ {
+        assert!(found.contains(*key), "no code reads {key}");
+    }
+    let catalogue = api::config::catalogue(api::config::Scope::Broker);
+    let warned: Vec<&str> = catalogue
+        .iter()
+        .filter(|key| found.contains(key.name))
+        .filter(|key| {
+            let checked = catalogue.check_given(key.name, key.default.unwrap_or("1"));
+            checked.is_ok_and(|ignored| ignored.is_some())
+        })
+        .map(|key| key.name)
+        .collect();
+    assert_eq!(warned, only_validated, "update BROKER_KEYS_READ");
 }

@@ -9,6 +9,7 @@ mod alter;
 mod broker;
 mod describe;
 mod group;
+mod ignored;
 mod in_sync;
 mod list;
 mod loggers;
@@ -20,6 +21,8 @@ use machine::metadata::image::ConfigResource;
 
 use super::Front;
 use super::topics::Failure;
+
+pub(super) use ignored::IgnoredKeys;
 
 /// `resource_type` on the wire.
 mod resource_type {

@@ -7,12 +7,12 @@
 //! mark the classic caches give way to their logs; at the bound the broker is *short* of memory and
 //! publishers wait (`pressure`). Consumers are never held back by it: they are what makes room.
 
-pub(super) mod available;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::sync::Notify;
+
+pub(super) use crate::config::available;
 
 /// Part of the machine's memory that bodies may take when `millrace.queue.memory.bytes` is not given.
 const PART_OF_MEMORY: (usize, usize) = (2, 5);

@@ -11,7 +11,7 @@ use crate::runtime;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Properties file, one key=value a line
+    /// Properties file: key=value lines, or any file in Java's properties format
     #[arg(long)]
     config: PathBuf,
     /// A key=value that goes over the file's; may be given more than once

@@ -1,4 +1,5 @@
 //! Tests of the whole workspace and of the binary as a user runs it.
 
+mod broker;
 mod edges;
 mod local;
