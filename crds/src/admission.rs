@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::definition::{self, Definition};
 
+mod notation;
 mod structure;
 
 /// One reason to refuse a resource.
@@ -19,10 +20,14 @@ pub struct Violation {
     pub message: String,
 }
 
-/// Judges resources of one kind.
+/// Judges resources of one kind. Making one compiles every rule and pattern, which takes as long as judging hundreds
+/// of resources: keep it for all resources of the kind.
 pub struct Admission {
     definition: Definition,
     schema: Value,
+    patterns: structure::Patterns,
+    rules: cel::CompiledSchema,
+    validator: cel::Validator,
 }
 
 impl Admission {
@@ -30,11 +35,18 @@ impl Admission {
     #[must_use]
     pub fn of(kind: &str) -> Option<Self> {
         let definition = definition::all().into_iter().find(|d| d.kind == kind)?;
-        let schema = definition
+        let mut schema = definition
             .crd
             .pointer("/spec/versions/0/schema/openAPIV3Schema")?
             .clone();
-        Some(Self { definition, schema })
+        drop_dyn(&mut schema);
+        Some(Self {
+            definition,
+            patterns: structure::Patterns::of(&schema),
+            rules: cel::compile_schema(&schema),
+            validator: cel::Validator::new(),
+            schema,
+        })
     }
 
     #[must_use]
@@ -50,12 +62,11 @@ impl Admission {
     pub fn admit(&self, mut object: Value, old: Option<&Value>) -> Result<Value, Vec<Violation>> {
         drop_nulls(&mut object);
         let object = cel::apply_defaults(&self.schema, &object);
-        let mut violations = Vec::new();
-        structure::check(&self.schema, &object, &mut violations);
+        let violations = structure::check(&self.schema, &self.patterns, &object);
         if !violations.is_empty() {
             return Err(violations);
         }
-        match cel::Validator::new().validate(&self.schema, &object, old) {
+        match self.validator.validate_compiled(&self.rules, &object, old) {
             Ok(()) => Ok(object),
             Err(errors) => Err(errors
                 .into_vec()
@@ -66,6 +77,20 @@ impl Admission {
                 })
                 .collect()),
         }
+    }
+}
+
+/// `dyn` only turns off type checking. The CEL library here checks no types and lacks the function.
+fn drop_dyn(schema: &mut Value) {
+    match schema {
+        Value::Object(map) => {
+            if let Some(Value::String(rule)) = map.get_mut("rule") {
+                *rule = rule.replace("dyn(", "(");
+            }
+            map.values_mut().for_each(drop_dyn);
+        }
+        Value::Array(list) => list.iter_mut().for_each(drop_dyn),
+        _ => {}
     }
 }
 

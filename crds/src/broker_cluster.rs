@@ -8,8 +8,8 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::Argument;
-use crate::quantity::Bytes;
+use crate::argument::{Argument, lacks, one_line};
+use crate::quantity::{Amount, Bytes};
 
 /// Ports that every broker uses for the admin API and for its peers.
 pub const ADMIN_PORT: i32 = 9644;
@@ -85,6 +85,10 @@ pub const PEER_PORT: i32 = 7644;
     )
 )]
 #[x_kube(
+    validation = Rule::new(lacks("config", &["node.id", "broker.id", "cluster.id", "broker.rack", "listeners", "advertised.listeners", "log.dirs", "log.dir", "controller.quorum.voters", "millrace.amqp.users.file"]))
+        .message("node.id, cluster.id, broker.rack, listeners, advertised.listeners, log.dirs, controller.quorum.voters and millrace.amqp.users.file are set by the operator").field_path(".config"),
+    validation = Rule::new(lacks("config", &["default.replication.factor", "min.insync.replicas", "num.partitions"]))
+        .message("state default.replication.factor, min.insync.replicas and num.partitions as spec.defaults").field_path(".config"),
     validation = Rule::new("!has(self.defaults) || !has(self.defaults.replicationFactor) || self.defaults.replicationFactor <= self.replicas")
         .message("defaults.replicationFactor cannot be above replicas").field_path(".defaults"),
     validation = Rule::new("!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync <= self.replicas")
@@ -119,17 +123,7 @@ pub struct BrokerClusterSpec {
     pub rack: Rack,
     /// Broker configs by their Kafka names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = 128))]
-    #[x_kube(
-        validation = Rule::new("!self.exists(k, k in ['node.id', 'broker.id', 'cluster.id', 'broker.rack', 'listeners', 'advertised.listeners', 'log.dirs', 'log.dir', 'controller.quorum.voters', 'millrace.amqp.users.file'])")
-            .message("node.id, cluster.id, broker.rack, listeners, advertised.listeners, log.dirs, controller.quorum.voters and millrace.amqp.users.file are set by the operator"),
-        validation = Rule::new("!self.exists(k, k in ['default.replication.factor', 'min.insync.replicas', 'num.partitions'])")
-            .message("state default.replication.factor, min.insync.replicas and num.partitions as spec.defaults"),
-        validation = Rule::new("self.all(k, !k.contains('\\n') && !k.contains('='))")
-            .message("a config's name has no line break and no '='"),
-        validation = Rule::new("self.all(k, !string(self[k]).contains('\\n'))")
-            .message("a config's value is one line")
-    )]
+    #[schemars(extend("maxProperties" = 128, "additionalProperties" = one_line()))]
     pub config: BTreeMap<String, Argument>,
     /// What topics get that do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -269,10 +263,10 @@ pub struct Defaults {
 pub struct Resources {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
-    pub requests: BTreeMap<String, Argument>,
+    pub requests: BTreeMap<String, Amount>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
-    pub limits: BTreeMap<String, Argument>,
+    pub limits: BTreeMap<String, Amount>,
 }
 
 /// How a change that needs a restart reaches the brokers.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::DeletionPolicy;
-use crate::duration::Duration;
+use crate::duration::{Duration, at_least};
 
 /// Condition that compares the lag with `spec.slo`.
 pub const LAG_WITHIN_SLO: &str = "LagWithinSLO";
@@ -107,7 +107,8 @@ fn retain() -> DeletionPolicy {
 pub struct Slo {
     /// Greatest age of the oldest record not committed yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1s')").message("slo.maxLagTime must be at least 1s"))]
+    #[x_kube(validation = Rule::new(at_least("1s"))
+        .message("slo.maxLagTime must be at least 1s and below 292 years, like 90s, 168h or 1h30m"))]
     pub max_lag_time: Option<Duration>,
     /// Greatest number of records not committed yet, over all declared topics.
     #[serde(default, skip_serializing_if = "Option::is_none")]

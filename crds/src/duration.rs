@@ -9,6 +9,19 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 const PATTERN: &str = r"([0-9]+(\.[0-9]+)?(ms|s|m|h))+";
 
+pub(crate) fn pattern() -> String {
+    format!("^{PATTERN}$")
+}
+
+pub(crate) fn limit_pattern() -> String {
+    format!("^(Unlimited|{PATTERN})$")
+}
+
+/// CEL for a duration of at least `min`. The upper bound is that of CEL's own durations, about 292 years.
+pub(crate) fn at_least(min: &str) -> String {
+    format!("duration(self) >= duration('{min}') && duration(self) <= duration('2562047h')")
+}
+
 /// A length of time in Go's notation with the units ms, s, m and h: `90s`, `168h`, `1h30m`.
 /// Whole milliseconds, never negative, at most `i64::MAX`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -84,13 +97,16 @@ impl FromStr for Duration {
 pub(crate) fn scaled(number: &str, unit: i64) -> Option<i64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     let digits = |s: &str| !s.is_empty() && s.bytes().all(|b| b.is_ascii_digit());
-    if !digits(whole) || !digits(fraction) || fraction.len() > 9 {
+    if !digits(whole) || !digits(fraction) {
         return None;
     }
-    let parts_per_one = 10_i64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
-    let whole: i64 = whole.parse::<i64>().ok()?.checked_mul(unit)?;
-    let fraction: i128 = i128::from(fraction.parse::<i64>().ok()?) * i128::from(unit);
-    whole.checked_add(i64::try_from(fraction / i128::from(parts_per_one)).ok()?)
+    // From the last digit to the first, which is exact for a fraction of any length.
+    let fraction = fraction.bytes().rev().try_fold(0_i64, |carry, digit| {
+        let part = i64::from(digit - b'0').checked_mul(unit)?;
+        Some(part.checked_add(carry)? / 10)
+    })?;
+    let whole = whole.parse::<i64>().ok()?.checked_mul(unit)?;
+    whole.checked_add(fraction)
 }
 
 impl fmt::Display for Duration {
@@ -133,7 +149,7 @@ impl JsonSchema for Duration {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({ "type": "string", "pattern": format!("^{PATTERN}$"), "maxLength": 32 })
+        json_schema!({ "type": "string", "pattern": pattern(), "maxLength": 32 })
     }
 }
 
@@ -174,7 +190,7 @@ impl JsonSchema for Limit {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "type": "string", "pattern": format!("^(Unlimited|{PATTERN})$"), "maxLength": 32,
+            "type": "string", "pattern": limit_pattern(), "maxLength": 32,
         })
     }
 }
@@ -192,6 +208,8 @@ mod tests {
             ("1.5s", 1_500, "1500ms"),
             ("0s", 0, "0ms"),
             ("0.0005s", 0, "0ms"),
+            ("0.3333333333h", 1_199_999, "1199999ms"),
+            ("0.50000000000000000000000000001h", 1_800_000, "30m"),
         ] {
             let d: Duration = text.parse().unwrap();
             assert_eq!((d.as_millis(), d.to_string().as_str()), (millis, printed));

@@ -9,6 +9,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::duration::scaled;
 
+/// Each suffix has as many digits as keep the amount within 63 bits.
+pub(crate) const PATTERN: &str = concat!(
+    r"^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?",
+    r"|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?",
+    r"|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?",
+    r"|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?",
+    r"|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$",
+);
+
 /// An amount of bytes: a whole number, or one with a suffix (`500M`, `10Gi`). Kept as written, so
 /// that what goes on to other objects is what the user wrote.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -106,9 +115,40 @@ impl JsonSchema for Bytes {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "x-kubernetes-int-or-string": true,
-            "pattern": r"^[0-9]{1,15}(\.[0-9]{1,9})?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$",
+            "pattern": PATTERN,
             "maxLength": 32,
         })
+    }
+}
+
+/// An amount of a compute resource, which Kubernetes parses: `2`, `500m`, `1Gi`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Amount {
+    Number(i64),
+    Text(String),
+}
+
+impl fmt::Display for Amount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(n) => write!(f, "{n}"),
+            Self::Text(t) => f.write_str(t),
+        }
+    }
+}
+
+impl JsonSchema for Amount {
+    fn schema_name() -> Cow<'static, str> {
+        "Amount".into()
+    }
+
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "x-kubernetes-int-or-string": true, "maxLength": 1024 })
     }
 }
 
@@ -125,6 +165,19 @@ mod tests {
             ("1.5Ki", 1536),
         ] {
             assert_eq!(text.parse::<Bytes>().unwrap().get(), bytes);
+        }
+    }
+
+    #[test]
+    fn every_amount_that_the_pattern_admits_parses() {
+        let pattern = regex::Regex::new(PATTERN).unwrap();
+        for unit in ["", "k", "M", "G", "T", "P", "Ki", "Mi", "Gi", "Ti", "Pi"] {
+            assert!(pattern.is_match(&format!("7999.5{unit}")), "{unit}");
+            for (first, nines) in (0..=9).flat_map(|first| (0..20).map(move |n| (first, n))) {
+                let text = format!("{first}{}.999999999{unit}", "9".repeat(nines));
+                let parses = text.parse::<Bytes>().is_ok();
+                assert!(parses || !pattern.is_match(&text), "{text}");
+            }
         }
     }
 

@@ -7,10 +7,10 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::Argument;
+use crate::argument::{Argument, lacks, unchanged};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::{DeletionPolicy, Origin};
-use crate::duration::Duration;
+use crate::duration::{Duration, at_least};
 
 /// An AMQP queue.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -80,8 +80,10 @@ use crate::duration::Duration;
         .message("maxLength is fixed when the queue is declared").field_path(".maxLength"),
     validation = Rule::new("has(self.messageTtl) == has(oldSelf.messageTtl) && (!has(self.messageTtl) || duration(self.messageTtl) == duration(oldSelf.messageTtl))")
         .message("messageTtl is fixed when the queue is declared").field_path(".messageTtl"),
-    validation = Rule::new("has(self.arguments) == has(oldSelf.arguments) && (!has(self.arguments) || self.arguments == oldSelf.arguments)")
-        .message("arguments are fixed when the queue is declared").field_path(".arguments")
+    validation = Rule::new(unchanged("arguments"))
+        .message("arguments are fixed when the queue is declared").field_path(".arguments"),
+    validation = Rule::new(lacks("arguments", &["x-queue-type", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-delivery-limit", "x-max-length", "x-message-ttl"]))
+        .message("type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their own").field_path(".arguments")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct QueueSpec {
@@ -120,14 +122,12 @@ pub struct QueueSpec {
     pub max_length: Option<i64>,
     /// Age at which a message expires. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("duration(self) >= duration('1ms')").message("messageTtl must be at least 1ms"))]
+    #[x_kube(validation = Rule::new(at_least("1ms"))
+        .message("messageTtl must be at least 1ms and below 292 years, like 90s, 168h or 1h30m"))]
     pub message_ttl: Option<Duration>,
-    /// Other queue arguments by their AMQP names. Immutable.
+    /// Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Immutable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
-    #[x_kube(validation = Rule::new(
-        "!self.exists(k, k in ['x-queue-type', 'x-dead-letter-exchange', 'x-dead-letter-routing-key', 'x-delivery-limit', 'x-max-length', 'x-message-ttl'])")
-        .message("type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their own"))]
     pub arguments: BTreeMap<String, Argument>,
     /// What happens to the queue and its messages when this resource is deleted. Absent: Delete if
     /// this resource created the queue, Retain if it was there before.

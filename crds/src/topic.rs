@@ -7,10 +7,10 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::Argument;
+use crate::argument::{Argument, lacks};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::{DeletionPolicy, Origin};
-use crate::duration::{Duration, Limit};
+use crate::duration::{Duration, Limit, at_least};
 use crate::quantity::Bytes;
 
 /// A topic: a partitioned, replicated log.
@@ -77,7 +77,13 @@ use crate::quantity::Bytes;
     validation = Rule::new("!has(oldSelf.partitions) || has(self.partitions)")
         .message("partitions cannot be taken back once stated").field_path(".partitions"),
     validation = Rule::new("!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync <= self.replicationFactor")
-        .message("minInSync cannot be above replicationFactor: no write with acks=all could ever succeed").field_path(".minInSync")
+        .message("minInSync cannot be above replicationFactor: no write with acks=all could ever succeed").field_path(".minInSync"),
+    validation = Rule::new(lacks("config", &["min.insync.replicas"]))
+        .message("state min.insync.replicas as spec.minInSync").field_path(".config"),
+    validation = Rule::new(lacks("config", &["retention.ms"]))
+        .message("state retention.ms as spec.retention.time").field_path(".config"),
+    validation = Rule::new(lacks("config", &["retention.bytes"]))
+        .message("state retention.bytes as spec.retention.bytes").field_path(".config")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct TopicSpec {
@@ -111,14 +117,9 @@ pub struct TopicSpec {
     /// How long and how much is kept. Absent: the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
-    /// Other topic configs by their Kafka names, e.g. `max.message.bytes`.
+    /// Other topic configs by their Kafka names, e.g. `max.message.bytes`: strings, numbers, booleans or lists.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
-    #[x_kube(
-        validation = Rule::new("!('min.insync.replicas' in self)").message("state min.insync.replicas as spec.minInSync"),
-        validation = Rule::new("!('retention.ms' in self)").message("state retention.ms as spec.retention.time"),
-        validation = Rule::new("!('retention.bytes' in self)").message("state retention.bytes as spec.retention.bytes")
-    )]
     pub config: BTreeMap<String, Argument>,
     /// What happens to the topic and its records when this resource is deleted. Absent: Delete if
     /// this resource created the topic, Retain if the topic was there before.
@@ -133,13 +134,13 @@ pub struct Retention {
     /// Age of the newest record of a segment at which the segment goes (retention.ms), or
     /// Unlimited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("self == 'Unlimited' || duration(self) >= duration('1s')")
-        .message("retention.time must be at least 1s, or Unlimited"))]
+    #[x_kube(validation = Rule::new(format!("self == 'Unlimited' || {}", at_least("1s")))
+        .message("retention.time must be at least 1s and below 292 years, like 90s, 168h or 1h30m, or Unlimited"))]
     pub time: Option<Limit>,
     /// Bytes kept per partition (retention.bytes).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new("quantity(string(self)).isGreaterThan(quantity('0'))")
-        .message("retention.bytes must be above 0"))]
+        .message("retention.bytes must be above 0, like 1048576, 500M or 10Gi; leave it out for the default of the cluster"))]
     pub bytes: Option<Bytes>,
 }
 

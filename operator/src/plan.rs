@@ -22,12 +22,9 @@ pub struct Refusal {
     pub message: String,
 }
 
-/// JSON for the brokers: a number stays a number.
+/// JSON for the brokers: each value keeps its type.
 fn json(argument: &crds::argument::Argument) -> serde_json::Value {
-    match argument {
-        crds::argument::Argument::Number(n) => (*n).into(),
-        crds::argument::Argument::Text(t) => t.as_str().into(),
-    }
+    serde_json::json!(argument)
 }
 
 /// A property that is fixed once declared, where it is another than asked for.

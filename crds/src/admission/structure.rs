@@ -1,16 +1,55 @@
 //! The part of OpenAPI v3 that the definitions use, checked as the API server checks it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
 use serde_json::{Map, Value};
 
-use super::Violation;
+use super::{Violation, notation};
+use crate::argument::NESTING_MAX;
 
 /// Fields that every object has and that are not the schema's business.
 const ENVELOPE: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
-pub(super) fn check(schema: &Value, object: &Value, out: &mut Vec<Violation>) {
+/// The patterns of a schema, compiled.
+#[derive(Default)]
+pub(super) struct Patterns(BTreeMap<String, Regex>);
+
+impl Patterns {
+    pub(super) fn of(schema: &Value) -> Self {
+        let mut patterns = Self::default();
+        patterns.add(schema);
+        patterns
+    }
+
+    fn add(&mut self, schema: &Value) {
+        if let Some(pattern) = schema.get("pattern").and_then(Value::as_str)
+            && let Ok(regex) = Regex::new(pattern)
+        {
+            self.0.insert(pattern.to_owned(), regex);
+        }
+        for inner in schema.as_object().into_iter().flat_map(Map::values) {
+            self.add(inner);
+        }
+    }
+}
+
+/// The state of one check.
+struct Walk<'a> {
+    patterns: &'a Patterns,
+    violations: Vec<Violation>,
+}
+
+pub(super) fn check(schema: &Value, patterns: &Patterns, object: &Value) -> Vec<Violation> {
+    let mut out = Walk {
+        patterns,
+        violations: Vec::new(),
+    };
+    root(schema, object, &mut out);
+    out.violations
+}
+
+fn root(schema: &Value, object: &Value, out: &mut Walk<'_>) {
     let Some(root) = object.as_object() else {
         refuse(out, "", "must be an object");
         return;
@@ -28,15 +67,15 @@ pub(super) fn check(schema: &Value, object: &Value, out: &mut Vec<Violation>) {
     }
 }
 
-fn node(schema: &Value, value: &Value, path: &str, out: &mut Vec<Violation>) {
+fn node(schema: &Value, value: &Value, path: &str, out: &mut Walk<'_>) {
     if schema.get("x-kubernetes-preserve-unknown-fields") == Some(&Value::Bool(true)) {
-        return;
+        return untyped(schema, value, path, out);
     }
     if schema.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true)) {
         match value {
             Value::String(text) => string(schema, text, path, out),
-            Value::Number(n) if n.is_i64() || n.is_u64() => {}
-            _ => refuse(out, path, "must be a string or a whole number"),
+            Value::Number(n) if n.is_i64() => {}
+            _ => mistyped(schema, value, "a string or a whole number", path, out),
         }
         return;
     }
@@ -49,11 +88,42 @@ fn node(schema: &Value, value: &Value, path: &str, out: &mut Vec<Violation>) {
         }
         (Some("number"), Value::Number(_)) => number(schema, value, path, out),
         (Some("boolean"), Value::Bool(_)) | (None, _) => {}
-        (Some(wanted), _) => refuse(out, path, &format!("must be of type {wanted}")),
+        (Some(wanted), _) => mistyped(schema, value, &format!("of type {wanted}"), path, out),
     }
 }
 
-fn object(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Vec<Violation>) {
+/// A value of any type, as [`crate::argument::Argument`] has it.
+fn untyped(schema: &Value, value: &Value, path: &str, out: &mut Walk<'_>) {
+    let may_nest = schema.get("items").is_some();
+    match value {
+        Value::String(text) => string(schema, text, path, out),
+        Value::Object(map) if may_nest => object(schema, map, path, out),
+        Value::Array(list) if may_nest => array(schema, list, path, out),
+        Value::Object(map) if map.is_empty() => {}
+        Value::Array(list) if list.is_empty() => {}
+        Value::Object(_) | Value::Array(_) => {
+            let message = format!("lists and tables nest at most {NESTING_MAX} deep in a value");
+            refuse(out, path, &message);
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
+
+fn mistyped(schema: &Value, value: &Value, wanted: &str, path: &str, out: &mut Walk<'_>) {
+    let fix = match value {
+        Value::Number(_) | Value::Bool(_) if wanted.contains("string") => "; put it in quotes",
+        Value::String(text) if text.parse::<i64>().is_ok() && wanted.ends_with("integer") => {
+            "; remove the quotes"
+        }
+        Value::String(_) if wanted.ends_with("boolean") => "; write true or false, without quotes",
+        _ => "",
+    };
+    let message =
+        notation::advice(schema, value).unwrap_or_else(|| format!("must be {wanted}{fix}"));
+    refuse(out, path, &message);
+}
+
+fn object(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Walk<'_>) {
     required(schema, map, path, out);
     bound(schema, "maxProperties", map.len(), path, "entries", out);
     let properties = schema.get("properties").and_then(Value::as_object);
@@ -67,7 +137,7 @@ fn object(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Vec<Vi
     }
 }
 
-fn array(schema: &Value, list: &[Value], path: &str, out: &mut Vec<Violation>) {
+fn array(schema: &Value, list: &[Value], path: &str, out: &mut Walk<'_>) {
     bound(schema, "maxItems", list.len(), path, "items", out);
     bound(schema, "minItems", list.len(), path, "items", out);
     if let Some(items) = schema.get("items") {
@@ -106,7 +176,7 @@ fn array(schema: &Value, list: &[Value], path: &str, out: &mut Vec<Violation>) {
     }
 }
 
-fn string(schema: &Value, text: &str, path: &str, out: &mut Vec<Violation>) {
+fn string(schema: &Value, text: &str, path: &str, out: &mut Walk<'_>) {
     let length = text.chars().count();
     bound(schema, "maxLength", length, path, "characters", out);
     bound(schema, "minLength", length, path, "characters", out);
@@ -124,13 +194,19 @@ fn string(schema: &Value, text: &str, path: &str, out: &mut Vec<Violation>) {
         );
     }
     if let Some(pattern) = schema.get("pattern").and_then(Value::as_str)
-        && Regex::new(pattern).is_ok_and(|r| !r.is_match(text))
+        && out
+            .patterns
+            .0
+            .get(pattern)
+            .is_some_and(|r| !r.is_match(text))
     {
-        refuse(out, path, &format!("\"{text}\" does not match {pattern}"));
+        let message = notation::advice(schema, &text.into())
+            .unwrap_or_else(|| format!("\"{text}\" does not match {pattern}"));
+        refuse(out, path, &message);
     }
 }
 
-fn number(schema: &Value, value: &Value, path: &str, out: &mut Vec<Violation>) {
+fn number(schema: &Value, value: &Value, path: &str, out: &mut Walk<'_>) {
     let Some(n) = value.as_f64() else { return };
     if let Some(min) = schema.get("minimum").and_then(Value::as_f64)
         && n < min
@@ -151,7 +227,7 @@ fn number(schema: &Value, value: &Value, path: &str, out: &mut Vec<Violation>) {
     }
 }
 
-fn required(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Vec<Violation>) {
+fn required(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Walk<'_>) {
     for name in schema
         .get("required")
         .and_then(Value::as_array)
@@ -165,7 +241,7 @@ fn required(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Vec<
     }
 }
 
-fn bound(schema: &Value, word: &str, n: usize, path: &str, unit: &str, out: &mut Vec<Violation>) {
+fn bound(schema: &Value, word: &str, n: usize, path: &str, unit: &str, out: &mut Walk<'_>) {
     let Some(limit) = schema.get(word).and_then(Value::as_u64) else {
         return;
     };
@@ -194,8 +270,8 @@ fn join(path: &str, name: &str) -> String {
     }
 }
 
-fn refuse(out: &mut Vec<Violation>, path: &str, message: &str) {
-    out.push(Violation {
+fn refuse(out: &mut Walk<'_>, path: &str, message: &str) {
+    out.violations.push(Violation {
         path: path.to_owned(),
         message: message.to_owned(),
     });

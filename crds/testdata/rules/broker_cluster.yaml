@@ -19,8 +19,9 @@ cases:
   - { name: config, create: { config: { log.segment.bytes: 1048576, compression.type: producer } } }
   - { name: config of the operator, create: { config: { node.id: 7 } }, refused: are set by the operator }
   - { name: config of a default, create: { config: { num.partitions: 7 } }, refused: as spec.defaults }
-  - { name: config with a line break, create: { config: { a: "1\nnode.id=7" } }, refused: one line }
-  - { name: config name with a line break, create: { config: { "a\nnode.id": 7 } }, refused: no line break }
+  - { name: config with a line break, create: { config: { a: "1\nnode.id=7" } }, refused: a single line }
+  - { name: config of other types, create: { config: { auto.create.topics.enable: false, log.cleaner.min.cleanable.ratio: 0.1 } } }
+  - { name: storage beyond 63 bits, create: { storage: { size: 10000Pi } }, refused: below 8000Pi }
   - { name: ports, create: { listeners: { kafka: { port: 19092 }, amqp: { port: 15672 } } } }
   - { name: one port twice, create: { listeners: { kafka: { port: 5672 } } }, refused: ports of their own }
   - { name: port of the peers, create: { listeners: { kafka: { port: 7644 } } }, refused: are taken }

@@ -18,3 +18,5 @@ cases:
   - { name: objective below a second, create: { slo: { maxLagTime: 10ms } }, refused: at least 1s }
   - { name: negative records, create: { slo: { maxLagRecords: -1 } }, refused: at least 0 }
   - { name: deleted with the resource, update: { deletionPolicy: Delete } }
+  - { name: objective with a long fraction, create: { slo: { maxLagTime: 0.3333333333h } } }
+  - { name: objective of a thousand years, create: { slo: { maxLagTime: 8760000h } }, refused: below 292 years }

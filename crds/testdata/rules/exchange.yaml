@@ -25,7 +25,7 @@ cases:
     create: { bindings: [{ name: a, destination: { queue: q } }, { name: a, destination: { queue: r } }] }
     refused: uplicate value
   - name: headers at a headers exchange
-    create: { type: Headers, bindings: [{ name: a, destination: { queue: q }, headers: { match: Any, values: { kind: big, size: 3 } } }] }
+    create: { type: Headers, bindings: [{ name: a, destination: { queue: q }, headers: { match: Any, values: { kind: big, size: 3, paid: true, share: 0.5 } } }] }
   - name: headers at a topic exchange
     create: { bindings: [{ name: a, destination: { queue: q }, headers: { values: { kind: big } } }] }
     refused: only at an exchange of type Headers

@@ -39,5 +39,16 @@ cases:
   - { name: the same time to live in other words, create: { messageTtl: 60m }, update: { messageTtl: 1h } }
   - { name: arguments, create: { arguments: { x-max-priority: 5, x-overflow: reject-publish } } }
   - { name: arguments change, create: { arguments: { x-max-priority: 5 } }, update: { arguments: { x-max-priority: 6 } }, refused: arguments are fixed }
+  - { name: arguments of every type, create: { arguments: { a: true, b: 0.5, c: [1, x], d: { e: [f], g: { h: 1 } } } } }
+  - { name: arguments stay, create: { arguments: { a: true, b: 0.5, d: { e: [f] } } }, update: { deletionPolicy: Retain } }
+  - { name: boolean changes, create: { arguments: { a: true } }, update: { arguments: { a: false } }, refused: arguments are fixed }
+  - { name: table changes, create: { arguments: { a: { b: 1 } } }, update: { arguments: { a: { b: 2 } } }, refused: arguments are fixed }
+  - { name: argument is renamed, create: { arguments: { a: 1 } }, update: { arguments: { a: null, b: 1 } }, refused: arguments are fixed }
+  - { name: arguments appear, update: { arguments: { a: 1 } }, refused: arguments are fixed }
+  - { name: arguments go, create: { arguments: { a: 1 } }, update: { arguments: null }, refused: arguments are fixed }
+  - { name: tables nest too deep, create: { arguments: { a: { b: { c: { d: 1 } } } } }, refused: nest at most 2 deep }
+  - { name: lists nest too deep, create: { arguments: { a: [[[1]]] } }, refused: nest at most 2 deep }
+  - { name: time to live in days, create: { messageTtl: 7d }, refused: "like 90s, 168h or 1h30m" }
+  - { name: time to live of a thousand years, create: { messageTtl: 8760000h }, refused: below 292 years }
   - { name: argument of a typed field, create: { arguments: { x-max-length: 5 } }, refused: fields of their own }
   - { name: policy changes, update: { deletionPolicy: Retain } }

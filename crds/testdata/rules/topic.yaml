@@ -34,15 +34,23 @@ cases:
   - { name: retention, create: { retention: { time: 168h, bytes: 1Gi } } }
   - { name: retention in plain bytes, create: { retention: { bytes: 1048576 } } }
   - { name: unlimited retention, create: { retention: { time: Unlimited } } }
-  - { name: retention in days, create: { retention: { time: 7d } }, refused: does not match }
+  - { name: retention in days, create: { retention: { time: 7d } }, refused: "like 90s, 168h or 1h30m, or Unlimited" }
+  - { name: retention with a long fraction, create: { retention: { time: 0.3333333333h } } }
+  - { name: retention of a thousand years, create: { retention: { time: 8760000h } }, refused: below 292 years }
+  - { name: retention beyond 63 bits of milliseconds, create: { retention: { time: 99999999999999999999h } }, refused: below 292 years }
+  - { name: retention of the most bytes, create: { retention: { bytes: 9223372036854775807 } } }
+  - { name: retention beyond 63 bits of bytes, create: { retention: { bytes: 10000Pi } }, refused: below 8000Pi }
+  - { name: retention of negative bytes, create: { retention: { bytes: -1 } }, refused: leave it out }
   - { name: retention below a second, create: { retention: { time: 500ms } }, refused: at least 1s }
   - { name: retention of no bytes, create: { retention: { bytes: 0 } }, refused: above 0 }
-  - { name: retention of an odd unit, create: { retention: { bytes: 1X } }, refused: does not match }
+  - { name: retention of an odd unit, create: { retention: { bytes: 1GB } }, refused: "like 1048576, 500M or 10Gi" }
   - { name: configs, create: { config: { max.message.bytes: 2097152, compression.type: producer } } }
   - { name: config of a typed field, create: { config: { retention.ms: 1000 } }, refused: spec.retention.time }
   - { name: config of a typed size, create: { config: { retention.bytes: 1000 } }, refused: spec.retention.bytes }
   - { name: config of typed replicas, create: { config: { min.insync.replicas: 1 } }, refused: spec.minInSync }
-  - { name: config that is a list, create: { config: { x: [1] } }, refused: a string or a whole number }
+  - { name: configs of other types, create: { config: { min.cleanable.dirty.ratio: 0.1, preallocate: false, cleanup.policy: [compact, delete] } } }
+  - { name: config of a typed field that is no number, create: { config: { retention.ms: false } }, refused: spec.retention.time }
+  - { name: config of a typed field appears, create: { config: { preallocate: false } }, update: { config: { retention.ms: 1 } }, refused: spec.retention.time }
   - { name: retained, create: { deletionPolicy: Retain } }
   - { name: policy changes, create: { deletionPolicy: Retain }, update: { deletionPolicy: Delete } }
   - { name: unknown policy, create: { deletionPolicy: Keep }, refused: unsupported value }

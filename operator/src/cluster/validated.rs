@@ -132,6 +132,11 @@ pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
 /// stops no broker.
 fn check_config(config: &BTreeMap<String, Argument>) -> Result<(), Refusal> {
     for (key, value) in config {
+        crds::argument::check_property(key, value).map_err(|rule| Refusal {
+            field: "config",
+            reason: "InvalidConfig",
+            message: format!("{key:?}: {rule}"),
+        })?;
         catalogue(Scope::Broker)
             .check_given(key, &value.to_string())
             .map_err(|refused| Refusal {

@@ -372,7 +372,7 @@ fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
 }
 
 fn resources(given: &Resources) -> ResourceRequirements {
-    let quantities = |map: &BTreeMap<String, crds::argument::Argument>| {
+    let quantities = |map: &BTreeMap<String, crds::quantity::Amount>| {
         (!map.is_empty()).then(|| {
             map.iter()
                 .map(|(name, amount)| (name.clone(), Quantity(amount.to_string())))

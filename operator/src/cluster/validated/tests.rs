@@ -103,6 +103,7 @@ fn a_config_that_brokers_would_not_start_with_is_refused_before_one_is_restarted
             )
         ))
     );
+    assert!(refused("a\nnode.id", json!(7)).is_some());
     assert!(refused("millrace.peer.suspekt.ms", json!(1)).is_some());
     // May be meant for something that is not here; a broker starts with it.
     assert_eq!(refused("custom.plugin.class", json!("x")), None);
