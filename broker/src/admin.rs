@@ -12,6 +12,7 @@
 mod arguments;
 mod browse;
 mod cluster;
+mod dry_run;
 mod error;
 mod exchange;
 mod group;
@@ -45,6 +46,7 @@ use crate::coordinator::Coordinators;
 use crate::metadata;
 use crate::queue::Queues;
 use crate::telemetry::Telemetry;
+pub use dry_run::DryRun;
 use error::Failure;
 pub use opening::Opening;
 

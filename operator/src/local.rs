@@ -43,8 +43,6 @@ const WAITING_NOTICE: Duration = Duration::from_secs(10);
 /// What `millrace local` was told.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// File or directory of manifests; absent = an empty cluster.
-    pub manifests: Option<PathBuf>,
     /// Absent = as the BrokerCluster says, else as many as the data directory holds, else 3.
     pub brokers: Option<u16>,
     pub data: PathBuf,
@@ -104,12 +102,8 @@ pub enum Error {
 ///
 /// # Errors
 /// See [`Error`]. Whatever was started has been stopped by then.
-pub async fn run(options: Options, out: impl Write) -> Result<(), Error> {
+pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Result<(), Error> {
     let mut report = Report::new(out);
-    let manifests = match &options.manifests {
-        Some(path) => manifest::read(path)?,
-        None => Manifests::default(),
-    };
     if let Some(file) = &options.ready_file {
         check_ready_file(file)?;
     }

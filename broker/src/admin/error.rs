@@ -13,7 +13,7 @@ use crate::metadata;
 
 /// Why a request was not carried out.
 #[derive(Debug)]
-pub(super) struct Failure(ErrorBody);
+pub(super) struct Failure(pub(super) ErrorBody);
 
 impl Failure {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {

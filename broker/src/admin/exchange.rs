@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use machine::metadata::bindings::Bindings;
 use machine::metadata::command::{Command, Reply};
-use machine::metadata::image::{self, Vhost};
+use machine::metadata::image::{self, Image, Vhost};
 use machine::value::Table;
 use serde::Deserialize;
 
@@ -51,16 +51,26 @@ pub(super) async fn put(
     Path((vhost, name)): Path<(String, String)>,
     Body(spec): Body<ExchangeSpec>,
 ) -> Result<Json<Put<Exchange>>, Failure> {
-    let known = find_vhost(&api.image(), &vhost)?
-        .exchanges
-        .contains_key(name.as_str());
+    let command = declaration(&api.image(), &vhost, &name, &spec)?;
+    let outcome = declared(&api.submit(command).await?);
+    let object = get(&api, &vhost, &name)?;
+    Ok(Json(Put { outcome, object }))
+}
+
+pub(super) fn declaration(
+    image: &Image,
+    vhost: &str,
+    name: &str,
+    spec: &ExchangeSpec,
+) -> Result<Command, Failure> {
+    let known = find_vhost(image, vhost)?.exchanges.contains_key(name);
     if name.is_empty() || (name.starts_with(RESERVED) && !known) {
         let message = format!("exchange names that begin with '{RESERVED}' belong to the broker");
         return Err(Failure::invalid("name", message));
     }
-    let command = Command::DeclareExchange {
-        vhost: vhost.clone(),
-        name: name.clone(),
+    Ok(Command::DeclareExchange {
+        vhost: vhost.to_owned(),
+        name: name.to_owned(),
         kind: match spec.kind {
             ExchangeKind::Direct => image::ExchangeKind::Direct,
             ExchangeKind::Fanout => image::ExchangeKind::Fanout,
@@ -77,10 +87,7 @@ pub(super) async fn put(
         auto_delete: spec.auto_delete,
         internal: spec.internal,
         arguments: table(&spec.arguments)?,
-    };
-    let outcome = declared(&api.submit(command).await?);
-    let object = get(&api, &vhost, &name)?;
-    Ok(Json(Put { outcome, object }))
+    })
 }
 
 #[derive(Deserialize)]
@@ -114,20 +121,23 @@ pub(super) async fn bind(
     Body(binding): Body<Binding>,
 ) -> Result<StatusCode, Failure> {
     get(&api, &vhost, &source)?;
-    let arguments = table(&binding.arguments)?;
-    let destination = destination(binding.destination);
-    let command = Command::Bind {
-        vhost: vhost.clone(),
-        source: source.clone(),
-        destination: destination.clone(),
-        routing_key: binding.routing_key,
-        arguments,
-    };
+    let destination = destination(binding.destination.clone());
+    let command = self::binding(&vhost, &source, binding)?;
     if api.submit(command).await? == (Reply::Declared { created: true }) {
         let queues = &api.parts.queues;
         queues.replay_history(&vhost, &source, &destination).await;
     }
     Ok(StatusCode::NO_CONTENT)
+}
+
+pub(super) fn binding(vhost: &str, source: &str, binding: Binding) -> Result<Command, Failure> {
+    Ok(Command::Bind {
+        vhost: vhost.to_owned(),
+        source: source.to_owned(),
+        arguments: table(&binding.arguments)?,
+        destination: destination(binding.destination),
+        routing_key: binding.routing_key,
+    })
 }
 
 pub(super) async fn unbind(

@@ -45,11 +45,13 @@ pub(super) async fn show(
     Ok(Json(shown(&api, &image, &queue).await))
 }
 
-pub(super) async fn put(
-    State(api): State<Api>,
-    Path((vhost, name)): Path<(String, String)>,
-    Body(spec): Body<QueueSpec>,
-) -> Result<Json<Put<Queue>>, Failure> {
+pub(super) fn declaration(
+    config: &crate::Config,
+    image: &Image,
+    vhost: &str,
+    name: &str,
+    spec: &QueueSpec,
+) -> Result<Command, Failure> {
     let quorum = spec.kind == QueueKind::Quorum;
     let replicated = quorum || spec.kind == QueueKind::Stream;
     if replicated && (!spec.durable || spec.auto_delete) {
@@ -66,26 +68,35 @@ pub(super) async fn put(
     if quorum {
         arguments.insert(QUEUE_TYPE.to_owned(), Value::String("quorum".to_owned()));
     }
-    let invalid = |message| Failure::invalid("arguments", message);
+    let invalid = |message| Failure::invalid("arguments", arguments::with_advice(message));
     let command = if spec.kind == QueueKind::Stream {
         arguments.insert(QUEUE_TYPE.to_owned(), Value::String("stream".to_owned()));
-        let config = amqp::Config::from_broker(&api.parts.config);
-        amqp::stream_command(&config, &api.image(), &vhost, &name, arguments).map_err(invalid)?
+        let config = amqp::Config::from_broker(config);
+        amqp::stream_command(&config, image, vhost, name, arguments).map_err(invalid)?
     } else {
-        if !amqp::queue_arguments_are_stored(&api.image(), &vhost, &name, &arguments) {
-            amqp::check_queue_arguments(&vhost, &name, quorum, &arguments).map_err(invalid)?;
+        if !amqp::queue_arguments_are_stored(image, vhost, name, &arguments) {
+            amqp::check_queue_arguments(vhost, name, quorum, &arguments).map_err(invalid)?;
         }
         Command::DeclareQueue {
-            vhost: vhost.clone(),
-            name: name.clone(),
+            vhost: vhost.to_owned(),
+            name: name.to_owned(),
             quorum,
-            home: api.parts.metadata.this_broker(),
+            home: config.node_id,
             durable: spec.durable,
             auto_delete: spec.auto_delete,
             exclusive: None,
             arguments,
         }
     };
+    Ok(command)
+}
+
+pub(super) async fn put(
+    State(api): State<Api>,
+    Path((vhost, name)): Path<(String, String)>,
+    Body(spec): Body<QueueSpec>,
+) -> Result<Json<Put<Queue>>, Failure> {
+    let command = declaration(&api.parts.config, &api.image(), &vhost, &name, &spec)?;
     let reply = api.submit(command).await?;
     let outcome = declared(&reply);
     let (image, queue) = find(&api, &vhost, &name)?;

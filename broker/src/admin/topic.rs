@@ -132,7 +132,7 @@ async fn alter(
     Ok(Outcome::Altered)
 }
 
-fn check_configs(spec: &TopicSpec) -> Result<(), Failure> {
+pub(super) fn check_configs(spec: &TopicSpec) -> Result<(), Failure> {
     let catalogue = catalogue(Scope::Topic);
     for (key, value) in &spec.configs {
         let checked = match value {

@@ -40,6 +40,14 @@ pub struct Ports {
 pub const LISTENERS: [&str; 5] = ["Kafka", "AMQP", "admin", "peer", "management"];
 
 impl Ports {
+    pub const DEFAULT: Self = Self {
+        kafka: api::port::KAFKA,
+        amqp: api::port::AMQP,
+        admin: api::port::ADMIN,
+        peer: api::port::PEER,
+        management: api::port::MANAGEMENT,
+    };
+
     /// The default ports moved by `offset`; `None` when the last broker's would pass 65535.
     #[must_use]
     pub fn moved(offset: u16, brokers: u16) -> Option<Self> {
@@ -50,11 +58,11 @@ impl Ports {
             Some(first)
         };
         Some(Self {
-            kafka: at(api::port::KAFKA)?,
-            amqp: at(api::port::AMQP)?,
-            admin: at(api::port::ADMIN)?,
-            peer: at(api::port::PEER)?,
-            management: at(api::port::MANAGEMENT)?,
+            kafka: at(Self::DEFAULT.kafka)?,
+            amqp: at(Self::DEFAULT.amqp)?,
+            admin: at(Self::DEFAULT.admin)?,
+            peer: at(Self::DEFAULT.peer)?,
+            management: at(Self::DEFAULT.management)?,
         })
     }
 

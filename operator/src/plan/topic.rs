@@ -45,11 +45,7 @@ pub fn plan(
     let configs = spec.configs();
     let Some(topic) = observed else {
         fits_the_cluster(spec, facts)?;
-        return Ok(Plan::Create(admin::TopicSpec {
-            partitions: spec.partitions,
-            replication_factor: replication_factor(spec),
-            configs: configs.into_iter().map(|(k, v)| (k, Some(v))).collect(),
-        }));
+        return Ok(Plan::Create(creation(spec)));
     };
     replicas_stay(spec, topic, facts)?;
     let grows = grows(spec, topic)?;
@@ -83,6 +79,17 @@ pub fn plan(
         grows,
         changes,
     })
+}
+
+/// What a new topic is created with.
+#[must_use]
+pub fn creation(spec: &TopicSpec) -> admin::TopicSpec {
+    let configs = spec.configs().into_iter();
+    admin::TopicSpec {
+        partitions: spec.partitions,
+        replication_factor: replication_factor(spec),
+        configs: configs.map(|(k, v)| (k, Some(v))).collect(),
+    }
 }
 
 fn fits_the_cluster(spec: &TopicSpec, facts: &Facts) -> Result<(), Refusal> {

@@ -1,38 +1,45 @@
 //! `millrace check`: manifests, without running anything.
 
-use std::path::PathBuf;
-
 use anyhow::{Result, bail};
-use operator::local::manifest;
+use operator::local::manifest::{self, Manifests};
 
+use crate::manifests::{Files, refused_by_brokers};
 use crate::output;
 
 #[derive(clap::Args)]
+#[command(mut_arg("paths", |paths| paths.required(true)))]
 pub(crate) struct Args {
-    /// File or directory of manifests
-    #[arg(short = 'f', long = "filename", value_name = "DIR")]
-    manifests: PathBuf,
+    #[command(flatten)]
+    files: Files,
 }
 
 /// Prints how many resources are right, or every problem as `file:line: field: reason`. What only may be a
 /// mistake is printed likewise and is none.
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let manifests = manifest::read(&args.manifests)?;
-    if let Some(brokers) = manifests.brokers() {
-        manifests.fit(brokers)?;
+    let sources = args.files.sources();
+    let clusters = manifest::read_clusters(&sources)?;
+    let mut problems = Vec::new();
+    for manifests in &clusters {
+        if let Some(brokers) = manifests.brokers() {
+            problems.extend(manifests.too_large_for(brokers));
+        }
+        problems.extend(refused_by_brokers(manifests)?);
     }
-    for line in &manifests.skipped {
-        output::print(&format!("skipped, not a Millrace resource: {line}\n"))?;
+    manifest::refuse(problems)?;
+    for manifests in &clusters {
+        for line in &manifests.skipped {
+            output::print(&format!("skipped, not a Millrace resource: {line}\n"))?;
+        }
+        for problem in &manifests.doubtful {
+            output::print(&format!("{problem}\n"))?;
+        }
     }
-    for problem in &manifests.doubtful {
-        output::print(&format!("{problem}\n"))?;
-    }
+    let resources: usize = clusters.iter().map(Manifests::len).sum();
     // A wrong path in a pipeline is not to pass for right manifests.
-    if manifests.is_empty() {
+    if resources == 0 {
         bail!(
-            "{}: no Millrace resource is in there; name the file or folder of the manifests",
-            args.manifests.display()
+            "{sources}: no Millrace resource is in there; their apiVersion is millrace.dev/v1alpha1"
         );
     }
-    output::print(&format!("{} resources are right\n", manifests.len()))
+    output::print(&format!("{resources} resources are right\n"))
 }

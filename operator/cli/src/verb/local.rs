@@ -3,15 +3,15 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use operator::local::{self, Options};
+use operator::local::{self, Options, manifest};
 
+use crate::manifests::{Files, refused_by_brokers};
 use crate::runtime;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// File or directory of manifests; left out: an empty cluster
-    #[arg(short = 'f', long = "filename", value_name = "DIR")]
-    manifests: Option<PathBuf>,
+    #[command(flatten)]
+    files: Files,
     /// Number of brokers [default: as the BrokerCluster or the data says, else 3]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=i64::from(local::layout::BROKERS_MAX)))]
     brokers: Option<u16>,
@@ -28,8 +28,9 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: Args) -> Result<()> {
     runtime::log("warn");
+    let manifests = manifest::read(&args.files.sources())?;
+    manifest::refuse(refused_by_brokers(&manifests)?)?;
     let options = Options {
-        manifests: args.manifests,
         brokers: args.brokers,
         data: args.data,
         port_offset: args.port_offset,
@@ -37,5 +38,5 @@ pub(crate) fn run(args: Args) -> Result<()> {
         queue_memory_bytes: broker::queue::Config::default().memory_bytes_max,
         program: std::env::current_exe().context("cannot find this program's own file")?,
     };
-    runtime::one_thread(async move { Ok(local::run(options, std::io::stdout()).await?) })
+    runtime::one_thread(async move { Ok(local::run(options, manifests, std::io::stdout()).await?) })
 }

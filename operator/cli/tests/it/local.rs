@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 
+use serde_json::json;
 use tempfile::TempDir;
 
 const TOPIC: &str = "\
@@ -319,4 +320,58 @@ fn brokers_never_outlive_a_killed_parent() {
         let lock = File::open(place.path(&format!("data/broker-{i}/.lock"))).unwrap();
         rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
     }
+}
+
+const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/testdata/manifests");
+
+fn testdata(file: &str) -> String {
+    fs::read_to_string(Path::new(TESTDATA).join(file)).unwrap()
+}
+
+#[test]
+fn booleans_fractions_and_tables_reach_the_brokers_and_are_found_unchanged() {
+    let files = [
+        "single-active-consumer.yaml",
+        "source-headers.yaml",
+        "ratio-and-boolean.yaml",
+        "helm-number.yaml",
+    ];
+    let place = Place::with(&files.map(testdata).join("---\n"));
+    let offset = Offset::claim();
+    let cluster = Cluster::start(&place, &offset);
+    let shown = |kind, name, field: &str| {
+        let text = ask(&offset, &[kind, "show", name, "-o", "json"]);
+        serde_json::from_str::<serde_json::Value>(&text).unwrap()[field].take()
+    };
+    assert_eq!(
+        shown("queue", "orders", "arguments"),
+        json!({"x-single-active-consumer": true})
+    );
+    assert_eq!(
+        shown("queue", "paid-orders", "arguments")["x-source-headers"],
+        json!({"x-match": "all", "paid": "yes"})
+    );
+    assert_eq!(
+        shown("topic", "prices", "configs"),
+        json!({"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.1", "unclean.leader.election.enable": "false"})
+    );
+    assert_eq!(
+        shown("topic", "orders", "configs"),
+        json!({"segment.ms": "604800000"})
+    );
+    cluster.stop();
+    let text = Cluster::start(&place, &offset).stop();
+    assert_eq!(text.matches("unchanged").count(), files.len(), "{text}");
+}
+
+#[test]
+fn what_brokers_would_refuse_is_refused_before_one_starts() {
+    let place = Place::with(TOPIC);
+    let file = File::open(Path::new(TESTDATA).join("passes-check-only.yaml")).unwrap();
+    let text = refused(place.local(0).args(["-R", "-f", "-"]).stdin(file));
+    assert!(
+        text.starts_with("<stdin>:9: spec.arguments.x-max-age: "),
+        "{text}"
+    );
+    assert!(!place.path("data").exists());
 }

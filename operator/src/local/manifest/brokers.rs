@@ -4,12 +4,14 @@
 use std::collections::BTreeMap;
 
 use api::config::{Scope, catalogue};
-use crds::argument::Argument;
+use crds::argument::{Argument, check_property};
 use crds::broker_cluster::{BrokerCluster, Defaults};
 use crds::topic::Topic;
 use kube::ResourceExt;
 
 use super::{Error, Located, Manifests, Problem, refuse};
+use crate::local::BROKERS_DEFAULT;
+use crate::local::layout::{self, Layout, Ports};
 
 /// Judged by itself.
 #[derive(Default)]
@@ -28,6 +30,10 @@ pub(super) fn judge_cluster(cluster: &Located<BrokerCluster>) -> Verdict {
     }
     for (key, value) in &resource.spec.config {
         let field = format!("spec.config.{key}");
+        if let Err(rule) = check_property(key, value) {
+            verdict.refused.push(document.problem(&field, rule));
+            continue;
+        }
         match catalogue(Scope::Broker).check_given(key, &value.to_string()) {
             Ok(None) => {}
             Ok(Some(unknown)) => {
@@ -74,7 +80,24 @@ impl Manifests {
         refuse(self.too_large_for(brokers))
     }
 
-    fn too_large_for(&self, brokers: u16) -> Vec<Problem> {
+    /// The configuration file of a broker of this cluster, with local mode's addresses.
+    #[must_use]
+    pub fn broker_properties(&self) -> String {
+        let brokers = self.brokers().unwrap_or(BROKERS_DEFAULT);
+        let layout = Layout {
+            cluster_id: "check".to_owned(),
+            brokers,
+            voters: layout::voters(brokers),
+            data: "data".into(),
+            ports: Ports::DEFAULT,
+            queue_memory_bytes: usize::from(brokers) << 30,
+        };
+        layout.properties(0, self.cluster.as_ref().map(|c| &c.resource.spec))
+    }
+
+    /// Everything that cannot be on so many brokers.
+    #[must_use]
+    pub fn too_large_for(&self, brokers: u16) -> Vec<Problem> {
         let brokers = i32::from(brokers);
         let mut problems = Vec::new();
         let needs = |factor: i32| {

@@ -1,38 +1,32 @@
-//! One YAML document as a JSON value that remembers on which line each field stands.
+//! One object of a manifest file, which knows the line of each of its fields.
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::Arc;
 
-use saphyr::{LoadableYamlNode, MarkedYaml, Scalar, YamlData};
-use serde_json::{Map, Number, Value};
+use serde_json::Value;
 
+use super::tree::{self, Data, Node};
 use super::{Place, Problem};
 
 #[derive(Debug)]
 pub struct Document {
-    pub(super) value: Value,
-    file: PathBuf,
-    /// Line of each field by its dotted path; the empty path is the document.
-    lines: BTreeMap<String, usize>,
+    pub(super) root: Arc<Node>,
+    /// Its own, or that of the list around it. Empty when missing, as is `kind`.
+    pub(super) api_version: String,
+    pub(super) kind: String,
+    file: Arc<Path>,
 }
 
 impl Document {
     /// Where `path` stands, or the nearest thing around it that is there.
     #[must_use]
     pub fn place(&self, path: &str) -> Place {
-        let mut path = path.trim_start_matches('.');
-        let line = loop {
-            if let Some(line) = self.lines.get(path) {
-                break *line;
-            }
-            match path.rfind(['.', '[']) {
-                Some(end) => path = path.get(..end).unwrap_or_default(),
-                None if path.is_empty() => break 1,
-                None => path = "",
-            }
-        };
+        let (mut line, mut node, mut rest) = (self.root.line, &*self.root, path);
+        while let Some(next) = step(node, rest.trim_start_matches('.')) {
+            (line, node, rest) = next;
+        }
         Place {
-            file: self.file.clone(),
+            file: self.file.to_path_buf(),
             line,
         }
     }
@@ -40,118 +34,97 @@ impl Document {
     /// A problem with `field`.
     #[must_use]
     pub fn problem(&self, field: &str, reason: impl Into<String>) -> Problem {
-        Problem {
-            place: self.place(field),
-            field: field.trim_start_matches('.').to_owned(),
-            reason: reason.into(),
+        Problem::new(self.place(field), field.trim_start_matches('.'), reason)
+    }
+
+    /// A string field of `metadata`.
+    pub(super) fn metadata(&self, field: &str) -> Option<&str> {
+        self.root.get("metadata")?.text(field)
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        let mut value = self.root.to_json();
+        if let Some(fields) = value.as_object_mut() {
+            fields.insert("apiVersion".into(), self.api_version.as_str().into());
+            fields.insert("kind".into(), self.kind.as_str().into());
         }
+        value
     }
 }
 
-/// Splits a file into its documents; empty ones are left out. A `List` stands for its items.
-pub(super) fn parse(file: &Path, text: &str) -> Result<Vec<Document>, Problem> {
-    let problem = |line: usize, reason: String| Problem {
-        place: Place {
-            file: file.to_owned(),
-            line,
-        },
-        field: String::new(),
-        reason,
-    };
-    let nodes = MarkedYaml::load_from_str(text)
-        .map_err(|e| problem(e.marker().line(), format!("not YAML: {}", e.info())))?;
-    let mut documents = Vec::new();
-    for node in &nodes {
-        for node in items(node) {
-            let mut lines = BTreeMap::from([(String::new(), node.span.start.line())]);
-            let value = convert(node, "", &mut lines).map_err(|(line, why)| problem(line, why))?;
-            match value {
-                Value::Null => {}
-                Value::Object(_) => documents.push(Document {
-                    value,
-                    file: file.to_owned(),
-                    lines,
-                }),
-                _ => {
-                    let line = node.span.start.line();
-                    return Err(problem(line, "not a resource: no mapping".to_owned()));
-                }
-            }
+/// The line and the node of the first field of `path`, and the rest of the path. A key may contain dots.
+fn step<'n, 'p>(node: &'n Node, path: &'p str) -> Option<(usize, &'n Node, &'p str)> {
+    match &node.data {
+        Data::Scalar(_) => None,
+        Data::List(items) => {
+            let (index, rest) = path.strip_prefix('[')?.split_once(']')?;
+            let item = items.get(index.parse::<usize>().ok()?)?;
+            Some((item.line, &**item, rest))
         }
+        Data::Mapping(entries) if !path.is_empty() => {
+            let ends = path.rmatch_indices(['.', '[']).map(|(end, _)| end);
+            std::iter::once(path.len()).chain(ends).find_map(|end| {
+                let (key, rest) = path.split_at(end);
+                entries.get(key).map(|(line, node)| (*line, &**node, rest))
+            })
+        }
+        Data::Mapping(_) => None,
+    }
+}
+
+/// Splits a file into its objects. Empty documents are left out; a list (`List`, `TopicList`) stands for its items.
+pub(super) fn parse(
+    file: &Path,
+    text: &str,
+    warnings: &mut Vec<Problem>,
+) -> Result<Vec<Document>, Problem> {
+    let problem = |(line, reason): tree::Remark| Problem::at(file, line, reason);
+    let parsed = tree::parse(text).map_err(problem)?;
+    warnings.extend(parsed.warnings.into_iter().map(problem));
+    let (file, mut documents) = (Arc::from(file), Vec::new());
+    for root in &parsed.roots {
+        flatten(&file, root, ("", ""), &mut documents)?;
     }
     Ok(documents)
 }
 
-/// The items of a `kind: List`, else the node itself.
-fn items<'a, 'i>(node: &'a MarkedYaml<'i>) -> Vec<&'a MarkedYaml<'i>> {
-    let is_list = node
-        .data
-        .as_mapping_get("kind")
-        .is_some_and(|k| k.data.as_str() == Some("List"));
-    match node.data.as_mapping_get("items").map(|i| &i.data) {
-        Some(YamlData::Sequence(items)) if is_list => items.iter().collect(),
-        _ => vec![node],
-    }
-}
-
-/// A node as JSON; on failure the line and why.
-fn convert(
-    node: &MarkedYaml<'_>,
-    path: &str,
-    lines: &mut BTreeMap<String, usize>,
-) -> Result<Value, (usize, String)> {
-    let line = node.span.start.line();
+/// `implied` is the `apiVersion` and `kind` of an item that states neither.
+fn flatten(
+    file: &Arc<Path>,
+    node: &Arc<Node>,
+    implied: (&str, &str),
+    documents: &mut Vec<Document>,
+) -> Result<(), Problem> {
     match &node.data {
-        YamlData::Value(scalar) => scalar_value(scalar).map_err(|why| (line, why)),
-        YamlData::Sequence(items) => {
-            let mut list = Vec::with_capacity(items.len());
-            for (i, item) in items.iter().enumerate() {
-                let path = format!("{path}[{i}]");
-                lines.insert(path.clone(), item.span.start.line());
-                list.push(convert(item, &path, lines)?);
-            }
-            Ok(Value::Array(list))
-        }
-        YamlData::Mapping(entries) => {
-            let mut map = Map::with_capacity(entries.len());
-            for (key, value) in entries {
-                let key_line = key.span.start.line();
-                let name =
-                    key_text(key).ok_or_else(|| (key_line, "a key must be a word".to_owned()))?;
-                let path = match path {
-                    "" => name.clone(),
-                    _ => format!("{path}.{name}"),
-                };
-                lines.insert(path.clone(), key_line);
-                let value = convert(value, &path, lines)?;
-                map.insert(name, value);
-            }
-            Ok(Value::Object(map))
-        }
-        YamlData::Tagged(_, inner) => convert(inner, path, lines),
-        YamlData::Representation(..) | YamlData::Alias(_) | YamlData::BadValue => {
-            Err((line, "a value that cannot be read".to_owned()))
+        Data::Mapping(_) => {}
+        Data::Scalar(Value::Null) => return Ok(()),
+        _ => {
+            let reason = "not a resource: no mapping with apiVersion, kind and metadata";
+            return Err(Problem::at(file, node.line, reason));
         }
     }
-}
-
-fn key_text(key: &MarkedYaml<'_>) -> Option<String> {
-    match &key.data {
-        YamlData::Value(Scalar::String(text)) => Some(text.to_string()),
-        YamlData::Value(Scalar::Integer(n)) => Some(n.to_string()),
-        YamlData::Value(Scalar::Boolean(b)) => Some(b.to_string()),
-        _ => None,
+    let (api_version, kind) = match (node.text("apiVersion"), node.text("kind")) {
+        (None, None) => implied,
+        (api_version, kind) => (api_version.unwrap_or_default(), kind.unwrap_or_default()),
+    };
+    // No real name is longer, and each item of a list would hold a copy.
+    let [api_version, kind] = [api_version, kind].map(|s| &s[..s.floor_char_boundary(317)]);
+    match (
+        kind.strip_suffix("List"),
+        node.get("items").map(|i| &i.data),
+    ) {
+        (Some(kind), Some(Data::List(items))) => {
+            for item in items {
+                flatten(file, item, (api_version, kind), documents)?;
+            }
+        }
+        (Some(_), Some(Data::Scalar(Value::Null))) => {}
+        _ => documents.push(Document {
+            root: Arc::clone(node),
+            api_version: api_version.to_owned(),
+            kind: kind.to_owned(),
+            file: Arc::clone(file),
+        }),
     }
-}
-
-fn scalar_value(scalar: &Scalar<'_>) -> Result<Value, String> {
-    Ok(match scalar {
-        Scalar::Null => Value::Null,
-        Scalar::Boolean(b) => Value::Bool(*b),
-        Scalar::Integer(n) => Value::from(*n),
-        Scalar::FloatingPoint(f) => Number::from_f64(f.into_inner())
-            .map(Value::Number)
-            .ok_or_else(|| format!("{f} is not a number that JSON knows"))?,
-        Scalar::String(text) => Value::String(text.to_string()),
-    })
+    Ok(())
 }

@@ -9,104 +9,93 @@ use crds::topic::Topic;
 use kube::ResourceExt;
 
 use super::document::Document;
+use super::resource::Resource;
 use super::{Located, Manifests, Place, Problem, Seen, brokers};
 
+/// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
+pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Manifests {
+    let mut set = Builder::default();
+    for resource in resources {
+        match resource {
+            Resource::Cluster(located) => set.cluster(*located),
+            Resource::Topic(located) => set.topic(*located),
+            Resource::Queue(located) => set.queue(*located),
+            Resource::Exchange(located) => set.exchange(*located),
+            Resource::Group(located) => set.group(*located),
+        }
+    }
+    set.check_references();
+    set.doubt_destinations();
+    problems.append(&mut set.problems);
+    set.manifests
+}
+
 #[derive(Default)]
-pub(super) struct Builder {
+struct Builder {
     manifests: Manifests,
-    pub(super) problems: Vec<Problem>,
-    pub(super) skipped: Vec<String>,
-    resources: Seen,
+    problems: Vec<Problem>,
     objects: Seen,
     /// The cluster each resource names, and where it does.
     references: Vec<(String, Problem)>,
 }
 
 impl Builder {
-    pub(super) fn cluster(&mut self, located: Located<BrokerCluster>) {
-        let Located {
-            resource: cluster,
-            document,
-        } = &located;
-        let name = cluster.name_any();
+    fn cluster(&mut self, located: Located<BrokerCluster>) {
         if self.manifests.cluster.is_some() {
             let reason = "a second BrokerCluster; local mode runs one";
-            let problem = document.problem("metadata.name", reason);
+            let problem = located.document.problem("metadata.name", reason);
             return self.problems.push(problem);
         }
-        self.named("BrokerCluster", &name, document);
         let verdict = brokers::judge_cluster(&located);
         self.problems.extend(verdict.refused);
         self.manifests.doubtful = verdict.unread;
         self.manifests.cluster = Some(located);
     }
 
-    pub(super) fn topic(&mut self, located: Located<Topic>) {
+    fn topic(&mut self, located: Located<Topic>) {
         let Located {
             resource: topic,
             document,
         } = &located;
-        self.named("Topic", &topic.name_any(), document);
         self.object(format!("topic '{}'", topic.broker_name()), document);
         self.reference(&topic.spec.cluster_ref.name, document);
         self.problems.extend(brokers::judge_topic(&located));
         self.manifests.topics.push(located);
     }
 
-    pub(super) fn queue(&mut self, located: Located<Queue>) {
+    fn queue(&mut self, located: Located<Queue>) {
         let Located {
             resource: queue,
             document,
         } = &located;
         let object = broker_object("queue", queue.broker_name(), &queue.spec.vhost);
-        self.named("Queue", &queue.name_any(), document);
         self.object(object, document);
         self.reference(&queue.spec.cluster_ref.name, document);
         self.manifests.queues.push(located);
     }
 
-    pub(super) fn exchange(&mut self, located: Located<Exchange>) {
+    fn exchange(&mut self, located: Located<Exchange>) {
         let Located {
             resource: exchange,
             document,
         } = &located;
         let object = broker_object("exchange", exchange.broker_name(), &exchange.spec.vhost);
-        self.named("Exchange", &exchange.name_any(), document);
         self.object(object, document);
         self.reference(&exchange.spec.cluster_ref.name, document);
         self.manifests.exchanges.push(located);
     }
 
-    pub(super) fn group(&mut self, located: Located<ConsumerGroup>) {
+    fn group(&mut self, located: Located<ConsumerGroup>) {
         let Located {
             resource: group,
             document,
         } = &located;
-        self.named("ConsumerGroup", &group.name_any(), document);
         self.reference(&group.spec.cluster_ref.name, document);
         self.manifests.groups.push(located);
     }
 
-    pub(super) fn finish(mut self) -> Result<Manifests, Vec<Problem>> {
-        self.check_references();
-        self.doubt_destinations();
-        if !self.problems.is_empty() {
-            self.problems
-                .sort_by(|a, b| (&a.place.file, a.place.line).cmp(&(&b.place.file, b.place.line)));
-            return Err(self.problems);
-        }
-        self.manifests.skipped = self.skipped;
-        Ok(self.manifests)
-    }
-
-    fn named(&mut self, kind: &str, name: &str, document: &Document) {
-        let key = format!("{kind} '{name}'");
-        let problem = once(&mut self.resources, key, document, "metadata.name");
-        self.problems.extend(problem);
-    }
-
     fn object(&mut self, object: String, document: &Document) {
-        let field = match document.value.pointer("/spec/name") {
+        let field = match document.root.get("spec").and_then(|spec| spec.text("name")) {
             Some(_) => "spec.name",
             None => "metadata.name",
         };
@@ -184,7 +173,12 @@ fn broker_object(kind: &str, name: &str, vhost: &str) -> String {
 }
 
 /// Notes `key`; the problem if it was there before.
-fn once(seen: &mut Seen, key: String, document: &Document, field: &str) -> Option<Problem> {
+pub(super) fn once(
+    seen: &mut Seen,
+    key: String,
+    document: &Document,
+    field: &str,
+) -> Option<Problem> {
     let place = document.place(field);
     if let Some(Place { file, line }) = seen.get(&key) {
         let reason = format!("{key} is defined before, at {}:{line}", file.display());

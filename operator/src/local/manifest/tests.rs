@@ -1,6 +1,16 @@
 use std::fs;
+use std::path::Path;
 
 use super::*;
+
+mod syntax;
+
+fn read(path: &Path) -> Result<Manifests, Error> {
+    super::read(&Sources {
+        paths: vec![path.to_owned()],
+        recursive: false,
+    })
+}
 
 /// Reads `yaml` as the file `m.yaml` and gives what is wrong with it, without the directory.
 fn problems(yaml: &str) -> Vec<String> {
@@ -62,7 +72,11 @@ fn files_of_a_directory_are_read_in_order_and_strangers_skipped() {
         .map(|t| t.resource.broker_name())
         .collect();
     assert_eq!(names, ["orders", "bills"]);
-    assert!(manifests.skipped[0].ends_with("b.yml:1: Namespace shop"));
+    assert!(
+        manifests.skipped[0]
+            .to_string()
+            .ends_with("b.yml:1: Namespace shop of v1")
+    );
 }
 
 #[test]
@@ -121,10 +135,20 @@ fn broken_yaml_is_named_by_line() {
 }
 
 #[test]
-fn key_written_twice_is_refused() {
-    let problems = problems(&format!("{TOPIC}  partitions: 3\n"));
-    assert_eq!(problems.len(), 1, "{problems:?}");
-    assert!(problems[0].contains("not YAML"), "{problems:?}");
+fn key_written_twice_has_its_last_value_as_with_kubectl_and_is_told() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(
+        dir.path().join("m.yaml"),
+        format!("{TOPIC}  partitions: 3\n"),
+    )
+    .unwrap();
+    let manifests = read(dir.path()).unwrap();
+    assert_eq!(manifests.topics[0].resource.spec.partitions, Some(3));
+    let warning = manifests.doubtful[0].to_string();
+    assert!(
+        warning.ends_with("m.yaml:8: 'partitions' is not used: line 9 sets it again"),
+        "{warning}"
+    );
 }
 
 #[test]

@@ -1,0 +1,102 @@
+//! Manifests for `check` and `local`: the flags that name them, and the brokers' verdict on them.
+//!
+//! The operator plans the requests and the broker judges them. Only this crate sees both.
+
+use std::path::PathBuf;
+
+use api::admin::ErrorCode;
+use broker::admin::DryRun;
+use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
+use operator::plan;
+
+/// The largest replication factor that a manifest may state. `Manifests::fit` judges by the real number of brokers.
+const BROKERS: u16 = 15;
+
+#[derive(clap::Args)]
+pub(crate) struct Files {
+    /// File or directory of manifests, or - for standard input; may be repeated
+    #[arg(short = 'f', long = "filename", value_name = "PATH")]
+    paths: Vec<PathBuf>,
+    /// Read subdirectories too
+    #[arg(short = 'R', long)]
+    recursive: bool,
+}
+
+impl Files {
+    pub(crate) fn sources(&self) -> Sources {
+        Sources {
+            paths: self.paths.clone(),
+            recursive: self.recursive,
+        }
+    }
+}
+
+/// What the brokers of a new cluster would refuse, asked in the order in which `local` applies manifests.
+pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Problem>> {
+    let config = broker::Config::parse(&manifests.broker_properties(), &[]);
+    let mut brokers = match (config, &manifests.cluster) {
+        (Ok(config), _) => DryRun::new(config, BROKERS),
+        (Err(invalid), Some(Located { resource, document })) => {
+            let keys = resource.spec.config.keys();
+            return Ok(vec![about_entry(
+                document,
+                "spec.config",
+                keys,
+                invalid.to_string(),
+            )]);
+        }
+        (Err(invalid), None) => return Err(invalid.into()),
+    };
+    let mut problems = Vec::new();
+    for Located { resource, document } in &manifests.topics {
+        let spec = plan::topic::creation(&resource.spec);
+        if let Err(error) = brokers.topic(resource.broker_name(), spec) {
+            let field = match error.field.as_deref() {
+                Some("name") if resource.spec.name.is_some() => "spec.name",
+                Some("name") => "metadata.name",
+                _ => "spec",
+            };
+            problems.push(document.problem(field, error.message));
+        }
+    }
+    for Located { resource, document } in &manifests.queues {
+        let spec = plan::queue::declaration(&resource.spec);
+        if let Err(error) = brokers.queue(&resource.spec.vhost, resource.broker_name(), &spec) {
+            let keys = resource.spec.arguments.keys();
+            problems.push(about_entry(document, "spec.arguments", keys, error.message));
+        }
+    }
+    for Located { resource, document } in &manifests.exchanges {
+        let spec = plan::exchange::declaration(&resource.spec);
+        if let Err(error) = brokers.exchange(&resource.spec.vhost, resource.broker_name(), &spec) {
+            problems.push(document.problem("spec", error.message));
+        }
+    }
+    for Located { resource, document } in &manifests.exchanges {
+        for (index, entry) in resource.spec.bindings.iter().enumerate() {
+            // A binding waits for a destination that is not there.
+            if let Some(binding) = plan::exchange::binding(entry)
+                && let Err(error) =
+                    brokers.bind(&resource.spec.vhost, resource.broker_name(), binding)
+                && error.code != ErrorCode::NotFound
+            {
+                problems.push(document.problem(&format!("spec.bindings[{index}]"), error.message));
+            }
+        }
+    }
+    Ok(problems)
+}
+
+/// A problem at the entry of `map` that `message` names first, else at `spec`.
+fn about_entry<'a>(
+    document: &Document,
+    map: &str,
+    keys: impl Iterator<Item = &'a String>,
+    message: String,
+) -> Problem {
+    let keys: Vec<&str> = keys.map(String::as_str).collect();
+    let mut words = message.split(|c: char| !c.is_alphanumeric() && !matches!(c, '.' | '-' | '_'));
+    let key = words.find(|word| keys.contains(word));
+    let field = key.map_or_else(|| "spec".to_owned(), |key| format!("{map}.{key}"));
+    document.problem(&field, message)
+}
