@@ -138,6 +138,10 @@ fn routes() -> Router<Api> {
             post(queue::rewind),
         )
         .route(
+            "/v1/vhosts/{vhost}/queues/{name}/salvage",
+            post(queue::salvage),
+        )
+        .route(
             "/v1/vhosts/{vhost}/queues/{name}/parked",
             get(parked::show).post(parked::resolve),
         )

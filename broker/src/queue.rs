@@ -42,6 +42,7 @@ mod progress;
 mod quorum;
 mod remote;
 mod rewind;
+mod salvage;
 mod shared_store;
 #[cfg(test)]
 mod simulation;
@@ -83,6 +84,7 @@ pub use progress::Progress;
 pub use protocol::Stats;
 pub(crate) use quorum::feeder::SOURCE_OFFSET;
 pub use rewind::RewindError;
+pub use salvage::SalvageError;
 pub use session::{
     Attaching, Caller, ChannelId, Confirm, ConsumeError, ConsumeRequest, Consumer, Delivery, Event,
     Events, Outcome, Receipt, Session,

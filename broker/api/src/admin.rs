@@ -18,6 +18,7 @@
 //! | `DELETE /v1/vhosts/{vhost}/queues/{name}?if_unused&if_empty` | | 204 |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/browse` | [`Browse`] | `[`[`Browsed`]`]`; changes nothing |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/rewind` | [`Rewind`] | 204 |
+//! | `POST /v1/vhosts/{vhost}/queues/{name}/salvage` | | [`Salvaged`]; changes nothing in a queue that is in service |
 //! | `GET /v1/vhosts/{vhost}/queues/{name}/parked?key` | | [`Parked`] |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/parked` | [`Resolve`] | [`Resolved`] |
 //! | `GET /v1/vhosts/{vhost}/exchanges` | | `[`[`Exchange`]`]` |
@@ -46,6 +47,7 @@ mod cluster;
 mod error;
 mod group;
 mod restart;
+mod salvage;
 mod shard;
 mod topic;
 mod vhost;
@@ -58,6 +60,7 @@ pub use group::{Group, GroupMember, GroupPartition, GroupSummary, MemberPartitio
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
+pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};
 pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, Topic, TopicSpec};
 pub use vhost::{

@@ -16,7 +16,7 @@ use crate::admin::{
     Binding, Browse, Browsed, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs,
     Drain, ErrorBody, ErrorCode, Exchange, ExchangeSpec, Group, GroupSummary, Parked, Permit,
     PermitRelease, PermitRequest, Put, Queue, QueueSpec, Replay, Replayed, Resolve, Resolved,
-    Rewind, Topic, TopicSpec, Verdict,
+    Rewind, Salvaged, Topic, TopicSpec, Verdict,
 };
 
 mod shard;
@@ -27,6 +27,8 @@ mod tests;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// A day, for a replay that is told to take its time.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(86_400);
+/// A salvage reads the whole log of a queue several times.
+const SALVAGE_TIMEOUT: Duration = Duration::from_secs(3_600);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// A long poll may take this much longer than it was told to.
 const POLL_GRACE: Duration = Duration::from_secs(5);
@@ -254,6 +256,14 @@ impl Admin {
     ) -> Result<Replayed, Error> {
         let path = ["v1", "vhosts", vhost, "queues", queue, "replay"];
         let sent = self.send(Method::POST, &path, &[], replay, REPLAY_TIMEOUT);
+        let (url, response) = sent.await?;
+        decode(&url, response).await
+    }
+
+    /// Puts a classic queue with a damaged log back into service, without the messages that cannot be read.
+    pub async fn salvage_queue(&self, vhost: &str, queue: &str) -> Result<Salvaged, Error> {
+        let path = ["v1", "vhosts", vhost, "queues", queue, "salvage"];
+        let sent = self.send(Method::POST, &path, &[], &(), SALVAGE_TIMEOUT);
         let (url, response) = sent.await?;
         decode(&url, response).await
     }

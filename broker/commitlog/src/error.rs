@@ -51,6 +51,15 @@ impl Error {
         )
     }
 
+    /// Stored bytes have changed, or the disk cannot read them.
+    pub fn is_damage(&self) -> bool {
+        match self {
+            Self::Corrupt { .. } => true,
+            Self::Io { doing, .. } => *doing == "read" && crate::reader::is_unreadable(self),
+            _ => false,
+        }
+    }
+
     /// For an operation on a file that the disk refused.
     pub fn io(doing: &'static str, path: impl Into<PathBuf>) -> impl FnOnce(io::Error) -> Self {
         let path = path.into();

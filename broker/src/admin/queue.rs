@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::admin::{ErrorCode, Outcome, Put, Queue, QueueKind, QueueSpec, Rewind, RewindFrom};
+use api::admin::{
+    ErrorCode, Outcome, Put, Queue, QueueKind, QueueSpec, Rewind, RewindFrom, Salvaged,
+};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -19,7 +21,7 @@ use super::error::{Body, Failure, Params};
 use super::{Api, arguments};
 use crate::amqp;
 use crate::queue::stream::Start;
-use crate::queue::{RewindError, Stats, group_size};
+use crate::queue::{RewindError, SalvageError, Stats, group_size};
 
 const QUEUE_TYPE: &str = "x-queue-type";
 /// Time for a queue's host to say what is in it; a queue whose host is silent is shown without.
@@ -124,6 +126,22 @@ pub(super) async fn rewind(
             Err(Failure::new(ErrorCode::Unavailable, message))
         }
     }
+}
+
+pub(super) async fn salvage(
+    State(api): State<Api>,
+    Path((vhost, name)): Path<(String, String)>,
+) -> Result<Json<Salvaged>, Failure> {
+    let (_, queue) = find(&api, &vhost, &name)?;
+    let salvaged = api.parts.queues.salvage(&queue).await;
+    salvaged.map(Json).map_err(|error| {
+        let code = match error {
+            SalvageError::NotClassic => ErrorCode::Invalid,
+            SalvageError::Deleted => ErrorCode::NotFound,
+            SalvageError::NoAnswer(_) | SalvageError::Disk(_) => ErrorCode::Unavailable,
+        };
+        Failure::new(code, error.to_string())
+    })
 }
 
 pub(super) fn start(from: RewindFrom) -> Start {

@@ -16,10 +16,12 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use api::admin::Salvaged;
 use commitlog::Shutdown;
 use imbl::ordmap::DiffItem;
 use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
 use model::BrokerId;
+use tokio::sync::oneshot;
 
 use self::hosted::Hosted;
 use super::dead_letter::Publisher;
@@ -29,6 +31,7 @@ use super::metrics::Metrics;
 use super::outbox::Outbox;
 use super::policies::Both;
 use super::protocol::QueueId;
+use super::salvage::SalvageError;
 use super::shared_store::SharedStore;
 use super::sync::{Syncer, Unsynced};
 
@@ -58,6 +61,11 @@ pub(crate) enum Input {
     },
     /// These dead letters need not be kept any more.
     Buried(Vec<(QueueId, u64)>),
+    /// Repair the queue's log if it is damaged.
+    Salvage {
+        queue: QueueId,
+        answer: oneshot::Sender<Result<Salvaged, SalvageError>>,
+    },
     /// Memory is tight: the caches give way.
     Shrink,
     /// Write, close, end.
@@ -164,6 +172,10 @@ impl Driver {
                         error,
                     } => self.not_synced(queue, unsynced, error, now_ms),
                     Input::Buried(letters) => self.buried(letters),
+                    // The caller may have stopped waiting.
+                    Input::Salvage { queue, answer } => {
+                        drop(answer.send(self.salvage(queue, now_ms)))
+                    }
                     Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
                     Input::Stop => stop = true,
                 }
@@ -307,6 +319,14 @@ impl Driver {
                 self.touched.insert(id);
             }
         }
+    }
+
+    fn salvage(&mut self, id: QueueId, now_ms: i64) -> Result<Salvaged, SalvageError> {
+        let queue = self.queues.get_mut(&id).ok_or(SalvageError::Deleted)?;
+        let salvaged = queue.salvage(now_ms);
+        queue.settle_effects(now_ms, &self.context, &mut self.outbox);
+        self.touched.insert(id);
+        salvaged
     }
 
     fn not_synced(

@@ -273,6 +273,11 @@ impl Links {
         }
     }
 
+    /// See [`Remote::salvage`].
+    pub(super) async fn salvage(&self, home: BrokerId, queue: QueueId) -> Option<Bytes> {
+        self.remote.get()?.salvage(home, queue).await
+    }
+
     /// See [`Remote::command`].
     pub(super) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
         self.remote.get()?.command(shard, command).await

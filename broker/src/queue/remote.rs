@@ -144,6 +144,11 @@ impl Remote {
             .is_some()
     }
 
+    /// Has `home` salvage one of its classic queues. The answer is the result as JSON.
+    pub(crate) async fn salvage(&self, home: BrokerId, queue: QueueId) -> Option<Bytes> {
+        self.ask(home, &Frame::Salvage(queue)).await
+    }
+
     /// `None` when the broker has nothing to say, or is of a build that does not know the question.
     async fn ask(&self, member: BrokerId, frame: &Frame) -> Option<Bytes> {
         let frame = frame.encode();
@@ -362,6 +367,14 @@ impl Handler for Remote {
                         .ok()
                         .flatten()
                         .map_or(Bytes::new(), |()| Bytes::from_static(&[1]))
+                }
+                .boxed()
+            }
+            Ok(Frame::Salvage(queue)) => {
+                let links = self.0.links.clone();
+                async move {
+                    let salvaged = super::salvage::here(&links, queue).await;
+                    serde_json::to_vec(&salvaged).unwrap_or_default().into()
                 }
                 .boxed()
             }

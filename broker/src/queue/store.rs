@@ -10,6 +10,7 @@ mod live;
 pub(in crate::queue) mod read_ahead;
 pub(in crate::queue) mod record;
 mod recovery;
+mod salvage;
 #[cfg(test)]
 mod tests;
 

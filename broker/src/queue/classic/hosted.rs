@@ -6,6 +6,7 @@
 mod effects;
 mod letters;
 mod recovery;
+mod salvage;
 #[cfg(test)]
 mod tests;
 mod writing;
@@ -44,6 +45,10 @@ pub(super) struct Hosted {
     /// What the disk holds of an earlier life is in the machine.
     restored: bool,
     outage: Option<Outage>,
+    /// Where a read has met damage: the queue is out of service until that position can be read.
+    unreadable: Option<u64>,
+    /// The report of the last repair.
+    salvaged: Option<Box<api::admin::Salvaged>>,
     window: Window,
     /// What the machine said last.
     effects: Vec<Effect>,
@@ -94,6 +99,8 @@ impl Hosted {
             }),
             restored: false,
             outage: None,
+            unreadable: None,
+            salvaged: None,
             window: Window {
                 deliveries: bounds.consumer_unwritten_max,
                 bytes: bounds.consumer_unwritten_bytes_max,
@@ -215,6 +222,9 @@ impl Hosted {
                 }
                 Ok(None) => self.report_lost(got.position),
                 Err(error) => {
+                    if error.is_damage() {
+                        self.unreadable = Some(got.position);
+                    }
                     self.fail(&error, now_ms);
                     return Reply::Crashed;
                 }

@@ -24,6 +24,8 @@ pub(super) enum Frame {
     Digest(ShardId, u64),
     /// Answered with a byte when the receiver knows where a queue of a shard begins in its topic, or with nothing.
     Beginning(ShardId, QueueId),
+    /// Asks the receiver to salvage one of its classic queues; answered with the result as JSON.
+    Salvage(QueueId),
 }
 
 /// What became of a command.
@@ -45,6 +47,7 @@ const RESYNC: u8 = 4;
 const SHORTAGE: u8 = 5;
 const DIGEST: u8 = 6;
 const BEGINNING: u8 = 7;
+const SALVAGE: u8 = 8;
 
 impl Frame {
     pub(super) fn encode(&self) -> Bytes {
@@ -80,6 +83,10 @@ impl Frame {
             Self::Beginning(shard, queue) => {
                 out.put_u8(BEGINNING);
                 out.put_u32(shard.0);
+                codec::put_uint(&mut out, *queue);
+            }
+            Self::Salvage(queue) => {
+                out.put_u8(SALVAGE);
                 codec::put_uint(&mut out, *queue);
             }
             Self::Resync => out.put_u8(RESYNC),
@@ -123,6 +130,7 @@ impl Frame {
                 let shard = ShardId(input.try_get_u32().map_err(|_| Malformed)?);
                 Self::Beginning(shard, codec::uint(&mut input)?)
             }
+            SALVAGE => Self::Salvage(codec::uint(&mut input)?),
             RESYNC => Self::Resync,
             SHORTAGE => Self::Shortage(Shortage::of_bits(codec::byte(&mut input)?)),
             _ => return Err(Malformed),

@@ -173,7 +173,7 @@ impl Store {
 }
 
 /// Every entry from `from` on, in order.
-fn scan(
+pub(super) fn scan(
     log: &Log,
     from: Offset,
     mut each: impl FnMut(&Record, Entry) -> Result<(), Error>,

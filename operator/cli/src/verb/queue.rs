@@ -1,6 +1,7 @@
 //! `millrace queue`.
 
 mod browse;
+mod salvage;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -81,6 +82,9 @@ enum Verb {
     Skip(Which),
     /// Make all that is parked dead letters, in order; without a dead-letter exchange rejected ones are dropped
     Discard(Which),
+    /// Put a classic queue with a damaged log back into service: keep every message that can be read, and say
+    /// what was lost
+    Salvage { name: String },
     /// Delete a queue and its messages
     Delete {
         name: String,
@@ -207,6 +211,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Release(which) => resolve(&admin, &vhost, which, Resolution::Release).await,
         Verb::Skip(which) => resolve(&admin, &vhost, which, Resolution::Skip).await,
         Verb::Discard(which) => resolve(&admin, &vhost, which, Resolution::Discard).await,
+        Verb::Salvage { name } => {
+            let salvaged = admin.salvage_queue(&vhost, &name).await?;
+            show(format, &salvaged, salvage::table)?;
+            eprintln!("{}", salvage::summary(&name, &salvaged));
+            Ok(())
+        }
         Verb::Delete {
             name,
             if_unused,

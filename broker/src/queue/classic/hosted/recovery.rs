@@ -33,7 +33,11 @@ impl Hosted {
                 self.outage = None;
             }
             Err(error) => {
-                tracing::warn!(queue = %self.queue.name, %error, "queue is still out of service");
+                if error.is_damage() {
+                    tracing::error!(queue = %self.queue.name, %error, "queue is still out of service; `millrace queue salvage` saves the messages that can be read");
+                } else {
+                    tracing::warn!(queue = %self.queue.name, %error, "queue is still out of service");
+                }
                 if let Some(outage) = &mut self.outage {
                     outage.again(now_ms);
                 }
@@ -41,7 +45,7 @@ impl Hosted {
         }
     }
 
-    fn reopen(&mut self, now_ms: i64) -> Result<(), store::Error> {
+    pub(super) fn reopen(&mut self, now_ms: i64) -> Result<(), store::Error> {
         if !self.restored {
             return self.restore();
         }
@@ -62,6 +66,13 @@ impl Hosted {
         if let Some(position) = self.letters.as_ref().and_then(|letters| letters.next()) {
             self.store.get(position)?;
         }
+        // It may have been purged, or have expired.
+        if let Some(position) = self.unreadable
+            && self.machine.positions().any(|held| held == position)
+        {
+            self.store.get(position)?;
+        }
+        self.unreadable = None;
         Ok(())
     }
 
