@@ -393,3 +393,81 @@ async fn a_broker_that_waits_for_its_peers_is_alive_and_says_why_it_is_not_ready
     stop.cancel();
     groups.close().await;
 }
+
+/// The API of a cluster whose level allows streams.
+async fn serve_streams() -> Served {
+    let served = serve_it().await;
+    let raise = Command::FinalizeLevel {
+        level: machine::metadata::feature::Levels::BUILD.max,
+        registrations: served.metadata.image().registrations(),
+    };
+    assert_eq!(served.metadata.submit(raise).await, Ok(Reply::Done));
+    served
+}
+
+fn stream_of(topic: &str) -> QueueSpec {
+    QueueSpec {
+        arguments: BTreeMap::from([
+            ("x-topic".to_owned(), topic.into()),
+            ("x-max-length-bytes".to_owned(), 5_000_000.into()),
+            ("x-initial-cluster-size".to_owned(), 2.into()),
+        ]),
+        ..queue_spec(QueueKind::Stream)
+    }
+}
+
+#[tokio::test]
+async fn a_stream_and_its_topic_give_the_same_topic_in_either_order() {
+    let Served {
+        admin, metadata, ..
+    } = &serve_streams().await;
+    let detailed = TopicSpec {
+        partitions: Some(4),
+        replication_factor: Some(1),
+        configs: configs(&[("retention.ms", Some("60000"))]),
+    };
+    for (number, spec) in [TopicSpec::default(), detailed].iter().enumerate() {
+        let mut results = Vec::new();
+        for is_stream_first in [false, true] {
+            let name = format!("t{number}-{is_stream_first}");
+            let stream = stream_of(&name);
+            if is_stream_first {
+                admin.put_queue("/", &name, &stream).await.unwrap();
+                assert!(admin.topic(&name).await.unwrap().provisional);
+            }
+            let outcome = admin.put_topic(&name, spec).await.unwrap().outcome;
+            admin.put_queue("/", &name, &stream).await.unwrap();
+            let (topic, image) = (admin.topic(&name).await.unwrap(), metadata.image());
+            let partitions = &image.topics[&image.topic_names[name.as_str()]].partitions;
+            let replicas = Vec::from_iter(partitions.iter().map(|p| p.target().count()));
+            results.push((outcome, replicas, topic.configs, topic.provisional));
+        }
+        assert_eq!(results[0], results[1]);
+    }
+}
+
+#[tokio::test]
+async fn the_topic_of_a_stream_is_provisional_for_a_day() {
+    let Served {
+        admin, metadata, ..
+    } = &serve_streams().await;
+    admin.put_queue("/", "s", &stream_of("t")).await.unwrap();
+    let image = metadata.image();
+    let topic = &image.topics[&image.topic_names["t"]];
+    let after = |hours: i64| {
+        let now_ms = crate::clock::wall_ms() + hours * 3_600_000;
+        queue::stream::is_provisional(&image, topic, now_ms, || 16 << 20)
+    };
+    assert_eq!([after(23), after(25)], [true, false]);
+}
+
+#[tokio::test]
+async fn salvage_is_for_classic_queues_that_exist() {
+    let Served { admin, .. } = &serve_it().await;
+    let missing = admin.salvage_queue("/", "q").await;
+    assert!(missing.unwrap_err().is_not_found());
+    let quorum = queue_spec(QueueKind::Quorum);
+    admin.put_queue("/", "q", &quorum).await.unwrap();
+    let refused = admin.salvage_queue("/", "q").await.unwrap_err();
+    assert_eq!(refused.code(), Some(ErrorCode::Invalid));
+}

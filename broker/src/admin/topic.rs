@@ -1,5 +1,7 @@
 //! `/v1/topics`.
 
+mod provisional;
+
 use api::admin::{Outcome, Partition, Put, Topic, TopicSpec};
 use api::config::{Scope, catalogue};
 use axum::Json;
@@ -46,23 +48,35 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Creates, or grows and sets configs. Two commands at most, each of which may be sent again.
+/// Creates, or grows and sets configs. Each of its commands may be sent again.
 pub(super) async fn put(
     State(api): State<Api>,
     Path(name): Path<String>,
     Body(spec): Body<TopicSpec>,
 ) -> Result<Json<Put<Topic>>, Failure> {
     check_configs(&spec)?;
-    let image = api.image();
+    let mut image = api.image();
+    let mut created = Ok(Outcome::Created);
+    if find(&image, &name).is_none() {
+        created = create(&api, &image, &name, spec.clone()).await;
+        if created.is_err() {
+            // A stream queue or another request may have made it meanwhile.
+            image = api.image();
+        }
+    }
     let outcome = match find(&image, &name) {
-        None => create(&api, &image, &name, spec).await?,
+        None => created?,
+        Some(topic) if provisional::is_provisional(&api.parts.config, &image, topic) => {
+            provisional::take_over(&api, &image, topic, spec).await?
+        }
         Some(topic) => alter(&api, &image, topic, spec).await?,
     };
     let object = get(&api, &name)?;
     Ok(Json(Put { outcome, object }))
 }
 
-async fn create(api: &Api, image: &Image, name: &str, spec: TopicSpec) -> Result<Outcome, Failure> {
+/// Partitions and replication factor of a new topic.
+fn shape(api: &Api, image: &Image, spec: &TopicSpec) -> (i32, i16) {
     let config = &api.parts.config;
     let default = |key| broker_value(config, image, key);
     let partitions = spec
@@ -73,6 +87,11 @@ async fn create(api: &Api, image: &Image, name: &str, spec: TopicSpec) -> Result
         .replication_factor
         .or_else(|| broker_value(config, image, "default.replication.factor"))
         .unwrap_or(1);
+    (partitions, replication_factor)
+}
+
+async fn create(api: &Api, image: &Image, name: &str, spec: TopicSpec) -> Result<Outcome, Failure> {
+    let (partitions, replication_factor) = shape(api, image, &spec);
     let set = |(key, value): (String, Option<String>)| Some((key, value?));
     let command = Command::CreateTopic {
         name: name.to_owned(),
@@ -171,6 +190,7 @@ fn shown(config: &Config, image: &Image, topic: &image::Topic) -> Topic {
         name: topic.name.to_string(),
         id: topic.id.to_string(),
         internal: topic.internal,
+        provisional: provisional::is_provisional(config, image, topic),
         partitions: (0..)
             .zip(&topic.partitions)
             .map(|(partition, p)| Partition {

@@ -15,6 +15,7 @@ mod consumer;
 mod declaration;
 mod filter;
 mod partitioner;
+mod provisional;
 mod reader;
 mod record;
 mod start;
@@ -38,6 +39,7 @@ use crate::leaders::{Gone, Leaders};
 
 pub use declaration::{Defaults, Invalid, command};
 pub use filter::Filter;
+pub(crate) use provisional::is_provisional;
 pub(super) use reader::{Reader, first};
 pub(super) use record::{message, published};
 pub use start::{InvalidStart, STREAM_OFFSET, Start};

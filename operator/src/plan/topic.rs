@@ -43,6 +43,8 @@ pub fn plan(
     managed_before: &[String],
 ) -> Result<Plan, Refusal> {
     let configs = spec.configs();
+    // The brokers replace the settings of a topic that a stream queue has made in its place.
+    let observed = observed.filter(|topic| !topic.provisional || topic.configs == configs);
     let Some(topic) = observed else {
         fits_the_cluster(spec, facts)?;
         return Ok(Plan::Create(creation(spec)));

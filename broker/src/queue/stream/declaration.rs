@@ -88,12 +88,7 @@ pub fn command(
     }
     number("x-max-length-bytes", 0)?;
     number("x-stream-max-segment-size-bytes", 0)?;
-    let bounds = stream_bounds::configs(&arguments).into_iter();
-    let mut configs: Vec<_> = bounds
-        .filter_map(|(key, value)| Some((key, value?)))
-        .collect();
-    let message = i32::try_from(defaults.message_bytes_max + RECORD_BYTES).unwrap_or(i32::MAX);
-    configs.push(("max.message.bytes", message.into()));
+    let configs = configs(&arguments, defaults.message_bytes_max);
     let shared = match arguments.get(SHOWN_TOPIC) {
         None => None,
         Some(Value::String(topic)) => Some(topic.clone()),
@@ -114,14 +109,24 @@ pub fn command(
         topic: StreamTopic {
             name: topic,
             shared: shared.is_some(),
-            id: TopicId(Uuid::new_v4()),
+            id: match shared {
+                Some(_) => super::provisional::id(crate::clock::wall_ms()),
+                None => TopicId(Uuid::new_v4()),
+            },
             replication_factor: i16::try_from(replicas.min(brokers).max(1)).unwrap_or(i16::MAX),
-            configs: configs
-                .into_iter()
-                .map(|(key, value)| (key.to_owned(), value.to_string()))
-                .collect(),
+            configs,
         },
     })
+}
+
+/// The configs of a topic that a stream with these arguments makes.
+pub(super) fn configs(arguments: &Table, message_bytes_max: u64) -> Vec<(String, String)> {
+    let message = i32::try_from(message_bytes_max + RECORD_BYTES).unwrap_or(i32::MAX);
+    let bounds = stream_bounds::configs(arguments).into_iter();
+    bounds
+        .chain([("max.message.bytes", Some(message.into()))])
+        .filter_map(|(key, value)| Some((key.to_owned(), value?.to_string())))
+        .collect()
 }
 
 /// Queues of different virtual hosts may have the same name, topics not; and what cannot stand in the name of a topic

@@ -26,6 +26,7 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
         name: "t".into(),
         id: "id".into(),
         internal: false,
+        provisional: false,
         partitions: (0..partitions)
             .map(|n| admin::Partition {
                 partition: i32::try_from(n).unwrap(),
@@ -161,4 +162,16 @@ fn configs_that_drifted_are_set_again_and_those_taken_out_are_reset() {
         changes,
         ["max.message.bytes: 5 -> 1000", "retention.ms: 7 -> default"]
     );
+}
+
+#[test]
+fn a_topic_that_a_stream_has_made_is_planned_like_an_absent_one() {
+    let made = admin::Topic {
+        provisional: true,
+        ..topic(1, 3, &[("retention.ms", "-1")])
+    };
+    for s in [spec(None, None, None), spec(Some(6), Some(2), None)] {
+        let absent = plan(&s, None, &THREE, &[]).unwrap();
+        assert_eq!(plan(&s, Some(&made), &THREE, &[]).unwrap(), absent);
+    }
 }
