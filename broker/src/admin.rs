@@ -190,7 +190,10 @@ impl Api {
         let submitted = self.parts.metadata.submit(command);
         match tokio::time::timeout(SUBMIT_TIMEOUT, submitted).await {
             Ok(Ok(Reply::Refused(refusal))) => Err(refusal.into()),
-            Ok(Ok(reply)) => Ok(reply),
+            Ok(Ok(reply)) => {
+                self.parts.metadata.await_others().await;
+                Ok(reply)
+            }
             Ok(Err(unavailable)) => Err(unavailable.into()),
             Err(_) => Err(metadata::Unavailable.into()),
         }

@@ -38,6 +38,7 @@ mod followers;
 mod forwarding;
 mod growth;
 mod leadership;
+mod lease;
 mod liveness;
 mod neighbours;
 mod producer_ids;
@@ -51,6 +52,7 @@ pub use config::Config;
 pub use contact::Contact;
 pub use growth::Growth;
 pub use leadership::Leadership;
+pub use lease::Freshness;
 pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
@@ -103,6 +105,8 @@ enum Keeper {
         uninformed: watch::Receiver<bool>,
         /// Index of the last image for which [`Handle::await_others`] has returned.
         awaited: AtomicU64,
+        applied: Arc<applied::Server>,
+        lease: watch::Receiver<lease::Lease>,
     },
 }
 
@@ -156,6 +160,10 @@ impl Handle {
             mesh.alive(),
             drifting,
         ));
+        let applied = Arc::new(applied::Server::new(image.subscribe()));
+        let (renewed, lease) = watch::channel(lease::Lease::default());
+        let images = image.subscribe();
+        tokio::spawn(lease::keep(mesh.clone(), group.voters(), images, renewed));
         let handle = Self(Arc::new(Inner {
             this: mesh.this_broker(),
             image,
@@ -165,6 +173,8 @@ impl Handle {
                 quorum: Box::new(quorum.clone()),
                 uninformed,
                 awaited: AtomicU64::new(0),
+                applied: applied.clone(),
+                lease,
             },
             submissions: Submissions::new(mesh.this_broker()),
             asked: leadership::Asked::default(),
@@ -172,7 +182,7 @@ impl Handle {
         let forwarded = Forwarded::new(group.clone(), mesh.alive());
         mesh.serve(Service::Metadata, Arc::new(forwarded));
         mesh.serve(Service::Quorum, Arc::new(quorum.clone()));
-        mesh.serve(Service::Applied, Arc::new(applied::Server(handle.watch())));
+        mesh.serve(Service::Applied, applied);
         tokio::spawn(quorum.watch());
         tokio::spawn(neighbours::follow(
             handle.watch(),

@@ -76,6 +76,7 @@ use crate::raft::Groups;
 pub(crate) use metrics::seconds;
 pub use metrics::{Figures, Metrics};
 
+pub use beginning::NotBegun;
 pub use message::{Death, Deaths, Message, Reason};
 pub use owner::Owner;
 pub use pack::{Head, Packed};

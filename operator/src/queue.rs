@@ -20,7 +20,18 @@ impl Declared for Queue {
             Ok(plan) => plan,
             Err(refusal) => return Ok(Declaration::refused(before, &refusal)),
         };
+        let is_fed = self
+            .spec
+            .declared_arguments()
+            .contains_key("x-source-topic");
         let (queue, origin, note) = match (plan, observed) {
+            // The declare fails until the queue knows its start offsets, and so keeps the resource from being ready.
+            (Plan::Nothing, Some(_)) if is_fed && before.name.is_none() => {
+                let spec = crate::plan::queue::declaration(&self.spec);
+                let put = brokers.put_queue(vhost, name, &spec).await;
+                let queue = put.doing("declare the queue")?.object;
+                (queue, Some(Origin::Adopted), None)
+            }
             (Plan::Nothing, Some(queue)) => (queue, before.origin.or(Some(Origin::Adopted)), None),
             (Plan::Create(spec), _) => {
                 make_vhost(brokers, vhost).await?;

@@ -104,7 +104,8 @@ pub(super) async fn put(
     let (image, queue) = find(&api, &vhost, &name)?;
     group_size::report(&image, &queue, &reply);
     let begun = api.parts.queues.await_beginning(&queue);
-    let (object, ()) = tokio::join!(shown(&api, &image, &queue), begun);
+    let (object, begun) = tokio::join!(shown(&api, &image, &queue), begun);
+    begun.map_err(|error| Failure::new(ErrorCode::Unavailable, error.to_string()))?;
     Ok(Json(Put { outcome, object }))
 }
 

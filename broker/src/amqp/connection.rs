@@ -20,6 +20,7 @@ mod pressure;
 mod replies;
 mod slow;
 mod socket;
+mod stale;
 mod topology;
 mod tracked;
 
@@ -130,6 +131,9 @@ async fn open(
         input_cut: false,
         publish_held: false,
         session_full: false,
+        awaits_lease: false,
+        is_cut_off: false,
+        received_at: tokio::time::Instant::now(),
         metrics: front.metrics.clone(),
         clock,
         peer,
@@ -172,6 +176,11 @@ struct Connection {
     publish_held: bool,
     /// The input was left because too much that the client published is under way.
     session_full: bool,
+    /// The input was left before a publish, because the broker's image may be stale ([`stale`]).
+    awaits_lease: bool,
+    is_cut_off: bool,
+    /// When the socket last gave bytes.
+    received_at: tokio::time::Instant,
     metrics: Metrics,
     clock: Clock,
     peer: SocketAddr,
@@ -262,6 +271,7 @@ impl Connection {
                     };
                     match read? {
                         Read::Some => {
+                            self.received_at = tokio::time::Instant::now();
                             self.received_bytes += (self.socket.input.len() - before) as u64;
                             self.wire.received(self.clock.now_ms());
                         }
@@ -330,6 +340,7 @@ impl Connection {
     /// Is the socket read, as far as that is not up to the client's own reading?
     fn listens(&self) -> bool {
         self.hears()
+            && !self.awaits_lease
             && self.contents.has_room()
             && !self.waits_too_much()
             && self.session.capacity().now_or_never().is_some()
@@ -367,6 +378,8 @@ impl Connection {
         let contents = self.contents.has_room();
         let left = self.publish_held || self.session_full;
         let read = room && capacity && !left && contents && self.hears() && !self.waits_too_much();
+        let read = read && !self.awaits_lease;
+        let lease = self.client.front.metadata.await_freshness(self.received_at);
         let ending = self.is_ending();
         let operations = !self.operations.is_empty();
         let replies = async {
@@ -391,6 +404,7 @@ impl Connection {
             // What the input was left for may be over already.
             () = self.session.capacity(), if !capacity || left => Woken::Capacity,
             () = self.contents.admit(), if !contents => Woken::Capacity,
+            _ = lease, if self.awaits_lease => Woken::Capacity,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
         }
@@ -401,7 +415,10 @@ impl Connection {
         self.input_cut = false;
         self.publish_held = false;
         self.session_full = false;
-        self.wire.hold_publishes(self.session.is_short());
+        self.awaits_lease = false;
+        let is_behind = self.is_behind();
+        self.wire
+            .hold_publishes(is_behind || self.session.is_short());
         loop {
             if self.wire.output().len() >= OUTPUT_BYTES_MAX {
                 self.input_cut = true;
@@ -438,6 +455,10 @@ impl Connection {
                     publish,
                     content,
                 } => self.take_publish(channel, publish, content),
+                WireEvent::PublishHeld if is_behind => {
+                    self.awaits_lease = true;
+                    return None;
+                }
                 WireEvent::PublishHeld => {
                     self.publish_held = true;
                     self.session.block_if_short();

@@ -179,8 +179,13 @@ impl Direct {
             body,
         };
         let mut routes = routing::Cache::default();
+        let now = tokio::time::Instant::now();
+        let is_current = front.metadata.await_freshness(now).await;
         let routed = publish::route(&self.client, &mut routes, &mut channel, &publish, content);
         let routed = routed.map_err(|error| Error::from(error).exception())?;
+        if !is_current && !routed.is_complete_on_any_image() {
+            return Err(Error::from(Outage::CutOff).exception());
+        }
         front.metrics.messages_published.inc();
         if routed.is_unroutable && routed.to.queues.is_empty() {
             return Ok(false);

@@ -54,6 +54,12 @@ pub(super) enum Outage {
     Binding { action: &'static str },
     #[error("could not count the channels of the user due to timeout")]
     CountChannels,
+    #[error(
+        "this broker is cut off from the metadata quorum and may not know all bindings; publish through another broker"
+    )]
+    CutOff,
+    #[error(transparent)]
+    NotBegun(#[from] queue::NotBegun),
 }
 
 impl Outage {

@@ -57,6 +57,13 @@ pub(super) struct Routed {
     pub(super) returned: Option<(basic::Return, Content)>,
 }
 
+impl Routed {
+    /// Whether no queue or binding that this broker does not know could add a destination.
+    pub(super) fn is_complete_on_any_image(&self) -> bool {
+        !self.is_unroutable && self.message.names_one_queue()
+    }
+}
+
 /// The longest time to live of a message, in milliseconds: ten years.
 const EXPIRATION_MS_MAX: u64 = 315_360_000_000;
 

@@ -139,6 +139,8 @@ fn outage_code(outage: &Outage) -> ReplyCode {
         | Outage::DeclareExchange { .. }
         | Outage::DeleteExchange { .. }
         | Outage::Binding { .. }
+        | Outage::CutOff
+        | Outage::NotBegun(_)
         | Outage::CountChannels => ReplyCode::InternalError,
     }
 }

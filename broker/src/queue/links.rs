@@ -186,6 +186,14 @@ impl Links {
         Some(metadata.image())
     }
 
+    /// Waits while this broker is behind the metadata. False if it is cut off, so that its image may be stale.
+    pub(crate) async fn await_freshness(&self) -> bool {
+        match &self.metadata {
+            Some(metadata) => metadata.await_freshness(crate::clock::now()).await,
+            None => true,
+        }
+    }
+
     /// Follows the metadata; `None` in a handle without hosts.
     pub(crate) fn images(&self) -> Option<watch::Receiver<Arc<Image>>> {
         self.metadata.as_ref().map(metadata::Handle::watch)

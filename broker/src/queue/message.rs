@@ -163,6 +163,13 @@ impl Message {
         routes.route(vhost, exchange, &publish).ok()
     }
 
+    /// Whether it is addressed to a single queue by name, so that no binding decides where it goes.
+    pub(crate) fn names_one_queue(&self) -> bool {
+        self.exchange.is_empty()
+            && self.blind_copies.is_none()
+            && !self.headers().contains_key("CC")
+    }
+
     /// A property that exchanges may look at, decoded as the headers are.
     fn property(&self, property: Property) -> Option<String> {
         let properties = amqp_wire::Properties::parse(self.properties.clone()).ok()?;

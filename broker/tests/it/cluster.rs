@@ -219,6 +219,14 @@ impl Cluster {
         process.wait().unwrap();
     }
 
+    /// Of a broker that is a process of its own.
+    pub(crate) fn pid(&self, id: usize) -> u32 {
+        match &self.brokers[id] {
+            Some(Broker::Apart(process)) => process.id(),
+            _ => panic!("broker {id} is no process of its own"),
+        }
+    }
+
     pub(crate) fn node(&self, id: usize) -> &Node {
         match &self.brokers[id] {
             Some(Broker::Here(node, _)) => node,

@@ -1,21 +1,23 @@
 //! What is declared at one broker, as the others know it.
 
-use std::time::Instant;
+mod stale;
 
 use amqp_wire::method::{Method, queue};
 use machine::metadata::command::Command;
 use model::BrokerId;
+use tokio::time::Instant;
 
 use crate::cluster::Cluster;
 use crate::streams::connect;
 
+const GUEST: &str = "millrace.amqp.guest.loopback=true";
+
 /// Declares a hundred queues; `are_there`: each was made a moment ago by somebody who does not wait.
 async fn declare(are_there: bool) {
-    let cluster = Cluster::start_with(3, &[], &["millrace.amqp.guest.loopback=true"]).await;
+    let cluster = Cluster::start_with(3, &[], &[GUEST]).await;
     cluster.all_in().await;
     let controller = cluster.controller().await;
     let mut client = connect(&cluster, controller).await;
-    let mut known = 0;
     for number in 0..100 {
         let name = format!("q{number}");
         if are_there {
@@ -36,20 +38,16 @@ async fn declare(are_there: bool) {
             durable: true,
             ..queue::Declare::default()
         };
-        let began = Instant::now();
         client.ask(declare).await;
-        // A broker that stands still for so long is not waited for.
-        if began.elapsed().as_secs() >= 1 {
-            continue;
-        }
-        for broker in 0..3 {
-            let image = cluster.metadata(broker).image();
+        for metadata in [0, 1, 2].map(|broker| cluster.metadata(broker)) {
+            // A broker that is not current routes no publish before it is.
+            let now = Instant::now();
+            assert!(metadata.await_freshness(now).await, "it is cut off");
+            let image = metadata.image();
             let knows = image.vhosts["/"].queues.contains_key(name.as_str());
-            assert!(knows, "{name} at {broker}");
+            assert!(knows, "{name} at {}", metadata.this_broker());
         }
-        known += 1;
     }
-    assert!(known > 0, "the others never answered");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +62,7 @@ async fn so_it_is_when_the_declare_finds_the_queue_there() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_declare_beside_a_deletion_is_answered_with_declare_ok() {
-    let cluster = Cluster::start_with(3, &[], &["millrace.amqp.guest.loopback=true"]).await;
+    let cluster = Cluster::start_with(3, &[], &[GUEST]).await;
     cluster.all_in().await;
     let (mut first, mut second) = (connect(&cluster, 0).await, connect(&cluster, 1).await);
     let declare = || queue::Declare {

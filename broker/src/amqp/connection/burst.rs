@@ -34,6 +34,9 @@ struct Burst<'a> {
 impl Connection {
     /// Takes off the input what it can carry out. Puts nothing into the output.
     pub(super) fn burst(&mut self) {
+        if self.is_cut_off {
+            return;
+        }
         let mut burst = Burst {
             client: &self.client,
             routes: &self.routes,

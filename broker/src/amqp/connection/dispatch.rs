@@ -292,6 +292,10 @@ impl Connection {
         self.metrics.messages_published.inc();
         let (client, routes) = (&self.client, &mut self.routes);
         let routed = publish::route(client, routes, channel, &publish, content)?;
+        if self.is_cut_off && self.refuse_if_unsure(number, &routed)? {
+            return Ok(());
+        }
+        let channel = channel!(self, number);
         if routed.is_unroutable {
             self.metrics.messages_unroutable.inc();
         }

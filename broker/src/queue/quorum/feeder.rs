@@ -259,9 +259,18 @@ pub(crate) fn is_fed(queue: &Queue) -> bool {
 }
 
 /// Whether it is fed from where its topic ends when the queue is made.
-pub(crate) fn begins_at_the_end(queue: &Queue) -> bool {
+fn begins_at_the_end(queue: &Queue) -> bool {
     let start = || Start::of(&queue.arguments, SOURCE_OFFSET, 0);
     is_fed(queue) && matches!(start(), Ok(Start::Next | Start::Last))
+}
+
+/// Whether the queue's start offsets depend on when its feeder looks them up.
+pub(crate) fn start_depends_on_time(image: &Image, queue: &Queue) -> bool {
+    match Start::of(&queue.arguments, SOURCE_OFFSET, 0) {
+        // An age counts back from the look-up, and an offset beyond the end means the end.
+        Ok(Start::Time(_) | Start::Offset(1..)) => is_fed(queue) && source(image, queue).is_some(),
+        _ => begins_at_the_end(queue),
+    }
 }
 
 /// What a queue is fed from: the topic and how many partitions it has.

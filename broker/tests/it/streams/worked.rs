@@ -278,3 +278,41 @@ async fn each_record_enters_the_queue_once_whoever_leads() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_declare_fails_while_a_partition_of_the_source_has_no_leader() {
+    let settings = [GUEST, "millrace.amqp.operation.timeout.ms=120000"];
+    let mut cluster = Cluster::start_with(3, &[], &settings).await;
+    kafka::create(&cluster, "orders", 3, 1, &[]).await;
+    cluster.stop_broker(2).await;
+    let declare = async |declare: queue::Declare| {
+        let mut client = connect(&cluster, 0).await;
+        client.say(1, declare).await;
+        // Answered behind a declare that asks for no answer.
+        client.ask(confirm::Select::default()).await
+    };
+    let unanswered = queue::Declare {
+        no_wait: true,
+        ..fed("work", "orders", "next")
+    };
+    let spec = r#"{"kind": "quorum", "arguments": {"x-source-topic": "orders"}}"#;
+    let (answered, unanswered, put) = tokio::join!(
+        declare(fed("work", "orders", "next")),
+        declare(unanswered),
+        ask_admin(&cluster, "PUT", "/v1/vhosts/%2F/queues/other", spec),
+    );
+    for answer in [answered, unanswered] {
+        let Method::Connection(connection::Method::Close(close)) = answer else {
+            panic!("{answer:?}");
+        };
+        assert!(close.reply_text.contains("no start offset"), "{close:?}");
+    }
+    assert!(put.starts_with("HTTP/1.1 503"), "{put}");
+
+    cluster.start_broker(2).await;
+    cluster.all_in().await;
+    let mut client = connect(&cluster, 0).await;
+    let answer = client.ask(fed("work", "orders", "next")).await;
+    let is_ok = matches!(answer, Method::Queue(queue::Method::DeclareOk(_)));
+    assert!(is_ok, "{answer:?}");
+}

@@ -121,17 +121,16 @@ async fn describe(
     queue: &Arc<Queue>,
     declare: &method::Declare,
 ) -> Result<Declared, Error> {
+    // Also without an answer: what the channel publishes next must reach the queue.
+    let begun = client.front.queues.await_beginning(queue);
     if declare.no_wait {
+        begun.await.map_err(Outage::from)?;
         return Ok(Declared::empty(queue.name.clone()));
     }
     // Its home may not have heard of it yet.
     client.front.metadata.await_others().await;
-    let begun = async {
-        if !declare.passive {
-            client.front.queues.await_beginning(queue).await;
-        }
-    };
-    let (stats, ()) = tokio::join!(counts(hosts, queue), begun);
+    let (stats, begun) = tokio::join!(counts(hosts, queue), begun);
+    begun.map_err(Outage::from)?;
     let stats = stats?;
     Ok(Declared {
         name: queue.name.clone(),
