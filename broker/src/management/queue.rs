@@ -1,6 +1,8 @@
 //! `/api/queues`.
 
 mod stream;
+#[cfg(test)]
+mod tests;
 mod view;
 
 use std::collections::HashMap;

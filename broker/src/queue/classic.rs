@@ -126,7 +126,7 @@ impl Driver {
         });
         let metrics = context.metrics.clone();
         Self {
-            letters: Publisher::start(&context.links, metrics, settled),
+            letters: Publisher::start(&context.links, metrics, settled, None),
             image: Arc::default(),
             queues: BTreeMap::new(),
             timers: BTreeSet::new(),
@@ -296,7 +296,9 @@ impl Driver {
     }
 
     fn end(&mut self, queue: &Queue) {
-        if let Some(hosted) = self.queues.remove(&queue.id) {
+        if let Some(mut hosted) = self.queues.remove(&queue.id) {
+            // Messages that died earlier in this turn have not been handed over yet.
+            hosted.send_letters(host::now_ms(), &self.letters);
             self.timers.remove(&(hosted.timer, queue.id));
             self.touched.remove(&queue.id);
             hosted.delete(&mut self.outbox, &self.context);

@@ -3,13 +3,15 @@
 //!
 //! At least once: the queue keeps the message until wherever it goes has confirmed it, and it is tried again
 //! as long as that takes. What would have no place to go is not dropped where somebody may want it: it is
-//! *parked* in a queue beside the one that gave it up ([`fate`]).
+//! *parked* in a queue beside the one that gave it up ([`fate`]). A quorum queue with
+//! `x-dead-letter-strategy=at-least-once` holds it instead, until it has a route ([`held`]).
 //!
 //! ```text
 //! host: Effect::Died => Publisher => task: fate, publish => targets => confirm => Settled => host forgets it
 //! ```
 
 mod fate;
+mod held;
 mod letter;
 mod publishing;
 #[cfg(test)]
@@ -51,6 +53,10 @@ pub(crate) struct Dead {
 /// Told which messages, by queue and position, need not be kept any more.
 pub(crate) type Settled = Box<dyn Fn(Vec<(QueueId, u64)>) + Send>;
 
+/// Told which held messages, by queue and position, the host has to hand over again. Called with none when letters
+/// were held, and so are not under way any more.
+pub(crate) type Resend = Box<dyn Fn(Vec<(QueueId, u64)>) + Send>;
+
 /// Publishes dead letters of the queues of one host, by a task that ends with it.
 pub(crate) struct Publisher {
     inputs: mpsc::UnboundedSender<Input>,
@@ -86,10 +92,16 @@ impl Dead {
 }
 
 impl Publisher {
-    pub(crate) fn start(links: &Arc<Links>, metrics: Metrics, settled: Settled) -> Self {
+    /// Only the host of quorum queues needs `resend`.
+    pub(crate) fn start(
+        links: &Arc<Links>,
+        metrics: Metrics,
+        settled: Settled,
+        resend: Option<Resend>,
+    ) -> Self {
         // What waits there is bounded by what the hosts keep.
         let (inputs, taken) = mpsc::unbounded_channel();
-        let task = publishing::Task::new(links.clone(), metrics, settled);
+        let task = publishing::Task::new(links.clone(), metrics, settled, resend);
         links.spawn(task.run(taken));
         Self { inputs }
     }

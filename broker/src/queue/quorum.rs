@@ -25,6 +25,7 @@ pub(crate) mod membership;
 pub(crate) mod parking;
 mod queues;
 pub(crate) mod relief;
+mod resends;
 mod retainer;
 pub(crate) mod retention;
 mod room;
@@ -155,11 +156,12 @@ impl Shard {
             leading: false,
             memory: Share::of(links.budget()),
             letters: {
-                let outlook = outlook.clone();
+                let (outlook, keeper) = (outlook.clone(), outlook.clone());
+                let resend = Box::new(move |letters| keeper.resend(letters));
                 let settled = Box::new(move |letters: Vec<(QueueId, u64)>| {
                     outlook.settled(letters.into_iter().map(|(_, position)| position));
                 });
-                Publisher::start(&links, metrics.clone(), settled)
+                Publisher::start(&links, metrics.clone(), settled, Some(resend))
             },
             links,
             metrics,
@@ -219,7 +221,7 @@ impl Shard {
             .has_unlogged
             .store(has_unlogged, Ordering::Relaxed);
         self.tell_feeders(&touched);
-        self.memory.set(self.state.bodies.bytes());
+        self.count_memory();
         if self.leading {
             for id in touched {
                 if let Some(hosted) = self.state.queues.get(&id) {
@@ -232,6 +234,16 @@ impl Shard {
         let deadlines = self.state.queues.values();
         let deadlines = deadlines.filter_map(|hosted| hosted.machine.next_deadline_ms());
         self.outlook.set_deadline(deadlines.min().unwrap_or(NEVER));
+    }
+
+    /// Bodies that were read ahead are the first to go when memory is tight.
+    fn count_memory(&mut self) {
+        let bodies = self.state.bodies.bytes();
+        self.memory.set(bodies + self.ahead.bytes());
+        if self.links.budget().is_tight() {
+            self.ahead.clear();
+            self.memory.set(bodies);
+        }
     }
 
     /// From a snapshot of another broker: more than memory holds goes to the log.
@@ -268,6 +280,7 @@ impl StateMachine for Shard {
             .map(|command| self.carry_out(command, entry))
             .collect::<Result<_, _>>()?;
         self.send_acknowledged();
+        self.resend();
         if let Some(error) = self.lost.take() {
             return Err(Stuck::Disk(error.to_string()));
         }
@@ -282,6 +295,7 @@ impl StateMachine for Shard {
             self.send_again();
         } else {
             self.letters.forget();
+            self.ahead.clear();
         }
         for hosted in self.state.queues.values_mut() {
             hosted.counts = Counts::default();
@@ -294,6 +308,7 @@ impl StateMachine for Shard {
         self.outlook.set_leading(leading);
         self.retainer = None;
         self.send_acknowledged();
+        self.count_memory();
     }
 
     fn snapshot(&self) -> Snapshot {

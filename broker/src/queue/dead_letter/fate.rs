@@ -7,9 +7,10 @@
 
 use std::sync::Arc;
 
-use machine::metadata::image::{Image, Queue, Vhost};
+use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
 use machine::policy::PARKED_FROM;
 use machine::routing::{self, Routed};
+use machine::value::Value;
 use model::BrokerId;
 
 use super::Dead;
@@ -23,6 +24,8 @@ pub(super) enum Fate {
     To(Routed, Message),
     /// To the queue [`parked_beside`] the one that gave it up.
     Parked(Message),
+    /// It stays in its queue until the topology gives it a route.
+    Held(Astray),
     /// Nobody shall have it, for this reason.
     Dropped(Astray),
 }
@@ -115,8 +118,20 @@ fn targets(
     letter.routed(&letter.exchange, &keys, vhost, routes, here)
 }
 
+/// The arguments of a quorum queue's letter include those of its policies.
+fn is_at_least_once(queue: &Queue) -> bool {
+    let strategy = queue.arguments.get("x-dead-letter-strategy");
+    matches!(queue.kind, QueueKind::Quorum { .. })
+        && matches!(strategy, Some(Value::String(strategy)) if strategy == "at-least-once")
+}
+
 fn astray(dead: &Dead, why: Astray) -> Fate {
     let queue = &dead.queue;
+    // A queue that held what it has no room for would have no limit any more.
+    let may_get_a_route = dead.exchange.is_some() && why != Astray::Circle;
+    if may_get_a_route && dead.reason != Reason::MaxLen && is_at_least_once(queue) {
+        return Fate::Held(why);
+    }
     let is_kept = match (dead.reason, why) {
         (Reason::DeliveryLimit, _) => true,
         (Reason::MaxLen, _) | (_, Astray::NoQueue) => false,

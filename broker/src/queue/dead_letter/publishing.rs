@@ -1,6 +1,6 @@
 //! Publishes dead letters and waits for their confirms: a client of the queues like any other.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,8 +14,9 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::fate::{self, Fate};
+use super::held::Held;
 use super::unconfirmed::{Pending, Tried, Unconfirmed};
-use super::{Input, Settled};
+use super::{Input, Resend, Settled};
 use crate::queue::links::Links;
 use crate::queue::message::{Message, Reason};
 use crate::queue::metrics::{Labels, Metrics};
@@ -41,10 +42,21 @@ pub(super) struct Task {
     again: VecDeque<(Instant, Pending)>,
     done: Vec<(QueueId, u64)>,
     settled: Settled,
+    held: Option<Held>,
+    /// A letter was held since the host was last told.
+    has_held: bool,
+    /// Queues for which the log has a warning about held letters.
+    reported: BTreeSet<QueueId>,
+    resend: Option<Resend>,
 }
 
 impl Task {
-    pub(super) fn new(links: Arc<Links>, metrics: Metrics, settled: Settled) -> Self {
+    pub(super) fn new(
+        links: Arc<Links>,
+        metrics: Metrics,
+        settled: Settled,
+        resend: Option<Resend>,
+    ) -> Self {
         let (mut session, events) = session::open(links.clone());
         Self {
             channel: session.open_channel(),
@@ -57,6 +69,10 @@ impl Task {
             again: VecDeque::new(),
             done: Vec::new(),
             settled,
+            held: None,
+            has_held: false,
+            reported: BTreeSet::new(),
+            resend,
         }
     }
 
@@ -65,6 +81,8 @@ impl Task {
         let mut taken = Vec::new();
         loop {
             let again = self.again.front().map(|(at, _)| *at);
+            let check = self.held.as_ref().map(Held::check_at);
+            let mut due = Vec::new();
             tokio::select! {
                 count = inputs.recv_many(&mut taken, TAKEN_MAX) => {
                     if count == 0 {
@@ -77,6 +95,7 @@ impl Task {
                                 self.unconfirmed.forget();
                                 self.again.clear();
                                 self.done.clear();
+                                self.held = None;
                             }
                         }
                     }
@@ -87,8 +106,18 @@ impl Task {
                         self.publish(pending).await;
                     }
                 }
+                () = sleep_until(check.unwrap_or_else(Instant::now)), if check.is_some() => {
+                    let (image, now) = (self.links.image(), Instant::now());
+                    let held = self.held.take_if(|held| held.is_due(&image, now));
+                    due = held.map(Held::into_letters).unwrap_or_default();
+                }
             }
             self.session.flush();
+            if (std::mem::take(&mut self.has_held) || !due.is_empty())
+                && let Some(resend) = &self.resend
+            {
+                resend(due);
+            }
             if !self.done.is_empty() {
                 (self.settled)(std::mem::take(&mut self.done));
             }
@@ -96,8 +125,24 @@ impl Task {
     }
 
     async fn publish(&mut self, pending: Pending) {
+        let is_current = self.links.await_freshness().await;
         let (image, dead) = (self.links.image(), &pending.dead);
         match fate::of(dead, &image, &mut self.routes, self.links.broker()) {
+            Fate::Held(why) => {
+                let new = || Held::new(&image, Instant::now());
+                if self.held.get_or_insert_with(new).add(dead)
+                    && self.reported.insert(dead.queue.id)
+                {
+                    tracing::warn!(queue = %dead.queue.name, %why, "dead letters are held until they have a route");
+                }
+                self.has_held = true;
+            }
+            // The image may lack a queue or a binding.
+            fate if !is_current
+                && !matches!(&fate, Fate::To(_, letter) if letter.names_one_queue()) =>
+            {
+                self.again.push_back((Instant::now() + AGAIN, pending));
+            }
             Fate::To(targets, letter) => self.send(&targets, letter, pending).await,
             Fate::Parked(letter) => match parked(&self.links, &dead.queue).await {
                 Some(queue) => {
@@ -169,6 +214,7 @@ impl Task {
         for ((_, reason), (queue, count)) in published {
             let labels = Labels::of(&queue);
             self.metrics.dead_lettered(&labels, reason, count);
+            self.reported.remove(&queue.id);
             self.uncount_if_deleted(&queue);
         }
     }

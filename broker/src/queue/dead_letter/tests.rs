@@ -109,6 +109,7 @@ fn fate_of(dead: &Dead, image: &Image) -> String {
     match fate::of(dead, image, &mut routing::Cache::default(), BrokerId(1)) {
         Fate::To(..) => "goes on".to_owned(),
         Fate::Parked(letter) => format!("to {}", letter.routing_key),
+        Fate::Held(_) => "held".to_owned(),
         Fate::Dropped(_) => "dropped".to_owned(),
     }
 }
@@ -357,4 +358,92 @@ async fn what_is_parked_stays_whatever_policies_say() {
     let policies = broker.queues.links.policies();
     let goes_by = policies.arguments_of(&broker.metadata.image(), &parked);
     assert_eq!(goes_by, *parked.arguments);
+}
+
+fn at_least_once() -> (&'static str, Value) {
+    let strategy = Value::String("at-least-once".to_owned());
+    ("x-dead-letter-strategy", strategy)
+}
+
+#[test]
+fn an_at_least_once_letter_without_a_route_is_held() {
+    let fate = |exchange: Option<&str>, reason| {
+        let (name, strategy) = at_least_once();
+        let arguments = [(name.to_owned(), strategy)].into();
+        let dead = Dead {
+            queue: crate::queue::testing::queue_of(model::ShardId(0), 1, arguments),
+            exchange: exchange.map(Arc::from),
+            ..dead(&message("m"), "q1", reason)
+        };
+        fate_of(&dead, &Image::genesis())
+    };
+    for exchange in ["", "amq.direct", "missing"] {
+        for reason in [Reason::Rejected, Reason::Expired, Reason::DeliveryLimit] {
+            assert_eq!(fate(Some(exchange), reason), "held");
+        }
+        assert_eq!(fate(Some(exchange), Reason::MaxLen), "dropped");
+    }
+    assert_eq!(fate(None, Reason::DeliveryLimit), "to q1.parked");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn held_letters_come_in_order_when_their_queue_is_declared() {
+    // More than one entry resends, and more than may be under way.
+    const LETTERS: usize = 1_500;
+    for by_policy in [false, true] {
+        let broker = Broker::new();
+        let to_default = ("x-dead-letter-exchange", Value::String(String::new()));
+        let mut arguments = vec![to_default, ("x-message-ttl", Value::Int(0))];
+        if by_policy {
+            let policy = [("dead-letter-strategy", at_least_once().1)];
+            broker.set_policy("^work$", &policy).await;
+        } else {
+            arguments.push(at_least_once());
+        }
+        let work = broker.declare_quorum("work", &arguments).await;
+        let witness = broker.declare("witness", true, &[]).await;
+        let mut client = broker.client();
+        let bodies = Vec::from_iter((0..LETTERS).map(|number| format!("{number:04000}")));
+        for body in &bodies {
+            client.send(&work, message(body));
+        }
+        let last = Message {
+            routing_key: "witness".into(),
+            ..message("last")
+        };
+        assert!(client.put(&work, last).await);
+        // Letters are routed in order: all others have found no queue by now.
+        client.consume(&witness, 0).await;
+        client.bodies(1).await;
+
+        let late = broker.declare("key", true, &[]).await;
+        let mut reader = broker.client();
+        reader.consume(&late, 0).await;
+        let all = tokio::time::timeout(std::time::Duration::from_secs(60), reader.bodies(LETTERS));
+        assert!(all.await.expect("the letters were dropped") == bodies);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deletion_does_not_overtake_a_reject_that_was_sent_before_it() {
+    let broker = Broker::new();
+    let dead = broker.declare("dead", true, &[]).await;
+    let mut reader = broker.client();
+    reader.consume(&dead, 0).await;
+    for round in 1..=50 {
+        let queue = broker.declare("work", false, &dead_to("dead")).await;
+        let mut client = broker.client();
+        assert!(client.put(&queue, message("rejected")).await);
+        reject(&mut client, &queue).await;
+        let delete = Command::DeleteQueue {
+            vhost: "/".to_owned(),
+            name: "work".to_owned(),
+        };
+        broker.metadata.submit(delete).await.unwrap();
+        // The driver has the deletion behind the reject, often in the same turn.
+        let driver = broker.queues.links.driver_of(queue.id);
+        assert!(broker.queues.links.tell_image(driver));
+        let letter = tokio::time::timeout(std::time::Duration::from_secs(20), reader.bodies(round));
+        assert!(letter.await.is_ok(), "no dead letter in round {round}");
+    }
 }

@@ -38,11 +38,16 @@ struct Foreseen {
 }
 
 impl Foreseen {
+    /// Takes the result of the read if it is done.
+    fn collect(&mut self) {
+        if let Ok(run) = self.reading.try_recv() {
+            self.run = Some(run.unwrap_or_default());
+        }
+    }
+
     /// Whether the message is in what was read, or the read that is still under way begins with it.
     fn has(&mut self, position: u64) -> bool {
-        if let Ok(Ok(run)) = self.reading.try_recv() {
-            self.run = Some(run);
-        }
+        self.collect();
         self.from == position || self.run.as_ref().is_some_and(|run| run.has(position))
     }
 }
@@ -108,6 +113,16 @@ impl Ahead {
             reading,
             run: None,
         });
+    }
+
+    /// Bytes of memory. A read that is under way counts with its extent.
+    pub(super) fn bytes(&mut self) -> usize {
+        let foreseen = self.foreseen.iter_mut().map(|foreseen| {
+            foreseen.collect();
+            let run = foreseen.run.as_ref();
+            run.map_or(Extent::MAX.bytes, Cache::bytes)
+        });
+        self.runs.iter().map(Cache::bytes).chain(foreseen).sum()
     }
 
     pub(super) fn clear(&mut self) {

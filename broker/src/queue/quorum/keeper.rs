@@ -17,6 +17,7 @@ use tokio::time::Instant;
 
 use super::LEVEL_4;
 use super::command::Command;
+use super::resends::Resends;
 use super::source::Fed;
 use crate::clock::{now, sleep, sleep_until};
 use crate::peer::Alive;
@@ -48,6 +49,7 @@ pub(crate) struct Outlook {
     pub(super) has_unlogged: AtomicBool,
     /// Queues that are fed from a topic.
     pub(super) fed: watch::Sender<Fed>,
+    pub(super) resends: Mutex<Resends>,
     /// The last digest of the state that was asked for, behind the index at which it was taken.
     pub(crate) digest: Mutex<Option<(u64, Bytes)>>,
 }
@@ -114,6 +116,12 @@ impl Outlook {
     /// Those dead letters or acknowledged messages need not be kept any more.
     pub(super) fn settled(&self, positions: impl IntoIterator<Item = u64>) {
         self.known.lock().settled.extend(positions);
+        self.changed.notify_one();
+    }
+
+    /// The leader has to publish these dead letters again.
+    pub(super) fn resend(&self, letters: Vec<(QueueId, u64)>) {
+        self.resends.lock().extend(letters);
         self.changed.notify_one();
     }
 
@@ -197,6 +205,7 @@ impl Keeper {
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
                 let is_due = due.deadline_ms.is_some_and(|at| at <= host::now_ms());
+                let is_due = is_due || self.outlook.resends.lock().is_ready();
                 let ticked = is_due && self.propose(&Command::Tick).await;
                 carried_out &= ticked || !is_due;
                 if buries || ticked {

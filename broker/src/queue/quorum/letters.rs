@@ -1,11 +1,18 @@
 //! Messages that the queues of a shard have given up, and keep until they are safe where they go.
 
+use std::sync::Arc;
+
 use imbl::OrdMap;
 use machine::queue::Reason;
 
+use super::resends::Resends;
 use super::{LEVEL_4, Shard};
 use crate::queue::dead_letter::{Dead, NO_EXCHANGE};
+use crate::queue::inflight::Inflight;
 use crate::queue::protocol::QueueId;
+
+/// Letters that the leader reads and publishes again with one entry.
+const RESENT_MAX: usize = 1_024;
 
 /// By position. Cheap to clone.
 pub(super) type Letters = OrdMap<u64, Letter>;
@@ -34,7 +41,7 @@ impl Shard {
             died_ms: now_ms,
         };
         if passes_on && self.leading {
-            self.send(position, letter);
+            self.send(position, letter, None);
         }
         if passes_on && self.state.level >= LEVEL_4 {
             self.state.letters.insert(position, letter);
@@ -44,24 +51,43 @@ impl Shard {
     }
 
     /// The leader does, and again whoever leads next: that one may not have come to it.
-    fn send(&mut self, position: u64, letter: Letter) {
+    fn send(&mut self, position: u64, letter: Letter, under_way: Option<&Arc<Inflight>>) {
         let message = self.body(position);
         let hosted = self.state.queues.get(&letter.queue);
         if let (Some(hosted), Some(message)) = (hosted, message) {
-            self.letters.publish(Dead::new(
+            let mut dead = Dead::new(
                 &hosted.queue,
                 hosted.machine.config(),
                 message.unpack(),
                 letter.reason,
                 letter.died_ms,
                 position,
-            ));
+            );
+            dead.permit = under_way.map(|of| of.take(dead.message.memory_bytes()));
+            self.letters.publish(dead);
         }
     }
 
     pub(super) fn send_again(&mut self) {
-        for (position, letter) in self.state.letters.clone() {
-            self.send(position, letter);
+        let (mut all, letters) = (Resends::default(), self.state.letters.iter());
+        all.extend(letters.map(|(position, letter)| (letter.queue, *position)));
+        *self.outlook.resends.lock() = all;
+        self.resend();
+    }
+
+    /// Publishes the next of the letters that are due again. The keeper proposes entries while more are ready.
+    pub(super) fn resend(&mut self) {
+        if !self.leading {
+            return;
+        }
+        for _ in 0..RESENT_MAX {
+            let next = self.outlook.resends.lock().next(self.links.budget());
+            let Some((position, under_way)) = next else {
+                return;
+            };
+            if let Some(letter) = self.state.letters.get(&position).copied() {
+                self.send(position, letter, Some(&under_way));
+            }
         }
     }
 

@@ -224,3 +224,18 @@ fn nothing_is_left_of_a_queue_that_is_deleted_beside_its_first_sync() {
         assert!(!dir.exists());
     }
 }
+
+#[test]
+fn a_sync_that_outlives_its_queue_writes_nothing_into_the_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path().join("q");
+    let mut queue = store(&dir);
+    put(&mut queue, message("0"));
+    queue.append().unwrap();
+    let task = queue.begin_sync().unwrap().unwrap();
+    queue.delete().unwrap();
+    // As when the sync runs after the removal has listed the files.
+    std::fs::create_dir(&dir).unwrap();
+    task.run().unwrap();
+    assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
+}

@@ -38,3 +38,24 @@ async fn members_that_pack_differently_are_equal() {
     assert_eq!(digest(&original), digest(&restored));
     assert!(bytes_of(&original) == bytes_of(&restored));
 }
+
+#[tokio::test]
+async fn bodies_that_are_read_ahead_count_as_memory_and_give_way() {
+    let broker = Broker::new();
+    let mut shard = filled(&broker, 6);
+    own_snapshot(&shard);
+    shard.state.bodies.leave(shard.log.reach(), 0);
+    let budget = shard.links.budget().clone();
+    let tick = |shard: &mut Shard, index| apply(shard, &entry(index, vec![Command::Tick.encode()]));
+    tick(&mut shard, 3);
+    assert_eq!(budget.used_bytes(), 0);
+
+    for position in 0..100 {
+        shard.body(position).unwrap();
+    }
+    tick(&mut shard, 4);
+    assert!(budget.used_bytes() > 0);
+    budget.set_bytes_max(1);
+    tick(&mut shard, 5);
+    assert_eq!((budget.used_bytes(), shard.ahead.bytes()), (0, 0));
+}
