@@ -1,8 +1,12 @@
+# A replaced pod has another address and so other series. Its name stays with its disk, so the rules go by the name.
 groups:
   - name: millrace-disk
     rules:
       - alert: MillraceDiskFilling
-        expr: millrace_disk_free_bytes / millrace_disk_total_bytes < 0.15
+        expr: |
+          max by (namespace, cluster, pod) (
+            last_over_time(millrace_disk_free_bytes[5m]) / last_over_time(millrace_disk_total_bytes[5m])
+          ) < 0.15
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -13,9 +17,11 @@ groups:
       - alert: MillraceDiskFullSoon
         # Only with six hours of history: a trend over minutes says nothing.
         expr: |
-          predict_linear(millrace_disk_free_bytes[6h], 4 * 3600) < 0
-          and
-          millrace_disk_free_bytes offset 6h > 0
+          predict_linear((max by (namespace, cluster, pod) (millrace_disk_free_bytes))[6h:1m], 4 * 3600) < 0
+          and on (namespace, cluster, pod)
+          last_over_time(millrace_disk_free_bytes[1h] offset 6h)
+          and on (namespace, cluster, pod)
+          last_over_time(millrace_disk_free_bytes[10m])
         for: 10m
         labels: { severity: critical }
         annotations:

@@ -56,3 +56,38 @@ tests:
     alert_rule_test:
       - { eval_time: 2m, alertname: MillraceQueueKeysParked, exp_alerts: [] }
       - { eval_time: 20m, alertname: MillraceQueueKeysParked, exp_alerts: [] }
+  - name: a queue's first dead letters under a new leader fire, although the old leader has counted some
+    interval: 1m
+    input_series:
+      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="rejected",pod="main-0"}', values: '3+0x60' }
+      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="rejected",pod="main-1"}', values: '_x30 2+0x30' }
+    promql_expr_test:
+      - { expr: 'ALERTS', eval_time: 29m, exp_samples: [] }
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 31m, exp_samples: [{ labels: '{}', value: 1 }] }
+      - { expr: 'ALERTS', eval_time: 42m, exp_samples: [] }
+  - name: a restarted broker that counts as many dead letters as before fires
+    interval: 1m
+    input_series:
+      - { series: 'up{namespace="shop",pod="main-0",instance="a"}', values: '1+0x70' }
+      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="rejected",pod="main-0",instance="a"}', values: '1+0x20 stale _x18 1+0x30' }
+    promql_expr_test:
+      - { expr: 'ALERTS', eval_time: 39m, exp_samples: [] }
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 41m, exp_samples: [{ labels: '{}', value: 1 }] }
+      - { expr: 'ALERTS', eval_time: 52m, exp_samples: [] }
+  - name: a moved partition and a failed scrape are quiet, also ten minutes later
+    interval: 1m
+    input_series:
+      - { series: 'millrace_dead_letter_topic_records_total{namespace="shop",cluster="main",topic="orders.dlq",partition="0",pod="main-0"}', values: '7+0x20 stale' }
+      - { series: 'millrace_dead_letter_topic_records_total{namespace="shop",cluster="main",topic="orders.dlq",partition="0",pod="main-1"}', values: '_x23 7+0x30' }
+      - { series: 'up{namespace="shop",pod="main-0",instance="a"}', values: '1+0x20 0 0 1+0x30' }
+      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="rejected",pod="main-0",instance="a"}', values: '3+0x20 stale _ 3+0x30' }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS[30m])', eval_time: 45m, exp_samples: [] }
+  - name: records that reach a dead-letter topic during a move fire
+    interval: 1m
+    input_series:
+      - { series: 'millrace_dead_letter_topic_records_total{namespace="shop",cluster="main",topic="orders.dlq",partition="0",pod="main-0"}', values: '7+0x20 stale' }
+      - { series: 'millrace_dead_letter_topic_records_total{namespace="shop",cluster="main",topic="orders.dlq",partition="0",pod="main-1"}', values: '_x21 9+0x30' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 22m, exp_samples: [{ labels: '{}', value: 1 }] }
+      - { expr: 'ALERTS', eval_time: 33m, exp_samples: [] }

@@ -44,3 +44,27 @@ tests:
         eval_time: 8m
         exp_samples: [{ labels: '{}', value: 1 }]
       - { expr: 'ALERTS', eval_time: 15m, exp_samples: [] }
+  - name: a disk that fills within six hours after its pod was replaced fires
+    interval: 1m
+    input_series:
+      - { series: 'millrace_disk_free_bytes{namespace="shop",cluster="main",pod="main-0",instance="a"}', values: '9000+0x400 stale' }
+      - { series: 'millrace_disk_free_bytes{namespace="shop",cluster="main",pod="main-0",instance="b"}', values: '_x403 9000-45x190' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="MillraceDiskFullSoon",alertstate="firing"})
+        eval_time: 590m
+        exp_samples: [{ labels: '{}', value: 1 }]
+  - name: the disk of a deleted cluster is quiet
+    interval: 1m
+    input_series:
+      - { series: 'millrace_disk_free_bytes{namespace="shop",cluster="main",pod="main-0"}', values: '9000-14x460 stale' }
+    promql_expr_test:
+      - { expr: 'ALERTS', eval_time: 8h, exp_samples: [] }
+  - name: a disk below 15 % goes on firing when its pod is replaced
+    interval: 1m
+    input_series:
+      - { series: 'millrace_disk_free_bytes{namespace="shop",cluster="main",pod="main-0",instance="a"}', values: '14+0x10 stale' }
+      - { series: 'millrace_disk_total_bytes{namespace="shop",cluster="main",pod="main-0",instance="a"}', values: '100+0x10 stale' }
+      - { series: 'millrace_disk_free_bytes{namespace="shop",cluster="main",pod="main-0",instance="b"}', values: '_x12 14+0x10' }
+      - { series: 'millrace_disk_total_bytes{namespace="shop",cluster="main",pod="main-0",instance="b"}', values: '_x12 100+0x10' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 13m, exp_samples: [{ labels: '{}', value: 1 }] }
