@@ -128,9 +128,29 @@ fn health(topic: &admin::Topic) -> Health {
         i32::try_from(topic.partitions.iter().filter(|p| f(p)).count()).unwrap_or(i32::MAX)
     };
     let min = usize::try_from(topic.min_insync_replicas).unwrap_or_default();
+    // Brokers require no more in-sync replicas than a partition has replicas.
     Health {
         offline: count(&|p| p.leader.is_none()),
-        under_min_in_sync: count(&|p| p.isr.len() < min),
+        under_min_in_sync: count(&|p| p.isr.len() < min.min(p.replicas.len())),
         under_replicated: count(&|p| p.isr.len() < p.replicas.len()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_partition_with_all_its_replicas_in_sync_is_not_under_min_in_sync() {
+        let under = |replicas: &[i32]| {
+            let partition = json!({ "partition": 0, "replicas": replicas, "isr": [0], "leader": 0, "leader_epoch": 0 });
+            let topic = json!({
+                "name": "t", "id": "1", "internal": false, "configs": {}, "min_insync_replicas": 2,
+                "partitions": [partition],
+            });
+            health(&serde_json::from_value(topic).unwrap()).under_min_in_sync
+        };
+        assert_eq!((under(&[0]), under(&[0, 1])), (0, 1));
     }
 }

@@ -1,6 +1,7 @@
 //! The cluster as a whole: brokers, partition counts, cluster-wide configs, the change stream.
 
 use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hasher};
 use std::time::Duration;
 
 use api::admin::{
@@ -87,7 +88,9 @@ fn partitions(config: &Config, image: &Image) -> PartitionCounts {
             counts.total += 1;
             counts.offline += usize::from(partition.leader.is_none());
             counts.under_replicated += usize::from(partition.is_under_replicated());
-            counts.under_min_isr += usize::from(partition.isr.len() < min_insync);
+            // A leader requires no more in-sync replicas than the partition has replicas.
+            let required = min_insync.min(partition.replicas.len());
+            counts.under_min_isr += usize::from(partition.isr.len() < required);
         }
     }
     counts
@@ -172,7 +175,20 @@ pub(super) async fn changes(
         waited = tokio::time::timeout(timeout, later) => drop(waited),
         () = stopping.cancelled() => {}
     }
+    let image = api.image();
     Ok(Json(Changes {
-        index: api.image().index,
+        index: image.index,
+        queues: Some(queues_digest(&image)),
     }))
+}
+
+/// A queue's id is never used again, and its declaration never changes.
+fn queues_digest(image: &Image) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for queue in image.vhosts.values().flat_map(|v| v.queues.values()) {
+        if queue.exclusive.is_none() && !queue.auto_delete {
+            hasher.write_u64(queue.id);
+        }
+    }
+    hasher.finish()
 }

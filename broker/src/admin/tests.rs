@@ -258,6 +258,41 @@ async fn drained_broker_leads_nothing() {
 }
 
 #[tokio::test]
+async fn a_topic_with_one_replica_is_not_under_the_clusters_min_isr() {
+    let Served { admin, .. } = &serve_it().await;
+    let spec = TopicSpec {
+        replication_factor: Some(1),
+        ..TopicSpec::default()
+    };
+    let topic = admin.put_topic("t", &spec).await.unwrap().object;
+    assert_eq!(topic.min_insync_replicas, 2);
+    assert_eq!(admin.cluster().await.unwrap().partitions.under_min_isr, 0);
+}
+
+#[tokio::test]
+async fn the_digest_of_queues_changes_with_lasting_queues_only() {
+    let served = serve_it().await;
+    let mut digests = Vec::new();
+    for (name, exclusive) in [("a", false), ("b", true), ("c", false)] {
+        let declare = Command::DeclareQueue {
+            vhost: "/".to_owned(),
+            name: name.to_owned(),
+            quorum: false,
+            home: BrokerId(0),
+            durable: !exclusive,
+            auto_delete: false,
+            exclusive: exclusive.then(|| Uuid::from_u128(1)),
+            arguments: machine::value::Table::default(),
+        };
+        served.metadata.submit(declare).await.unwrap();
+        let changes = served.admin.changes(0, Duration::ZERO).await.unwrap();
+        digests.push(changes.queues.unwrap());
+    }
+    assert_eq!(digests[0], digests[1]);
+    assert_ne!(digests[1], digests[2]);
+}
+
+#[tokio::test]
 async fn change_stream_answers_when_something_changes() {
     let Served { admin, .. } = &serve_it().await;
     let since = admin.cluster().await.unwrap().index;

@@ -10,4 +10,8 @@ pub const CHANGES_TIMEOUT_MS_MAX: u64 = 55_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changes {
     pub index: u64,
+    /// Digest of the queues that are neither exclusive nor auto-delete. It changes when one of them
+    /// is declared or deleted. Absent from older brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub queues: Option<u64>,
 }

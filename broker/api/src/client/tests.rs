@@ -59,7 +59,13 @@ async fn next_broker_is_asked_when_one_does_not_answer() {
     let (alive, served) = one_answer("200 OK", r#"{"index":7}"#);
     let admin = Admin::new([dead, alive]).unwrap();
     let changes = admin.changes(6, Duration::from_millis(5)).await.unwrap();
-    assert_eq!(changes, Changes { index: 7 });
+    assert_eq!(
+        changes,
+        Changes {
+            index: 7,
+            queues: None
+        }
+    );
     let request = served.join().unwrap();
     assert!(
         request.starts_with("GET /v1/changes?since=6&timeout_ms=5 HTTP/1.1"),
