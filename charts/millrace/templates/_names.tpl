@@ -5,16 +5,43 @@
 {{- define "millrace.selector" -}}
 app.kubernetes.io/name: millrace
 app.kubernetes.io/component: operator
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "millrace.labels" -}}
 {{ include "millrace.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ include "millrace.labelValue" .Chart.AppVersion }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ include "millrace.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
 {{- end }}
 
 {{- define "millrace.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default (.Chart.AppVersion | replace "+" "_") }}
+{{- end }}
+
+{{- /* A version may have build metadata after a "+", as Flux adds it. A label may not. */}}
+{{- define "millrace.labelValue" -}}
+{{ . | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}
+{{- end }}
+
+{{- /* Prefix of objects without a namespace. Releases in two namespaces may have the same name. */}}
+{{- define "millrace.globalName" -}}
+{{ .Release.Namespace }}:{{ include "millrace.name" . }}
+{{- end }}
+
+{{- /* Takes (list $ OBJECT). Gives "NAMESPACE/NAME" of the object's release, if that is another one. */}}
+{{- define "millrace.otherRelease" -}}
+{{- $release := (first .).Release }}
+{{- $annotations := dig "metadata" "annotations" dict (last .) }}
+{{- $owner := printf "%s/%s" (get $annotations "meta.helm.sh/release-namespace") (get $annotations "meta.helm.sh/release-name") }}
+{{- if not (has $owner (list "/" (printf "%s/%s" $release.Namespace $release.Name))) }}{{ $owner }}{{ end }}
+{{- end }}
+
+{{- /* Takes (list $ SUFFIX). A release keeps a user role that it has under its short name: users may have bound it. */}}
+{{- define "millrace.userRole" -}}
+{{- $root := first . }}
+{{- $short := printf "%s-%s" (include "millrace.name" $root) (last .) }}
+{{- $role := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" $short }}
+{{- if and $role $root.Release.IsUpgrade (not (include "millrace.otherRelease" (list $root $role))) }}{{ $short }}
+{{- else }}{{ include "millrace.globalName" $root }}-{{ last . }}{{ end }}
 {{- end }}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "millrace.name" . }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
@@ -17,11 +17,11 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "millrace.name" . }}-brokers
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  namespaceSelector: {{ if .Values.watchAllNamespaces }}{ any: true }{{ else }}{ matchNames: [{{ .Release.Namespace }}] }{{ end }}
+  namespaceSelector: {{ if .Values.watchAllNamespaces }}{ any: true }{{ else }}{ matchNames: [{{ .Release.Namespace | quote }}] }{{ end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: millrace

@@ -1,19 +1,21 @@
 {{- $name := include "millrace.name" . }}
 {{- $scope := ternary "Cluster" "" .Values.watchAllNamespaces }}
+{{- $global := include "millrace.globalName" . }}
+{{- $role := ternary $global $name .Values.watchAllNamespaces }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
 ---
 # What the operator does where it watches, verb by verb.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Role
 metadata:
-  name: {{ $name }}
+  name: {{ $role | quote }}
   {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- end }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
 rules:
@@ -32,13 +34,13 @@ rules:
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status]
     verbs: [patch]
-  # Applies a cluster's objects (apply is patch, and create for what is new).
+  # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get, list, watch, create, patch]
   - apiGroups: [""]
     resources: [configmaps, services, serviceaccounts]
-    verbs: [create, patch]
+    verbs: [get, create, patch]
   # Removes configurations that no broker runs with any more.
   - apiGroups: [""]
     resources: [configmaps]
@@ -49,11 +51,15 @@ rules:
     verbs: [list]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [create, patch]
-  # Sees the brokers' pods, writes their rack on them, restarts them.
+    verbs: [get, create, patch]
+  # Sees the brokers' pods, writes their rack on them, restarts them. Creates pods only in dry runs.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list, watch, patch, delete]
+    verbs: [list, watch, create, patch, delete]
+  # Reads why a StatefulSet cannot create a pod.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -61,19 +67,19 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}RoleBinding
 metadata:
-  name: {{ $name }}
+  name: {{ $role | quote }}
   {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- end }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $name }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }]
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $role | quote }} }
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
 ---
 # A broker's rack is a label of its node.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ $name }}-nodes
+  name: "{{ $global }}-nodes"
   labels: {{- include "millrace.labels" . | nindent 4 }}
 rules:
   - apiGroups: [""]
@@ -83,17 +89,17 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ $name }}-nodes
+  name: "{{ $global }}-nodes"
   labels: {{- include "millrace.labels" . | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}-nodes }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }]
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "{{ $global }}-nodes" }
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
 ---
 # One of several operators leads.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -108,7 +114,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}-lease
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-lease }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }]
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]

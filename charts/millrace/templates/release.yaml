@@ -1,11 +1,12 @@
 {{- /* After an uninstall nobody would remove a finalizer: this lets go of all resources, once the operator is gone. */}}
 {{- $name := printf "%s-release" (include "millrace.name" .) }}
 {{- $scope := ternary "Cluster" "" .Values.watchAllNamespaces }}
+{{- $role := ternary (printf "%s-release" (include "millrace.globalName" .)) $name .Values.watchAllNamespaces }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-delete
@@ -15,9 +16,9 @@ metadata:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Role
 metadata:
-  name: {{ $name }}
+  name: {{ $role | quote }}
   {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- end }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
   annotations:
@@ -32,23 +33,23 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}RoleBinding
 metadata:
-  name: {{ $name }}
+  name: {{ $role | quote }}
   {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   {{- end }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $name }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace }} }]
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $role | quote }} }
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-delete

@@ -1,4 +1,4 @@
-//! `yaml/` equals what the types render. `UPDATE=1` writes it.
+//! `yaml/` and the chart's copy of it equal what the types render. `UPDATE=1` writes both.
 
 use std::fs;
 use std::path::Path;
@@ -7,7 +7,18 @@ use crds::definition;
 
 #[test]
 fn committed_yaml_is_what_the_types_render() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("yaml");
+    check("yaml");
+}
+
+/// Files and no link, so that the chart works when it is copied alone.
+#[test]
+fn the_chart_has_its_own_copy_of_what_the_types_render() {
+    check("../charts/millrace/files/crds");
+}
+
+fn check(folder: &str) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    assert!(!folder.is_symlink(), "{} is a link", folder.display());
     let update = std::env::var_os("UPDATE").is_some();
     let mut expected = Vec::new();
     for d in definition::all() {

@@ -1,0 +1,226 @@
+# Generated from the types in crds/src; `UPDATE=1 cargo test -p crds` rewrites it.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+  name: consumergroups.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: ConsumerGroup
+    plural: consumergroups
+    shortNames:
+    - mcg
+    singular: consumergroup
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.state
+      name: State
+      type: string
+    - jsonPath: .status.members
+      name: Members
+      type: integer
+    - description: Age of the oldest record not committed yet
+      jsonPath: .status.lag.maxTime
+      name: Lag(s)
+      type: string
+    - description: Records not committed yet
+      jsonPath: .status.lag.records
+      name: Lag
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="LagWithinSLO")].status
+      name: SLO
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: "A consumer group that is watched: what it should read and how far behind it may be."
+        properties:
+          spec:
+            description: A consumer group that is watched.
+            properties:
+              clusterRef:
+                description: The BrokerCluster, in this namespace, that serves the group. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deletionPolicy:
+                default: Retain
+                description: |-
+                  What happens to the group and its offsets when this resource is deleted. Delete waits until
+                  the group has no members.
+                enum:
+                - Delete
+                - Retain
+                type: string
+              groupId:
+                description: The group's id, where it differs from metadata.name. Immutable.
+                maxLength: 249
+                minLength: 1
+                type: string
+              slo:
+                description: How far behind the group may be.
+                properties:
+                  maxLagRecords:
+                    description: Greatest number of records not committed yet, over all declared topics.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  maxLagTime:
+                    description: Greatest age of the oldest record not committed yet.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxLagTime must be at least 1s
+                      rule: duration(self) >= duration('1s')
+                type: object
+                x-kubernetes-validations:
+                - message: slo needs maxLagTime or maxLagRecords
+                  rule: has(self.maxLagTime) || has(self.maxLagRecords)
+              topics:
+                description: Topics that the group is expected to read, by their names in the brokers.
+                items:
+                  maxLength: 249
+                  minLength: 1
+                  type: string
+                maxItems: 200
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: set
+            required:
+            - clusterRef
+            - topics
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .groupId
+              message: groupId is immutable
+              rule: >-
+                has(self.groupId) == has(oldSelf.groupId) && (!has(self.groupId) ||
+                self.groupId == oldSelf.groupId)
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw.
+            properties:
+              conditions:
+                items:
+                  description: >-
+                    Condition contains details for one aspect of the current state of this API
+                    Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: >-
+                        lastTransitionTime is the last time the condition transitioned from one status
+                        to another. This should be when the underlying condition changed.  If that is not
+                        known, then using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: >-
+                        message is a human readable message indicating details about the transition.
+                        This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: >-
+                        observedGeneration represents the .metadata.generation that the condition was
+                        set based upon. For instance, if .metadata.generation is currently 12, but the
+                        .status.conditions[x].observedGeneration is 9, the condition is out of date with
+                        respect to the current state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: >-
+                        reason contains a programmatic identifier indicating the reason for the
+                        condition's last transition. Producers of specific condition types may define expected
+                        values and meanings for this field, and whether the values are considered a
+                        guaranteed API. The value should be a CamelCase string. This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              groupId:
+                description: The group's id in the brokers.
+                type: string
+              lag:
+                description: Lag over the declared topics.
+                properties:
+                  maxTime:
+                    description: Age of the oldest record not committed yet.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                  records:
+                    description: Records not committed yet.
+                    format: int64
+                    type: integer
+                required:
+                - maxTime
+                - records
+                type: object
+              members:
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that the rest speaks of.
+                format: int64
+                type: integer
+              state:
+                description: State as Kafka's tools name it; absent while no client has made the group.
+                type: string
+              uncommitted:
+                description: Declared topics without any committed offset of this group.
+                items:
+                  type: string
+                type: array
+            type: object
+        required:
+        - spec
+        title: ConsumerGroup
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
