@@ -28,6 +28,10 @@ pub const PEER_PORT: i32 = 7644;
     category = "millrace",
     derive = "PartialEq",
     doc = "A cluster of brokers that serve Kafka and AMQP clients.",
+    // For new resources only: a stored one has to stay updatable and deletable.
+    validation = Rule::new("(size(self.metadata.name) <= 40 && self.metadata.name.matches('^[a-z][-a-z0-9]*$')) || (oldSelf != null && oldSelf.hasValue())")
+        .optional_old_self(true).field_path(".metadata.name")
+        .message("metadata.name also names Services and pods: start it with a letter, use only a-z, 0-9 and '-', and at most 40 characters"),
     scale(
         spec_replicas_path = ".spec.replicas",
         status_replicas_path = ".status.replicas",

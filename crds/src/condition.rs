@@ -9,6 +9,18 @@ pub const READY: &str = "Ready";
 pub const RECONCILING: &str = "Reconciling";
 pub const STALLED: &str = "Stalled";
 
+/// `spec.config` of a BrokerCluster has keys that no broker reads.
+pub const CONFIG_IGNORED: &str = "ConfigIgnored";
+/// Claims of a BrokerCluster have another size or class than its spec.
+pub const VOLUMES_DIFFER: &str = "VolumesDiffer";
+/// Volumes of a BrokerCluster are below the size that a broker needs.
+pub const VOLUMES_TOO_SMALL: &str = "VolumesTooSmall";
+/// Abnormal-true conditions that do not change `Ready`.
+pub const WARNINGS: [&str; 3] = [CONFIG_IGNORED, VOLUMES_DIFFER, VOLUMES_TOO_SMALL];
+
+/// Messages quote the user's input and the API server's answers, which have no small bound.
+const MESSAGE_BYTES_MAX: usize = 4096;
+
 /// What one reconcile found out, before it is merged into the conditions that are there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
@@ -18,6 +30,19 @@ pub struct Finding {
     /// CamelCase, at most 128 bytes.
     pub reason: String,
     pub message: String,
+}
+
+impl Finding {
+    /// One of [`WARNINGS`].
+    #[must_use]
+    pub fn warning(kind: &'static str, message: String) -> Self {
+        Self {
+            kind,
+            holds: Some(true),
+            reason: kind.to_owned(),
+            message,
+        }
+    }
 }
 
 /// The whole state of a resource in the three conditions that pipelines read.
@@ -84,10 +109,21 @@ pub fn merge(
                 type_: f.kind.to_owned(),
                 status: status.to_owned(),
                 reason: f.reason.clone(),
-                message: f.message.clone(),
+                message: shortened(&f.message, MESSAGE_BYTES_MAX),
                 observed_generation: Some(generation),
                 last_transition_time: since,
             }
         })
         .collect()
+}
+
+/// `text`, cut to at most `bytes_max` bytes with `...` at the end.
+#[must_use]
+pub fn shortened(text: &str, bytes_max: usize) -> String {
+    if text.len() <= bytes_max {
+        return text.to_owned();
+    }
+    let mut boundaries = (0..=bytes_max.saturating_sub(3)).rev();
+    let start = boundaries.find_map(|end| text.get(..end));
+    format!("{}...", start.unwrap_or_default())
 }

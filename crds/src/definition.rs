@@ -54,6 +54,13 @@ fn plain(crd: &CustomResourceDefinition) -> Value {
         .into_iter()
         .flatten()
     {
+        // A rule on the whole object can point only at a field that the schema lists.
+        if let Some(root) = version.pointer_mut("/schema/openAPIV3Schema")
+            && root.get("x-kubernetes-validations").is_some()
+        {
+            root["properties"]["metadata"] =
+                json!({ "properties": { "name": { "type": "string" } }, "type": "object" });
+        }
         if let Some(status) = version
             .pointer_mut("/schema/openAPIV3Schema/properties/status")
             .and_then(Value::as_object_mut)

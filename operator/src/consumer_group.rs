@@ -8,12 +8,9 @@ use api::client::Admin;
 use crds::condition::{Finding, Summary};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus, LAG_WITHIN_SLO, Lag, Slo};
 use crds::deletion::{DeletionPolicy, Origin};
-use kube::ResourceExt;
 
 use crate::declared::{Declaration, Declared};
 use crate::error::{Doing, Error, found};
-use crate::metrics::Metrics;
-use crate::metrics::objectives::{Group, Objective};
 
 #[cfg(test)]
 mod tests;
@@ -80,21 +77,6 @@ impl Declared for ConsumerGroup {
 
     async fn remove(&self, brokers: &Admin) -> Result<(), api::client::Error> {
         brokers.delete_group(self.id()).await
-    }
-
-    fn measure(&self, metrics: &Metrics, gone: bool) {
-        let group = Group {
-            namespace: self.namespace().unwrap_or_default(),
-            cluster: self.cluster().to_owned(),
-            group: self.id().to_owned(),
-        };
-        let slo = self.spec.slo.as_ref().filter(|_| !gone);
-        let objective = slo.map(|slo| Objective {
-            topics: self.spec.topics.clone(),
-            lag_seconds: slo.max_lag_time.map(crds::duration::Duration::as_secs_f64),
-            lag_records: slo.max_lag_records,
-        });
-        metrics.objectives().set(group, objective);
     }
 }
 

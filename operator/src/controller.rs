@@ -1,19 +1,24 @@
 //! The one loop under every kind: watch, reconcile, try again later, count.
 
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::future::Future;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use futures::{Stream, StreamExt};
+use futures::StreamExt;
 use kube::ResourceExt;
-use kube::runtime::controller::{Action, Config, Controller};
+use kube::runtime::controller::{self, Action, Config, applier};
+use kube::runtime::reflector::Store;
+use tokio::task::JoinSet;
 
+use crate::directory::Name;
 use crate::error::Error;
 use crate::metrics::Metrics;
+use crate::parsed::Parsed;
 use crate::status::Kind;
+use crate::watch::Requests;
 
 #[cfg(test)]
 mod tests;
@@ -34,63 +39,76 @@ pub(crate) trait Reconciler: Send + Sync + 'static {
     /// = look again after that time.
     fn reconcile(
         &self,
-        object: Arc<Self::Kind>,
+        object: Arc<Parsed<Self::Kind>>,
     ) -> impl Future<Output = Result<Option<Duration>, Error>> + Send;
 }
 
-type Shutdown = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
-
-/// Runs until `shutdown`; `again` asks for a look at every object.
+/// Reconciles the requested resources until `shutdown`, and then ends the reconciles under way.
 pub(crate) async fn run<R: Reconciler>(
-    controller: Controller<R::Kind>,
     reconciler: R,
+    store: Store<Parsed<R::Kind>>,
+    requests: Requests<R::Kind>,
     metrics: Metrics,
-    again: impl Stream<Item = ()> + Send + 'static,
-    shutdown: Shutdown,
+    shutdown: impl Future<Output = ()>,
 ) {
     let context = Arc::new(Context {
         reconciler,
         metrics,
         failures: Mutex::default(),
     });
-    controller
-        .with_config(Config::default().concurrency(CONCURRENCY))
-        .reconcile_all_on(again)
-        .graceful_shutdown_on(shutdown)
-        .run(reconcile::<R>, retry::<R>, context)
-        .for_each(|_| std::future::ready(()))
-        .await;
+    applier(
+        |object, context| Box::pin(reconcile::<R>(object, context)),
+        retry::<R>,
+        context.clone(),
+        store,
+        requests.map(Ok::<_, Infallible>).take_until(shutdown),
+        Config::default().concurrency(CONCURRENCY),
+    )
+    .for_each(|outcome| {
+        if let Err(controller::Error::ObjectNotFound(gone)) = outcome {
+            context.failed((gone.namespace.unwrap_or_default(), gone.name), false);
+        }
+        std::future::ready(())
+    })
+    .await;
 }
 
 struct Context<R> {
     reconciler: R,
     metrics: Metrics,
-    /// Failures in a row, by uid.
-    failures: Mutex<HashMap<String, u32>>,
+    /// Failures in a row, by resource.
+    failures: Mutex<HashMap<Name, u32>>,
 }
 
 impl<R> Context<R> {
     /// Counts a failure, or forgets them all; returns the number in a row.
-    fn failed(&self, uid: &str, failed: bool) -> u32 {
+    fn failed(&self, name: Name, failed: bool) -> u32 {
         let mut failures = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
         if !failed {
-            failures.remove(uid);
+            failures.remove(&name);
             return 0;
         }
-        let count = failures.entry(uid.to_owned()).or_default();
+        let count = failures.entry(name).or_default();
         *count = count.saturating_add(1);
         *count
     }
 }
 
 async fn reconcile<R: Reconciler>(
-    object: Arc<R::Kind>,
+    object: Arc<Parsed<R::Kind>>,
     context: Arc<Context<R>>,
 ) -> Result<Action, Arc<Error>> {
     let kind = <R::Kind as kube::Resource>::kind(&());
     let uid = object.uid().unwrap_or_default();
     let begun = Instant::now();
-    let outcome = context.reconciler.reconcile(object.clone()).await;
+    // In a task of its own, which ends with this future: a panic costs only this resource.
+    let mut task = JoinSet::new();
+    let (shared, target) = (context.clone(), object.clone());
+    task.spawn(async move { shared.reconciler.reconcile(target).await });
+    let outcome = match task.join_next().await {
+        Some(joined) => joined.unwrap_or_else(|panic| Err(panic.into())),
+        None => Ok(None),
+    };
     context.metrics.reconciled(
         &kind,
         outcome.as_ref().err().map(Error::label),
@@ -98,7 +116,7 @@ async fn reconcile<R: Reconciler>(
     );
     match outcome {
         Ok(again) => {
-            context.failed(&uid, false);
+            context.failed(name(&*object), false);
             Ok(Action::requeue(
                 again.unwrap_or_else(|| spread(RESYNC, &uid)),
             ))
@@ -116,10 +134,18 @@ async fn reconcile<R: Reconciler>(
     }
 }
 
-fn retry<R: Reconciler>(object: Arc<R::Kind>, _: &Arc<Error>, context: Arc<Context<R>>) -> Action {
+fn retry<R: Reconciler>(
+    object: Arc<Parsed<R::Kind>>,
+    _: &Arc<Error>,
+    context: Arc<Context<R>>,
+) -> Action {
     let uid = object.uid().unwrap_or_default();
-    let failures = context.failed(&uid, true);
+    let failures = context.failed(name(&*object), true);
     Action::requeue(backoff(failures, &uid))
+}
+
+fn name(object: &impl ResourceExt) -> Name {
+    (object.namespace().unwrap_or_default(), object.name_any())
 }
 
 /// Doubles from [`RETRY_MIN`] to [`RETRY_MAX`] with the number of failures in a row, spread by

@@ -8,14 +8,15 @@ use std::time::Duration;
 use api::client::Admin;
 use crds::condition::{Finding, Summary};
 use crds::deletion::{DeletionPolicy, Origin};
-use kube::ResourceExt;
+use kube::api::ObjectMeta;
 use kube::runtime::reflector::Store;
+use kube::{Resource, ResourceExt};
 
 use crate::controller::Reconciler;
 use crate::desk::{Desk, Note};
-use crate::error::{Doing, Error};
+use crate::error::{API_SERVER_REFUSED, Doing, Error};
 use crate::finalizer;
-use crate::metrics::Metrics;
+use crate::parsed::{Invalid, Parsed};
 use crate::plan::Refusal;
 use crate::status::{self, Kind};
 
@@ -24,7 +25,10 @@ mod tests;
 
 /// Wait before a resource that is stalled by the brokers' state is looked at again.
 const STALLED: Duration = Duration::from_secs(60);
-/// Wait for a cluster that is not there or not up; its watch usually comes first.
+/// Wait after a change in the brokers. If a client undoes the change at once, the drift detection
+/// sees the same state before and after.
+const CONFIRM: Duration = Duration::from_secs(5);
+/// Wait for a cluster that is not there or not up; the drift detection usually comes first.
 const CLUSTER: Duration = Duration::from_secs(15);
 
 /// A kind that lives inside the brokers.
@@ -63,9 +67,6 @@ pub(crate) trait Declared: Kind {
         &self,
         brokers: &Admin,
     ) -> impl Future<Output = Result<(), api::client::Error>> + Send;
-
-    /// Told after each look and, with `gone`, after the last.
-    fn measure(&self, _: &Metrics, _gone: bool) {}
 }
 
 /// What [`Declared`] asks of a resource where its kind has the fields `spec.clusterRef`,
@@ -140,11 +141,11 @@ impl<S> Declaration<S> {
 pub(crate) struct Declarer<K: Declared> {
     desk: Desk,
     /// All of the kind, to see two that stand for the same thing.
-    all: Store<K>,
+    all: Store<Parsed<K>>,
 }
 
 impl<K: Declared> Declarer<K> {
-    pub(crate) fn new(desk: Desk, all: Store<K>) -> Self {
+    pub(crate) fn new(desk: Desk, all: Store<Parsed<K>>) -> Self {
         Self { desk, all }
     }
 }
@@ -152,16 +153,37 @@ impl<K: Declared> Declarer<K> {
 impl<K: Declared> Reconciler for Declarer<K> {
     type Kind = K;
 
-    async fn reconcile(&self, object: Arc<K>) -> Result<Option<Duration>, Error> {
-        let Some(object) = self.now(&object).await? else {
-            return Ok(None);
+    async fn reconcile(&self, cached: Arc<Parsed<K>>) -> Result<Option<Duration>, Error> {
+        let parsed = match self.now(&cached).await {
+            Ok(Some(parsed)) => parsed,
+            Ok(None) => return Ok(None),
+            Err(error) => {
+                // No condition: a status written from the cache could undo a newer one.
+                if error.answer().is_some() {
+                    let note = Note::warning(API_SERVER_REFUSED, error.chain());
+                    self.desk.publish(&*cached, note).await;
+                }
+                return Err(error);
+            }
         };
-        if object.meta().deletion_timestamp.is_some() {
-            return self.clean_up(&object).await;
+        match &parsed {
+            Parsed::Invalid(invalid) => self.unreadable(&parsed, invalid).await,
+            Parsed::Valid(object) if object.meta().deletion_timestamp.is_some() => {
+                self.clean_up(&parsed, object).await
+            }
+            Parsed::Valid(object) => {
+                self.set_finalizer(&parsed, object, object.needs_finalizer())
+                    .await?;
+                self.declare(object).await
+            }
         }
-        finalizer::set(&self.desk.client, &object, object.needs_finalizer()).await?;
-        if let Some(elder) = elder(&self.all, &object) {
-            return self.yield_to(&object, &elder).await;
+    }
+}
+
+impl<K: Declared> Declarer<K> {
+    async fn declare(&self, object: &K) -> Result<Option<Duration>, Error> {
+        if let Some(elder) = elder(&self.all, object) {
+            return self.yield_to(object, &elder).await;
         }
         let namespace = object.namespace().ok_or(Error::Incomplete("namespace"))?;
         if self
@@ -174,25 +196,59 @@ impl<K: Declared> Reconciler for Declarer<K> {
                 "there is no BrokerCluster {} in this namespace",
                 object.cluster()
             );
-            return self.wait(&object, "ClusterNotFound", message).await;
+            return self.wait(object, "ClusterNotFound", message).await;
         }
         let Ok(brokers) = self.desk.directory.admin(&namespace, object.cluster()) else {
             let message = format!("no broker of {} runs", object.cluster());
-            return self.wait(&object, "ClusterNotReady", message).await;
+            return self.wait(object, "ClusterNotReady", message).await;
         };
         match object.declare(&brokers).await {
-            Ok(declaration) => self.record(&object, declaration).await,
-            Err(e) => self.explain(&object, e).await,
+            Ok(declaration) => self.record(object, declaration).await,
+            Err(e) => self.explain(object, e).await,
         }
     }
-}
 
-impl<K: Declared> Declarer<K> {
+    /// The deletion policy of an unreadable resource is unknown, so deleting it deletes no data.
+    async fn unreadable(
+        &self,
+        parsed: &Parsed<K>,
+        invalid: &Invalid,
+    ) -> Result<Option<Duration>, Error> {
+        if invalid.metadata.deletion_timestamp.is_none() {
+            self.desk.refuse_invalid::<K>(invalid).await?;
+        } else if finalizer::is_set(parsed) {
+            finalizer::set(&self.desk.client, parsed, false).await?;
+            let message =
+                "the resource was unreadable, so its object in the brokers is not deleted";
+            let note = Note::warning("Retained", message);
+            self.desk.publish(parsed, note).await;
+        }
+        Ok(None)
+    }
+
+    async fn set_finalizer(
+        &self,
+        parsed: &Parsed<K>,
+        object: &K,
+        wanted: bool,
+    ) -> Result<(), Error> {
+        let outcome = finalizer::set(&self.desk.client, parsed, wanted).await;
+        if let Err(error) = &outcome
+            && !error.is_conflict()
+        {
+            let status = object.status().cloned().unwrap_or_default();
+            self.desk
+                .conclude(object, status, &error.summary(), Vec::new())
+                .await?;
+        }
+        outcome
+    }
+
     /// The object as the API server has it. The cache may not know yet the status written a moment
     /// ago, in which case the topic that this resource created would look like one found there; or
     /// that the resource is gone, in which case its successor's topic would be deleted.
-    async fn now(&self, cached: &K) -> Result<Option<K>, Error> {
-        let object = status::namespaced(&self.desk.client, cached)?
+    async fn now(&self, cached: &Parsed<K>) -> Result<Option<Parsed<K>>, Error> {
+        let object = status::namespaced::<K>(&self.desk.client, cached.meta())?
             .get_opt(&cached.name_any())
             .await
             .doing("read the resource")?;
@@ -200,7 +256,7 @@ impl<K: Declared> Declarer<K> {
     }
 
     /// Two that declare the same thing would undo each other for ever: the older one counts.
-    async fn yield_to(&self, object: &K, elder: &K) -> Result<Option<Duration>, Error> {
+    async fn yield_to(&self, object: &K, elder: &Parsed<K>) -> Result<Option<Duration>, Error> {
         let refusal = Refusal {
             field: "name",
             reason: "Conflict",
@@ -223,14 +279,14 @@ impl<K: Declared> Declarer<K> {
         object: &K,
         d: Declaration<K::Status>,
     ) -> Result<Option<Duration>, Error> {
+        let confirm = (!d.notes.is_empty()).then_some(CONFIRM);
         for note in d.notes {
             self.desk.publish(object, note).await;
         }
         self.desk
             .conclude(object, d.status, &d.summary, d.findings)
             .await?;
-        object.measure(&self.desk.metrics, false);
-        Ok(d.again)
+        Ok(d.again.into_iter().chain(confirm).min())
     }
 
     /// What the brokers refuse for good is the user's to mend; the rest is tried again.
@@ -273,25 +329,21 @@ impl<K: Declared> Declarer<K> {
         Ok(Some(CLUSTER))
     }
 
-    async fn clean_up(&self, object: &K) -> Result<Option<Duration>, Error> {
+    async fn clean_up(&self, parsed: &Parsed<K>, object: &K) -> Result<Option<Duration>, Error> {
         let namespace = object.namespace().ok_or(Error::Incomplete("namespace"))?;
         if self.has_to_remove(object, &namespace)
             && let Err(e) = self.remove(object, &namespace).await
         {
             return self.stay(object, e).await;
         }
-        finalizer::set(&self.desk.client, object, false).await?;
-        self.desk
-            .metrics
-            .ready(&K::kind(&()), &namespace, &object.name_any(), None);
-        object.measure(&self.desk.metrics, true);
+        self.set_finalizer(parsed, object, false).await?;
         Ok(None)
     }
 
     fn has_to_remove(&self, object: &K, namespace: &str) -> bool {
         // A cluster that is gone or going takes what it holds with it.
         let cluster = self.desk.directory.cluster(namespace, object.cluster());
-        let stays = cluster.is_some_and(|c| c.metadata.deletion_timestamp.is_none());
+        let stays = cluster.is_some_and(|c| c.meta().deletion_timestamp.is_none());
         let forced = object.annotations().get(finalizer::FORCE);
         finalizer::is_set(object)
             && object.deletion() == DeletionPolicy::Delete
@@ -330,18 +382,31 @@ impl<K: Declared> Declarer<K> {
 }
 
 /// Other resources that stand for the same thing and stay.
-fn others<K: Declared>(all: &Store<K>, object: &K) -> impl Iterator<Item = Arc<K>> {
+fn others<K: Declared>(all: &Store<Parsed<K>>, object: &K) -> impl Iterator<Item = Arc<Parsed<K>>> {
     all.state()
         .into_iter()
         .filter(|o| o.namespace() == object.namespace() && o.uid() != object.uid())
-        .filter(|o| o.cluster() == object.cluster() && o.identity() == object.identity())
+        .filter(|o| target(o) == (object.cluster(), object.identity()))
         .filter(|o| o.meta().deletion_timestamp.is_none())
 }
 
+/// Cluster and identity. An unreadable resource keeps its claim to them.
+fn target<K: Declared>(parsed: &Parsed<K>) -> (&str, (&str, &str)) {
+    match parsed {
+        Parsed::Valid(object) => (object.cluster(), object.identity()),
+        Parsed::Invalid(invalid) => {
+            let target = &invalid.target;
+            let cluster = target.cluster_ref.as_ref().map_or("", |c| c.name.as_str());
+            let name = target.name.as_deref().or(invalid.metadata.name.as_deref());
+            (cluster, (target.vhost.as_str(), name.unwrap_or_default()))
+        }
+    }
+}
+
 /// One of them that was there before: by age, and by uid between those of one second.
-fn elder<K: Declared>(all: &Store<K>, object: &K) -> Option<Arc<K>> {
-    let age = |o: &K| (o.creation_timestamp().map(|t| t.0), o.uid());
-    others(all, object).find(|o| age(o) < age(object))
+fn elder<K: Declared>(all: &Store<Parsed<K>>, object: &K) -> Option<Arc<Parsed<K>>> {
+    let age = |m: &ObjectMeta| (m.creation_timestamp.as_ref().map(|t| t.0), m.uid.clone());
+    others(all, object).find(|o| age(o.meta()) < age(object.meta()))
 }
 
 /// Makes the virtual host of a queue or an exchange; `/` is always there.

@@ -1,14 +1,18 @@
 //! What the reconcilers of all kinds share: clients, and the way to tell people what happened.
 
-use crds::condition::{Finding, READY, Summary};
+use crds::condition::{Finding, RECONCILING, STALLED, Summary, WARNINGS};
 use k8s_openapi::api::core::v1::{ObjectReference, Pod};
-use kube::runtime::events::{Event, EventType, Recorder};
-use kube::{Client, Resource, ResourceExt};
+use kube::runtime::events::{Event, EventType, Recorder, Reporter};
+use kube::{Client, Resource};
 
 use crate::directory::Directory;
-use crate::error::Error;
+use crate::error::{API_SERVER_REFUSED, Error};
 use crate::metrics::Metrics;
-use crate::status::{self, Kind};
+use crate::parsed::{Invalid, Parsed};
+use crate::status::{self, Changed, Kind};
+
+/// The API server refuses an event with a longer note.
+const NOTE_BYTES_MAX: usize = 1024;
 
 /// An event to come.
 pub(crate) struct Note {
@@ -59,30 +63,22 @@ impl Note {
 pub(crate) struct Desk {
     pub(crate) client: Client,
     pub(crate) directory: Directory,
+    pub(crate) reporter: Reporter,
     pub(crate) recorder: Recorder,
     pub(crate) metrics: Metrics,
 }
 
 impl Desk {
     /// Events tell people; failing to write one fails nothing.
-    pub(crate) async fn publish<K: Kind>(&self, object: &K, note: Note) {
-        let event = Event {
-            type_: if note.warning {
-                EventType::Warning
-            } else {
-                EventType::Normal
-            },
-            reason: note.reason.to_owned(),
-            note: Some(note.message),
-            action: "Reconcile".to_owned(),
-            secondary: note.about,
-        };
-        if let Err(e) = self.recorder.publish(&event, &object.object_ref(&())).await {
-            tracing::debug!(error = %e, "event not written");
-        }
+    pub(crate) async fn publish(
+        &self,
+        object: &(impl Resource<DynamicType = ()> + Sync),
+        note: Note,
+    ) {
+        send(&self.recorder, &object.object_ref(&()), note).await;
     }
 
-    /// Writes the status; a change of `Ready` becomes an event.
+    /// Writes the status. A new refusal or warning becomes an event.
     pub(crate) async fn conclude<K: Kind>(
         &self,
         object: &K,
@@ -92,20 +88,63 @@ impl Desk {
     ) -> Result<(), Error> {
         let mut all = summary.findings();
         all.extend(findings);
-        let changed = status::write(&self.client, object, status, &all).await?;
-        let ready = matches!(summary, Summary::Ready { .. });
-        self.metrics.ready(
-            &K::kind(&()),
-            &object.namespace().unwrap_or_default(),
-            &object.name_any(),
-            Some(ready),
-        );
-        if let (true, Summary::Stalled { message, .. }) =
-            (changed.iter().any(|f| f.kind == READY), summary)
-        {
-            self.publish(object, Note::warning("Stalled", message))
-                .await;
+        let written = status::write(&self.client, object, status, &all).await;
+        self.announce(&object.object_ref(&()), written).await
+    }
+
+    /// Marks a resource that does not deserialize as stalled.
+    pub(crate) async fn refuse_invalid<K: Kind>(&self, object: &Invalid) -> Result<(), Error> {
+        let summary = Summary::Stalled {
+            reason: "Unreadable".to_owned(),
+            message: object.error.clone(),
+        };
+        let written = status::write_invalid::<K>(&self.client, object, &summary.findings()).await;
+        let reference = Parsed::<K>::Invalid(Box::new(object.clone())).object_ref(&());
+        self.announce(&reference, written).await
+    }
+
+    async fn announce(
+        &self,
+        object: &ObjectReference,
+        written: Result<Changed, Error>,
+    ) -> Result<(), Error> {
+        let changed = match written {
+            Ok(changed) => changed,
+            Err(error) => {
+                if error.answer().is_some() {
+                    let note = Note::warning(API_SERVER_REFUSED, error.chain());
+                    send(&self.recorder, object, note).await;
+                }
+                return Err(error);
+            }
+        };
+        for finding in changed {
+            let reason = match finding.kind {
+                RECONCILING if finding.reason == API_SERVER_REFUSED => API_SERVER_REFUSED,
+                kind if kind == STALLED || WARNINGS.contains(&kind) => kind,
+                _ => continue,
+            };
+            // The shared recorder would count it as a repeat of the last one, and keep that message.
+            let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
+            send(&recorder, object, Note::warning(reason, finding.message)).await;
         }
         Ok(())
+    }
+}
+
+async fn send(recorder: &Recorder, object: &ObjectReference, note: Note) {
+    let event = Event {
+        type_: if note.warning {
+            EventType::Warning
+        } else {
+            EventType::Normal
+        },
+        reason: note.reason.to_owned(),
+        note: Some(crds::condition::shortened(&note.message, NOTE_BYTES_MAX)),
+        action: "Reconcile".to_owned(),
+        secondary: note.about,
+    };
+    if let Err(e) = recorder.publish(&event, object).await {
+        tracing::debug!(error = %e, "event not written");
     }
 }

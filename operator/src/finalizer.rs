@@ -1,22 +1,27 @@
 //! The finalizer: there exactly while deleting the resource has something to delete in the brokers.
 
 use kube::api::{Patch, PatchParams};
-use kube::{Client, ResourceExt};
+use kube::{Client, Resource, ResourceExt};
 use serde_json::json;
 
 use crate::error::{Doing, Error};
+use crate::parsed::Parsed;
 use crate::status::{Kind, namespaced};
 
 pub(crate) const FINALIZER: &str = "millrace.dev/cleanup";
 /// On a resource that is to go although the brokers cannot be asked: `true` gives up on them.
 pub(crate) const FORCE: &str = "millrace.dev/force-finalize";
 
-pub(crate) fn is_set<K: Kind>(object: &K) -> bool {
+pub(crate) fn is_set(object: &impl Resource) -> bool {
     object.finalizers().iter().any(|f| f == FINALIZER)
 }
 
 /// Adds or removes it. The resource version goes along, so that an edit in between is not undone.
-pub(crate) async fn set<K: Kind>(client: &Client, object: &K, wanted: bool) -> Result<(), Error> {
+pub(crate) async fn set<K: Kind>(
+    client: &Client,
+    object: &Parsed<K>,
+    wanted: bool,
+) -> Result<(), Error> {
     if is_set(object) == wanted {
         return Ok(());
     }
@@ -33,7 +38,7 @@ pub(crate) async fn set<K: Kind>(client: &Client, object: &K, wanted: bool) -> R
         "resourceVersion": object.resource_version(),
         "finalizers": finalizers,
     }});
-    let api = namespaced(client, object)?;
+    let api = namespaced::<K>(client, object.meta())?;
     match api
         .patch(
             &object.name_any(),

@@ -19,17 +19,20 @@ mod controller;
 mod declared;
 mod desk;
 mod directory;
+mod drift;
 mod error;
 mod exchange;
 mod finalizer;
 mod lease;
 mod metrics;
+mod parsed;
 mod queue;
 mod release;
 mod run;
 mod status;
 mod telemetry;
 mod topic;
+mod watch;
 
 pub use run::run;
 

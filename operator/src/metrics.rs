@@ -10,9 +10,8 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-pub(crate) mod objectives;
-
-use objectives::Objectives;
+mod objectives;
+mod resources;
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -23,8 +22,6 @@ pub(crate) struct Metrics {
 struct Families {
     reconciles: Family<Reconciled, Counter>,
     seconds: Family<Kinds, Histogram>,
-    ready: Family<Object, Gauge>,
-    objectives: Objectives,
     leader: Gauge,
 }
 
@@ -40,13 +37,6 @@ struct Kinds {
     kind: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct Object {
-    kind: String,
-    namespace: String,
-    name: String,
-}
-
 impl Metrics {
     pub(crate) fn register(registry: &mut Registry) -> Self {
         let families = Families {
@@ -54,8 +44,6 @@ impl Metrics {
             seconds: Family::new_with_constructor(|| {
                 Histogram::new(exponential_buckets(0.001, 4.0, 9))
             }),
-            ready: Family::default(),
-            objectives: Objectives::register(registry),
             leader: Gauge::default(),
         };
         registry.register(
@@ -67,11 +55,6 @@ impl Metrics {
             "millrace_operator_reconcile_seconds",
             "Time of one reconcile",
             families.seconds.clone(),
-        );
-        registry.register(
-            "millrace_resource_ready",
-            "1 while the resource's Ready condition holds",
-            families.ready.clone(),
         );
         registry.register(
             "millrace_operator_leader",
@@ -96,28 +79,6 @@ impl Metrics {
             .seconds
             .get_or_create(&labels)
             .observe(took.as_secs_f64());
-    }
-
-    /// `None`: the resource is gone.
-    pub(crate) fn ready(&self, kind: &str, namespace: &str, name: &str, ready: Option<bool>) {
-        let labels = Object {
-            kind: kind.to_owned(),
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
-        };
-        match ready {
-            Some(ready) => {
-                self.families.ready.get_or_create(&labels).set(ready.into());
-            }
-            None => {
-                self.families.ready.remove(&labels);
-            }
-        }
-    }
-
-    /// How far behind groups may be.
-    pub(crate) fn objectives(&self) -> &Objectives {
-        &self.families.objectives
     }
 
     pub(crate) fn leads(&self, leads: bool) {

@@ -10,6 +10,7 @@ use kube::{Api, Client};
 
 use crate::error::{Doing, Error};
 use crate::finalizer;
+use crate::parsed::Parsed;
 use crate::status::Kind;
 
 /// Removes the finalizer from every resource of `namespace`, or of all. What they stand for in the
@@ -22,7 +23,7 @@ pub(crate) async fn all(client: &Client, namespace: Option<&str>) -> Result<(), 
 }
 
 async fn kind<K: Kind>(client: &Client, namespace: Option<&str>) -> Result<(), Error> {
-    let api: Api<K> = match namespace {
+    let api: Api<Parsed<K>> = match namespace {
         Some(namespace) => Api::namespaced(client.clone(), namespace),
         None => Api::all(client.clone()),
     };

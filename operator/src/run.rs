@@ -15,21 +15,23 @@ use futures::future::Shared;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
-use kube::runtime::controller::Controller;
 use kube::runtime::events::{Recorder, Reporter};
-use kube::runtime::reflector::{self, ObjectRef};
-use kube::runtime::{WatchStreamExt, watcher};
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::runtime::reflector::{self, store::Writer};
+use kube::{Api, Client, Resource};
 use prometheus_client::registry::Registry;
 
 use crate::args::Args;
-use crate::controller;
+use crate::controller::{self, Reconciler};
 use crate::declared::{Declared, Declarer};
 use crate::desk::Desk;
-use crate::directory::{self, Directory};
+use crate::directory::Directory;
+use crate::drift::{self, Resources};
 use crate::lease::Election;
 use crate::metrics::Metrics;
-use crate::{CLUSTER_LABEL, MANAGER, cluster, release, telemetry};
+use crate::parsed::Parsed;
+use crate::status::Kind;
+use crate::watch::{Requests, Watched};
+use crate::{MANAGER, cluster, release, telemetry};
 
 /// A reconcile that takes longer to end after SIGTERM is dropped, and mended by the next leader:
 /// well below the pod's grace period, so that the lead is always handed over.
@@ -52,18 +54,20 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
     }
     let mut registry = Registry::default();
     let metrics = Metrics::register(&mut registry);
-    let work = lead(client, args.clone(), metrics);
+    let kinds = Kinds::default();
+    registry.register_collector(Box::new(kinds.resources()));
+    let work = lead(client, args.clone(), metrics, kinds);
     tokio::select! {
         ended = telemetry::serve(args.listen, registry) => ended,
         ended = work => ended,
     }
 }
 
-async fn lead(client: Client, args: Args, metrics: Metrics) -> anyhow::Result<()> {
+async fn lead(client: Client, args: Args, metrics: Metrics, kinds: Kinds) -> anyhow::Result<()> {
     let stop = signal()?;
     let Some(namespace) = &args.lease_namespace else {
         metrics.leads(true);
-        Box::pin(work(client, &args, metrics, stop)).await;
+        Box::pin(work(client, &args, metrics, kinds, stop)).await;
         return Ok(());
     };
     let election = Election::new(
@@ -84,7 +88,7 @@ async fn lead(client: Client, args: Args, metrics: Metrics) -> anyhow::Result<()
     };
     let ended = async {
         tokio::select! {
-            () = Box::pin(work(client, &args, metrics, stop.clone())) => {}
+            () = Box::pin(work(client, &args, metrics, kinds, stop.clone())) => {}
             () = overdue => tracing::warn!("a reconcile under way is dropped"),
         }
     };
@@ -98,37 +102,33 @@ async fn lead(client: Client, args: Args, metrics: Metrics) -> anyhow::Result<()
     }
 }
 
-async fn work(client: Client, args: &Args, metrics: Metrics, stop: Stop) {
+async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop: Stop) {
     let scope = Scope {
         client: client.clone(),
         namespace: args.namespace.clone(),
     };
-    let (clusters, cluster_writer) = reflector::store::<BrokerCluster>();
+    let resources = kinds.resources();
+    let clusters = &resources.clusters;
     let (pods, pod_writer) = reflector::store::<Pod>();
-    let watch_clusters = reflector::reflector(
-        cluster_writer,
-        watcher(scope.api(), watcher::Config::default()).default_backoff(),
-    );
-    let of_clusters = watcher::Config::default().labels(CLUSTER_LABEL);
-    let watch_pods = reflector::reflector(
-        pod_writer,
-        watcher(scope.api(), of_clusters.clone()).default_backoff(),
-    );
-    let directory = Directory::new(clusters.clone(), pods.clone());
+    let (_, set_writer) = reflector::store::<StatefulSet>();
     let reporter = Reporter {
         controller: MANAGER.to_owned(),
         instance: Some(args.identity.clone()),
     };
     let desk = Desk {
         client: client.clone(),
-        directory: directory.clone(),
-        recorder: Recorder::new(client, reporter),
+        directory: Directory::new(clusters.store.clone(), pods.clone()),
+        recorder: Recorder::new(client, reporter.clone()),
+        reporter,
         metrics,
+    };
+    let brokers = cluster::Brokers {
+        desk: desk.clone(),
+        image: args.broker_image.clone(),
     };
     let controllers = async {
         // Without the stores everything would look gone.
-        let filled = futures::future::join(clusters.wait_until_ready(), pods.wait_until_ready());
-        if let (Err(e), _) | (_, Err(e)) = filled.await {
+        if let Err(e) = pods.wait_until_ready().await {
             tracing::error!(error = %e, "a watch ended");
             return;
         }
@@ -136,25 +136,89 @@ async fn work(client: Client, args: &Args, metrics: Metrics, stop: Stop) {
             namespace = args.namespace.as_deref().unwrap_or("all"),
             "reconciling"
         );
+        let declared = async {
+            if clusters.store.wait_until_ready().await.is_ok() {
+                tokio::join!(
+                    kinds.topics.declare(&scope, &desk, stop.clone()),
+                    kinds.queues.declare(&scope, &desk, stop.clone()),
+                    kinds.exchanges.declare(&scope, &desk, stop.clone()),
+                    kinds.groups.declare(&scope, &desk, stop.clone()),
+                );
+            }
+        };
         tokio::join!(
-            brokers(
-                &scope,
-                &desk,
-                of_clusters,
-                args.broker_image.clone(),
-                stop.clone()
-            ),
-            declared::<Topic>(&scope, &desk, stop.clone()),
-            declared::<Queue>(&scope, &desk, stop.clone()),
-            declared::<Exchange>(&scope, &desk, stop.clone()),
-            declared::<ConsumerGroup>(&scope, &desk, stop.clone()),
+            kinds.clusters.run(brokers, &scope, &desk, stop.clone()),
+            declared
         );
     };
     tokio::select! {
         () = controllers => {}
-        () = directory::fill(watch_clusters) => {}
-        () = directory::fill(watch_pods) => {}
-        () = directory.follow() => {}
+        () = clusters.fill_labelled(scope.api(), pod_writer) => {}
+        () = clusters.fill_labelled(scope.api(), set_writer) => {}
+        () = drift::follow(&resources, &desk.directory) => {}
+    }
+}
+
+/// The controllers of all kinds, before they run.
+#[derive(Default)]
+struct Kinds {
+    clusters: Controller<BrokerCluster>,
+    topics: Controller<Topic>,
+    queues: Controller<Queue>,
+    exchanges: Controller<Exchange>,
+    groups: Controller<ConsumerGroup>,
+}
+
+impl Kinds {
+    fn resources(&self) -> Resources {
+        Resources {
+            clusters: self.clusters.watched.clone(),
+            topics: self.topics.watched.clone(),
+            queues: self.queues.watched.clone(),
+            exchanges: self.exchanges.watched.clone(),
+            groups: self.groups.watched.clone(),
+        }
+    }
+}
+
+struct Controller<K: Kind> {
+    watched: Watched<K>,
+    writer: Writer<Parsed<K>>,
+    requests: Requests<K>,
+}
+
+impl<K: Kind> Default for Controller<K> {
+    fn default() -> Self {
+        let (watched, writer, requests) = Watched::new();
+        Self {
+            watched,
+            writer,
+            requests,
+        }
+    }
+}
+
+impl<K: Kind> Controller<K> {
+    async fn run(
+        self,
+        reconciler: impl Reconciler<Kind = K>,
+        scope: &Scope,
+        desk: &Desk,
+        stop: Stop,
+    ) {
+        let (store, metrics) = (self.watched.store.clone(), desk.metrics.clone());
+        tokio::select! {
+            () = Box::pin(controller::run(reconciler, store, self.requests, metrics, stop)) => {}
+            () = Box::pin(self.watched.fill(scope.api(), self.writer)) => {}
+        }
+        tracing::debug!(kind = %K::kind(&()), "stopped");
+    }
+}
+
+impl<K: Declared> Controller<K> {
+    async fn declare(self, scope: &Scope, desk: &Desk, stop: Stop) {
+        let declarer = Declarer::new(desk.clone(), self.watched.store.clone());
+        self.run(declarer, scope, desk, stop).await;
     }
 }
 
@@ -174,58 +238,6 @@ impl Scope {
             None => Api::all(self.client.clone()),
         }
     }
-}
-
-async fn brokers(scope: &Scope, desk: &Desk, pods: watcher::Config, image: String, stop: Stop) {
-    let controller = Controller::new(scope.api::<BrokerCluster>(), watcher::Config::default())
-        .owns(scope.api::<StatefulSet>(), pods.clone())
-        .watches(scope.api::<Pod>(), pods, |pod| {
-            let cluster = pod.labels().get(CLUSTER_LABEL)?;
-            Some(ObjectRef::new(cluster).within(&pod.namespace()?))
-        });
-    let reconciler = cluster::Brokers {
-        desk: desk.clone(),
-        image,
-    };
-    let again = desk.directory.changes();
-    controller::run(
-        controller,
-        reconciler,
-        desk.metrics.clone(),
-        again,
-        Box::pin(stop),
-    )
-    .await;
-}
-
-async fn declared<K: Declared>(scope: &Scope, desk: &Desk, stop: Stop) {
-    let controller = Controller::new(scope.api::<K>(), watcher::Config::default());
-    let store = controller.store();
-    let declarer = Declarer::new(desk.clone(), store.clone());
-    // A cluster that comes up is what its resources have been waiting for.
-    let controller = controller.watches(
-        scope.api::<BrokerCluster>(),
-        watcher::Config::default(),
-        move |cluster: BrokerCluster| {
-            let (namespace, name) = (cluster.namespace(), cluster.name_any());
-            store
-                .state()
-                .into_iter()
-                .filter(|o| o.namespace() == namespace && o.cluster() == name)
-                .map(|o| ObjectRef::from_obj(&*o))
-                .collect::<Vec<_>>()
-        },
-    );
-    let again = desk.directory.changes();
-    controller::run(
-        controller,
-        declarer,
-        desk.metrics.clone(),
-        again,
-        Box::pin(stop),
-    )
-    .await;
-    tracing::debug!(kind = %K::kind(&()), "stopped");
 }
 
 /// Resolves at SIGTERM or Ctrl-C.

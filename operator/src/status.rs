@@ -9,16 +9,17 @@ use crds::exchange::{Exchange, ExchangeStatus};
 use crds::queue::{Queue, QueueStatus};
 use crds::topic::{Topic, TopicStatus};
 use k8s_openapi::NamespaceResourceScope;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta, Time};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Api, Client, Resource};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::json;
+use serde_json::value::to_raw_value;
 
 use crate::MANAGER;
 use crate::error::{Doing, Error};
+use crate::parsed::{Invalid, Parsed};
 
 /// A kind of ours: namespaced, with a status that has conditions.
 pub(crate) trait Kind:
@@ -65,7 +66,7 @@ kind!(Queue, QueueStatus);
 kind!(Exchange, ExchangeStatus);
 kind!(ConsumerGroup, ConsumerGroupStatus);
 
-/// Conditions whose status or reason differs from before: what is worth an event.
+/// Conditions that have changed: what is worth an event.
 pub(crate) type Changed = Vec<Finding>;
 
 /// Writes `status` with `findings` merged into the object's conditions, if that changes anything.
@@ -78,38 +79,91 @@ pub(crate) async fn write<K: Kind>(
     let old = object.status().map_or(&[][..], K::conditions);
     let generation = object.meta().generation.unwrap_or_default();
     let conditions = condition::merge(old, findings, generation, &Time(Timestamp::now()));
-    let changed = findings
-        .iter()
-        .filter(|f| {
-            let new = conditions.iter().find(|c| c.type_ == f.kind);
-            let was = old.iter().find(|c| c.type_ == f.kind);
-            new.map(|c| (&c.status, &c.reason)) != was.map(|c| (&c.status, &c.reason))
-        })
-        .cloned()
-        .collect();
+    let changed = changed(findings, old, &conditions);
     K::observe(&mut status, generation, conditions);
     if object.status() == Some(&status) {
         return Ok(Vec::new());
     }
-    let api: Api<K> = namespaced(client, object)?;
-    let patch = json!({
-        "apiVersion": K::api_version(&()),
-        "kind": K::kind(&()),
-        "metadata": { "name": object.name_any() },
-        "status": status,
-    });
+    let written = apply::<K>(client, object.meta(), &status).await?;
+    Ok(if written { changed } else { Vec::new() })
+}
+
+/// Replaces the conditions of an unreadable resource, and keeps the rest of its status.
+pub(crate) async fn write_invalid<K: Kind>(
+    client: &Client,
+    object: &Invalid,
+    findings: &[Finding],
+) -> Result<Changed, Error> {
+    let old = &object.conditions;
+    let generation = object.metadata.generation.unwrap_or_default();
+    let conditions = condition::merge(old, findings, generation, &Time(Timestamp::now()));
+    if conditions == *old {
+        return Ok(Vec::new());
+    }
+    let mut status = object.status.clone();
+    status.insert("observedGeneration".to_owned(), to_raw_value(&generation)?);
+    status.insert("conditions".to_owned(), to_raw_value(&conditions)?);
+    let written = apply::<K>(client, &object.metadata, &status).await?;
+    let changed = changed(findings, old, &conditions);
+    Ok(if written { changed } else { Vec::new() })
+}
+
+/// Findings with another status or reason than before, or with another message for a new spec.
+fn changed(findings: &[Finding], old: &[Condition], new: &[Condition]) -> Changed {
+    let is_known = |new: &Condition| {
+        old.iter().any(|old| {
+            (&old.type_, &old.status, &old.reason) == (&new.type_, &new.status, &new.reason)
+                && (old.message == new.message
+                    || old.observed_generation == new.observed_generation)
+        })
+    };
+    let pairs = findings.iter().zip(new);
+    pairs
+        .filter(|(_, new)| !is_known(new))
+        .map(|(finding, _)| finding.clone())
+        .collect()
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StatusPatch<S> {
+    api_version: String,
+    kind: String,
+    metadata: ObjectMeta,
+    status: S,
+}
+
+/// False if the resource is gone.
+async fn apply<K: Kind>(
+    client: &Client,
+    metadata: &ObjectMeta,
+    status: &(impl Serialize + Debug + Sync),
+) -> Result<bool, Error> {
+    let name = metadata.name.as_deref().ok_or(Error::Incomplete("name"))?;
+    let patch = StatusPatch {
+        api_version: K::api_version(&()).into_owned(),
+        kind: K::kind(&()).into_owned(),
+        metadata: ObjectMeta {
+            name: metadata.name.clone(),
+            ..ObjectMeta::default()
+        },
+        status,
+    };
     let params = PatchParams::apply(MANAGER).force();
-    match api
-        .patch_status(&object.name_any(), &params, &Patch::Apply(&patch))
+    match namespaced::<K>(client, metadata)?
+        .patch_status(name, &params, &Patch::Apply(&patch))
         .await
     {
-        // Gone meanwhile: nobody is left to read it.
-        Err(kube::Error::Api(e)) if e.code == 404 => Ok(Vec::new()),
-        answer => answer.doing("write the status").map(|_| changed),
+        Err(kube::Error::Api(e)) if e.code == 404 => Ok(false),
+        answer => answer.doing("write the status").map(|_| true),
     }
 }
 
-pub(crate) fn namespaced<K: Kind>(client: &Client, object: &K) -> Result<Api<K>, Error> {
-    let namespace = object.namespace().ok_or(Error::Incomplete("namespace"))?;
-    Ok(Api::namespaced(client.clone(), &namespace))
+pub(crate) fn namespaced<K: Kind>(
+    client: &Client,
+    metadata: &ObjectMeta,
+) -> Result<Api<Parsed<K>>, Error> {
+    let namespace = metadata.namespace.as_deref();
+    let namespace = namespace.ok_or(Error::Incomplete("namespace"))?;
+    Ok(Api::namespaced(client.clone(), namespace))
 }

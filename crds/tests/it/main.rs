@@ -2,5 +2,6 @@
 //! out.
 
 mod fresh;
+mod names;
 mod rules;
 mod server;

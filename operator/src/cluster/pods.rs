@@ -6,27 +6,26 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, Preconditions};
 use kube::{Api, Client, ResourceExt};
 
 use super::build::{PLACED, RACK, TARGET, statefulset};
+use super::deployed::Deployed;
 use super::trouble;
-use super::validated::Cluster;
 use crate::CLUSTER_LABEL;
-use crate::directory::is_ready;
+use crate::directory::{is_broker_of, is_ready};
 use crate::error::{Doing, Error};
 use crate::roller;
 
 /// The pods as the API server has them now: what is deleted by them must not come from a cache.
-pub(super) async fn list(client: &Client, cluster: &Cluster) -> Result<Vec<Pod>, Error> {
+pub(super) async fn list(client: &Client, cluster: &Deployed) -> Result<Vec<Pod>, Error> {
     let api: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
     let params = ListParams::default().labels(&format!("{CLUSTER_LABEL}={}", cluster.name));
-    Ok(api
-        .list(&params)
-        .await
-        .doing("list the brokers' pods")?
-        .items)
+    let pods = api.list(&params).await;
+    let mut pods = pods.doing("list the brokers' pods")?.items;
+    pods.retain(|pod| is_broker_of(pod, &cluster.name));
+    Ok(pods)
 }
 
 /// As the roller sees it. A pod that is no broker's (its name has no ordinal) is left out.
-pub(super) fn for_roller(pod: &Pod, cluster: &Cluster) -> Option<roller::Pod> {
-    let trouble = trouble::of(pod, cluster.users_secret());
+pub(super) fn for_roller(pod: &Pod, cluster: &Deployed) -> Option<roller::Pod> {
+    let trouble = trouble::of(pod, cluster.users_secret.as_deref());
     Some(roller::Pod {
         name: pod.name_any(),
         uid: pod.uid()?,
@@ -72,7 +71,7 @@ fn has_started(pod: &Pod) -> bool {
 
 /// Writes their node's rack on pods that have a node and no rack yet; see
 /// [`statefulset`] for why.
-pub(super) async fn place(client: &Client, cluster: &Cluster, pods: &[Pod]) -> Result<(), Error> {
+pub(super) async fn place(client: &Client, cluster: &Deployed, pods: &[Pod]) -> Result<(), Error> {
     let nodes: Api<Node> = Api::all(client.clone());
     let api: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
     for pod in pods {
@@ -84,7 +83,7 @@ pub(super) async fn place(client: &Client, cluster: &Cluster, pods: &[Pod]) -> R
             .get_opt(node)
             .await
             .doing("read the broker's node")?
-            .and_then(|n| n.labels().get(&cluster.zone_label).cloned())
+            .and_then(|n| n.labels().get(cluster.zone_label.as_ref()?).cloned())
             .unwrap_or_default();
         let patch = Patch::Merge(statefulset::placement(&rack));
         match api
@@ -102,7 +101,7 @@ pub(super) async fn place(client: &Client, cluster: &Cluster, pods: &[Pod]) -> R
 /// Returns whether it was.
 pub(super) async fn delete(
     client: &Client,
-    cluster: &Cluster,
+    cluster: &Deployed,
     pod: &str,
     uid: String,
     resource_version: String,

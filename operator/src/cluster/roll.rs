@@ -8,8 +8,8 @@ use crds::broker_cluster::{
 use k8s_openapi::api::core::v1::Pod;
 use kube::{Client, ResourceExt};
 
+use super::deployed::Deployed;
 use super::pods;
-use super::validated::Cluster;
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
@@ -29,8 +29,9 @@ pub(super) struct Step {
 pub(super) struct Look<'a> {
     pub(super) client: &'a Client,
     pub(super) object: &'a BrokerCluster,
-    pub(super) cluster: &'a Cluster,
-    pub(super) target: &'a str,
+    pub(super) cluster: &'a Deployed,
+    /// The spec is not applied: a restart under way is completed, and no other begins.
+    pub(super) held: bool,
     pub(super) pods: &'a [Pod],
     /// `None`: no broker answers.
     pub(super) brokers: Option<(&'a Admin, &'a api::admin::Cluster)>,
@@ -57,11 +58,11 @@ impl Look<'_> {
         );
         let mut world = World {
             replicas: self.cluster.replicas,
-            target: self.target,
+            target: &self.cluster.target,
             pods: &pods,
             current,
             brokers: None,
-            paused: self.object.spec.update.strategy == UpdateStrategy::Paused,
+            paused: self.held || self.object.spec.update.strategy == UpdateStrategy::Paused,
             holder: &holder,
         };
         let answers = self.ask(&mut world, &pods, current.is_some()).await;
@@ -83,7 +84,7 @@ impl Look<'_> {
             unfenced: pods::unfenced(seen),
             ..Brokers::default()
         };
-        if pods.iter().all(|p| p.target == self.target) && !under_way {
+        if pods.iter().all(|p| p.target == self.cluster.target) && !under_way {
             return Some(brokers);
         }
         brokers.permit = admin.restart_permit().await.ok()?;
@@ -113,10 +114,10 @@ impl Look<'_> {
     ) -> Result<Step, Error> {
         let done = pods
             .iter()
-            .filter(|p| p.target == self.target && p.ready)
+            .filter(|p| p.target == self.cluster.target && p.ready)
             .count();
         let roll = |phase, current: Option<Restart>, waiting_for| Roll {
-            target: self.target.to_owned(),
+            target: self.cluster.target.clone(),
             phase,
             done: i32::try_from(done).unwrap_or(i32::MAX),
             total: self.cluster.replicas,
@@ -137,7 +138,11 @@ impl Look<'_> {
                 roll: Some(roll(
                     RollPhase::Paused,
                     None,
-                    vec![format!("{outdated} brokers wait for update.strategy Auto")],
+                    vec![if self.held {
+                        format!("{outdated} brokers wait for a spec that can be applied")
+                    } else {
+                        format!("{outdated} brokers wait for update.strategy Auto")
+                    }],
                 )),
                 ..Step::default()
             },

@@ -67,6 +67,9 @@ pub(super) fn validate(
     let name = cluster.name_any();
     check_name(&name)?;
     check_config(&spec.config)?;
+    if let Some(resources) = &spec.resources {
+        check_resources(resources)?;
+    }
     let uid = cluster.uid().unwrap_or_default();
     let made = made.unwrap_or_else(|| Made {
         cluster_id: uid.clone(),
@@ -115,6 +118,13 @@ pub(super) fn validate(
 /// # Errors
 /// The objects made for a cluster of this name could not be named after it.
 pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
+    if !name.starts_with(|c: char| c.is_ascii_lowercase()) || name.contains('.') {
+        return Err(Refusal {
+            field: "name",
+            reason: "InvalidName",
+            message: "metadata.name also names Services: start it with a letter, and use only a-z, 0-9 and '-'".to_owned(),
+        });
+    }
     if name.len() <= NAME_MAX {
         return Ok(());
     }
@@ -126,6 +136,39 @@ pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
             name.len()
         ),
     })
+}
+
+/// The API server answers a malformed quantity in an apply with an internal error that names no field.
+fn check_resources(resources: &Resources) -> Result<(), Refusal> {
+    for (list, amounts) in [
+        ("requests", &resources.requests),
+        ("limits", &resources.limits),
+    ] {
+        for (name, amount) in amounts {
+            if !is_quantity(amount.to_string().trim()) {
+                return Err(Refusal {
+                    field: "resources",
+                    reason: "InvalidResources",
+                    message: format!(
+                        "{list}.{name}: '{amount}' is not a quantity: write it like 2Gi, 2G or 500m"
+                    ),
+                });
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Kubernetes' grammar: a signed decimal number, then a unit or an exponent.
+fn is_quantity(text: &str) -> bool {
+    const UNITS: [&str; 16] = [
+        "", "n", "u", "m", "k", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
+    ];
+    let unit_at = text.find(|c: char| c.is_ascii_alphabetic());
+    let (number, unit) = text.split_at(unit_at.unwrap_or(text.len()));
+    let exponent = unit.strip_prefix(['e', 'E']);
+    number.parse::<f64>().is_ok()
+        && (UNITS.contains(&unit) || exponent.is_some_and(|e| e.parse::<i32>().is_ok()))
 }
 
 /// By this build's catalogue, which is not the brokers' where `spec.image` pins another: told here, a mistake
@@ -212,10 +255,6 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
 }
 
 impl Cluster {
-    pub(super) fn users_secret(&self) -> Option<&str> {
-        self.users.as_ref().map(|users| users.name.as_str())
-    }
-
     /// Name of the headless Service, which gives each broker a name of its own.
     pub(super) fn brokers_service(&self) -> String {
         format!("{}-brokers", self.name)

@@ -18,10 +18,12 @@ fn topic(uid: &str, second: u32, name: Option<&str>) -> Topic {
     serde_json::from_value(topic).unwrap()
 }
 
-fn all(topics: &[&Topic]) -> Store<Topic> {
+fn all(topics: &[&Topic]) -> Store<Parsed<Topic>> {
     let (store, mut writer) = reflector::store();
     for topic in topics {
-        writer.apply_watcher_event(&watcher::Event::Apply((*topic).clone()));
+        writer.apply_watcher_event(&watcher::Event::Apply(Parsed::Valid(Box::new(
+            (*topic).clone(),
+        ))));
     }
     store
 }
@@ -56,4 +58,15 @@ fn one_that_goes_or_is_of_another_cluster_or_namespace_stands_in_nobodys_way() {
     let object = topic("orders", 1, None);
     let all = all(&[&object, &going, &elsewhere, &foreign]);
     assert_eq!(others(&all, &object).count(), 0);
+}
+
+#[test]
+fn an_unreadable_resource_keeps_its_topic_from_a_younger_one() {
+    let spec = json!({ "clusterRef": { "name": "main" }, "partitions": "many" });
+    let unreadable = crate::parsed::tests::resource("orders", &spec, &json!({}));
+    let (all, mut writer) = reflector::store::<Parsed<Topic>>();
+    let unreadable = serde_json::from_str(&unreadable).unwrap();
+    writer.apply_watcher_event(&watcher::Event::Apply(unreadable));
+    assert!(elder(&all, &topic("twin", 2, Some("orders"))).is_some());
+    assert!(elder(&all, &topic("other", 2, None)).is_none());
 }

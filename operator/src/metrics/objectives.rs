@@ -2,95 +2,66 @@
 //! declares, so that a rule knows which topics count.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
 
-use prometheus_client::collector::Collector;
+use crds::consumer_group::{ConsumerGroup, Slo};
+use kube::ResourceExt;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
-use prometheus_client::registry::Registry;
 
-#[cfg(test)]
-mod tests;
+/// By namespace, cluster and group id.
+type Groups<'a> = BTreeMap<(&'a str, &'a str, &'a str), &'a ConsumerGroup>;
 
-/// A group of a cluster.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Group {
-    pub(crate) namespace: String,
-    pub(crate) cluster: String,
-    pub(crate) group: String,
-}
-
-/// What `spec.slo` of its ConsumerGroup allows.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Objective {
-    pub(crate) topics: Vec<String>,
-    pub(crate) lag_seconds: Option<f64>,
-    pub(crate) lag_records: Option<i64>,
-}
-
-/// All of them. Cheap to clone.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Objectives(Arc<Mutex<BTreeMap<Group, Objective>>>);
-
-impl Objectives {
-    pub(crate) fn register(registry: &mut Registry) -> Self {
-        let all = Self::default();
-        registry.register_collector(Box::new(all.clone()));
-        all
+pub(super) fn encode<'a>(
+    groups: impl Iterator<Item = &'a ConsumerGroup>,
+    encoder: &mut DescriptorEncoder<'_>,
+) -> std::fmt::Result {
+    // Of two resources for one group the older one counts, as in the reconcile.
+    let mut by_age: Vec<_> = groups.collect();
+    by_age.sort_by_cached_key(|group| (group.creation_timestamp().map(|t| t.0), group.uid()));
+    let mut all = Groups::new();
+    for group in by_age {
+        let namespace = group.metadata.namespace.as_deref().unwrap_or_default();
+        all.entry((namespace, group.spec.cluster_ref.name.as_str(), group.id()))
+            .or_insert(group);
     }
-
-    /// `None`: the group has no objective any more.
-    pub(crate) fn set(&self, group: Group, objective: Option<Objective>) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match objective {
-            Some(objective) => all.insert(group, objective),
-            None => all.remove(&group),
-        };
-    }
-}
-
-impl Collector for Objectives {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        gauges(
-            &mut encoder,
-            "millrace_group_slo_lag_seconds",
-            "Greatest lag in time that a ConsumerGroup allows",
-            &all,
-            |objective| objective.lag_seconds,
-        )?;
-        gauges(
-            &mut encoder,
-            "millrace_group_slo_lag_records",
-            "Greatest lag in records, over all of its topics, that a ConsumerGroup allows",
-            &all,
-            |objective| objective.lag_records,
-        )
-    }
+    gauges(
+        encoder,
+        "millrace_group_slo_lag_seconds",
+        "Greatest lag in time that a ConsumerGroup allows",
+        &all,
+        |slo| slo.max_lag_time.map(crds::duration::Duration::as_secs_f64),
+    )?;
+    gauges(
+        encoder,
+        "millrace_group_slo_lag_records",
+        "Greatest lag in records, over all of its topics, that a ConsumerGroup allows",
+        &all,
+        |slo| slo.max_lag_records,
+    )
 }
 
 fn gauges<N>(
     encoder: &mut DescriptorEncoder<'_>,
     name: &str,
     help: &str,
-    all: &BTreeMap<Group, Objective>,
-    allowed: impl Fn(&Objective) -> Option<N>,
+    all: &Groups<'_>,
+    allowed: impl Fn(&Slo) -> Option<N>,
 ) -> std::fmt::Result
 where
     N: Copy,
     ConstGauge<N>: EncodeMetric,
 {
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
-    for (group, objective) in all {
-        let Some(allowed) = allowed(objective) else {
+    for (&(namespace, cluster, id), group) in all {
+        let Some(allowed) = group.spec.slo.as_ref().and_then(&allowed) else {
             continue;
         };
-        for topic in &objective.topics {
+        for topic in &group.spec.topics {
             let labels = [
-                ("namespace", group.namespace.as_str()),
-                ("cluster", group.cluster.as_str()),
-                ("group", group.group.as_str()),
+                ("namespace", namespace),
+                ("cluster", cluster),
+                ("group", id),
                 ("topic", topic.as_str()),
             ];
             ConstGauge::new(allowed).encode(family.encode_family(&labels)?)?;

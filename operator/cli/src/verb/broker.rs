@@ -23,6 +23,9 @@ pub(crate) struct Args {
     /// End when the process that started this one ends, however it ends
     #[arg(long, hide = true)]
     exit_with_parent: bool,
+    /// File that holds the rack, where broker.rack is empty
+    #[arg(long, hide = true, env = operator::await_rack::RACK_FILE)]
+    rack_file: Option<PathBuf>,
 }
 
 pub(crate) fn run(mut args: Args) -> Result<()> {
@@ -35,7 +38,10 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
         args.overrides
             .push(format!("millrace.cluster.brokers={brokers}"));
     }
-    let config = broker::Config::load(&args.config, &args.overrides)?;
+    let mut config = broker::Config::load(&args.config, &args.overrides)?;
+    if let (None, Some(file)) = (&config.rack, &args.rack_file) {
+        config.rack = operator::await_rack::saved(file);
+    }
     runtime::all_cores(broker::run(config))
 }
 

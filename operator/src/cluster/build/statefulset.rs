@@ -6,7 +6,8 @@
 //! A broker's rack is its node's label. Pods do not know it by themselves (before Kubernetes 1.35),
 //! and giving brokers a token to read nodes would be a right that only start-up needs. So the
 //! operator, which may read nodes, writes it on the pod; the init container waits for that by a
-//! downward-API file, and the broker gets it as a variable.
+//! downward-API file, and the broker gets it as a variable. The init container also saves it on the
+//! volume, for a later pod that starts while no operator runs.
 
 use std::collections::BTreeMap;
 
@@ -32,6 +33,7 @@ use super::{
     Cluster, PLACED, RACK, TARGET, config_map, fingerprint, label_selector, labels, made, metadata,
     selector,
 };
+use crate::await_rack::{PROJECTED, RACK_FILE};
 
 /// User and group of the brokers' process; nothing on the image belongs to it.
 const USER: i64 = 10_001;
@@ -51,6 +53,9 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     let target = fingerprint::of(&serde_json::to_vec(&template)?);
     if let Some(meta) = &mut template.metadata {
         meta.annotations = Some(BTreeMap::from([(TARGET.to_owned(), target)]));
+    }
+    if let Some(pod) = &mut template.spec {
+        save_rack(pod);
     }
     let mut meta = metadata(cluster, cluster.name.clone());
     meta.annotations = Some(made(cluster));
@@ -136,6 +141,40 @@ fn template(cluster: &Cluster) -> PodTemplateSpec {
             volumes: Some(volumes(cluster)),
             ..PodSpec::default()
         }),
+    }
+}
+
+/// Lets the init container save the rack on the volume, and the broker read it there. This is no
+/// part of the target: it matters only to a pod that starts, so it is no reason to restart one.
+fn save_rack(pod: &mut PodSpec) {
+    let file = EnvVar {
+        name: RACK_FILE.to_owned(),
+        value: Some(format!("{DATA_DIR}/rack")),
+        value_from: None,
+    };
+    for init in pod.init_containers.iter_mut().flatten() {
+        init.env.get_or_insert_default().push(file.clone());
+        let mounts = init.volume_mounts.get_or_insert_default();
+        mounts.push(mount("data", DATA_DIR, false));
+    }
+    for broker in &mut pod.containers {
+        broker.env.get_or_insert_default().push(file.clone());
+    }
+    let volumes = pod.volumes.iter_mut().flatten();
+    for projection in volumes.filter_map(|volume| volume.downward_api.as_mut()) {
+        let items = projection.items.get_or_insert_default();
+        items.push(annotation_file(PROJECTED, RACK));
+    }
+}
+
+fn annotation_file(path: &str, annotation: &str) -> DownwardAPIVolumeFile {
+    DownwardAPIVolumeFile {
+        path: path.to_owned(),
+        field_ref: Some(ObjectFieldSelector {
+            field_path: format!("metadata.annotations['{annotation}']"),
+            ..ObjectFieldSelector::default()
+        }),
+        ..DownwardAPIVolumeFile::default()
     }
 }
 
@@ -285,14 +324,7 @@ fn volumes(cluster: &Cluster) -> Vec<Volume> {
         Volume {
             name: "pod".to_owned(),
             downward_api: Some(DownwardAPIVolumeSource {
-                items: Some(vec![DownwardAPIVolumeFile {
-                    path: "placed".to_owned(),
-                    field_ref: Some(ObjectFieldSelector {
-                        field_path: format!("metadata.annotations['{PLACED}']"),
-                        ..ObjectFieldSelector::default()
-                    }),
-                    ..DownwardAPIVolumeFile::default()
-                }]),
+                items: Some(vec![annotation_file("placed", PLACED)]),
                 ..DownwardAPIVolumeSource::default()
             }),
             ..Volume::default()

@@ -265,3 +265,18 @@ fn volumes_carry_what_a_later_cluster_over_them_has_to_know() {
         assert_eq!(annotations[VOTERS], "3", "{object}");
     }
 }
+
+#[test]
+fn the_statefulset_tells_all_that_pods_need_while_the_spec_is_refused() {
+    let deployed = crate::cluster::deployed::Deployed::of(&built(json!({
+        "storage": { "size": "1Gi" }, "rack": { "key": "example.com/row" },
+        "listeners": { "kafka": { "port": 19092 } }, "amqp": { "usersSecret": { "name": "people" } },
+    })));
+    assert_eq!(deployed.zone_label.as_deref(), Some("example.com/row"));
+    assert_eq!(deployed.users_secret.as_deref(), Some("people"));
+    assert_eq!(deployed.image.as_deref(), Some("millrace:1"));
+    assert_eq!(
+        (deployed.kafka_port, deployed.amqp_port),
+        (Some(19092), Some(5672))
+    );
+}

@@ -108,3 +108,28 @@ fn a_config_that_brokers_would_not_start_with_is_refused_before_one_is_restarted
     // May be meant for something that is not here; a broker starts with it.
     assert_eq!(refused("custom.plugin.class", json!("x")), None);
 }
+
+#[test]
+fn a_name_that_a_service_cannot_carry_is_refused() {
+    for name in ["kafka.prod", "1st"] {
+        assert_eq!(check_name(name).unwrap_err().reason, "InvalidName");
+    }
+}
+
+#[test]
+fn resources_are_quantities_as_kubernetes_reads_them() {
+    let verdict = |memory: &str| {
+        let spec = json!({ "storage": { "size": "1Gi" }, "resources": { "limits": { "memory": memory } } });
+        validate(&cluster(spec), "img", None).map(drop)
+    };
+    for good in ["2Gi", "2G", "500m", "0.5", ".5", "1e9", "1E", "+1Ki"] {
+        assert_eq!(verdict(good), Ok(()), "{good}");
+    }
+    for bad in ["2GB", "2 Gi", "2gi", "2K", "1e", ""] {
+        let refusal = verdict(bad).unwrap_err().to_string();
+        assert!(
+            refusal.starts_with("spec.resources: limits.memory"),
+            "{bad}"
+        );
+    }
+}

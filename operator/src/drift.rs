@@ -1,0 +1,213 @@
+//! Finds the resources that a change in a cluster's metadata concerns.
+//!
+//! One task per cluster follows the brokers' change stream. After a change it lists topics, queues and
+//! exchanges from the brokers, and asks for a reconcile of each resource whose [view](view::Viewed)
+//! differs from the last one. It sends nothing to the API server.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crds::broker_cluster::BrokerCluster;
+use crds::consumer_group::ConsumerGroup;
+use crds::exchange::Exchange;
+use crds::queue::Queue;
+use crds::topic::Topic;
+use kube::ResourceExt;
+use tokio::task::JoinSet;
+
+use crate::declared::Declared;
+use crate::directory::{Directory, Name};
+use crate::error::{Doing, Error, found};
+use crate::parsed::Parsed;
+use crate::watch::Watched;
+
+mod view;
+
+use view::{Snapshot, Viewed};
+
+/// Changes closer together than this are handled as one. Also the length of one poll, and the wait
+/// after a failed one.
+const GATHER: Duration = Duration::from_secs(2);
+/// Failed polls in a row after which the cluster counts as unreachable. A broker that stops fails one.
+const FAILURES_MAX: u32 = 3;
+
+/// The resources of every kind. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Resources {
+    pub(crate) clusters: Watched<BrokerCluster>,
+    pub(crate) topics: Watched<Topic>,
+    pub(crate) queues: Watched<Queue>,
+    pub(crate) exchanges: Watched<Exchange>,
+    pub(crate) groups: Watched<ConsumerGroup>,
+}
+
+/// Follows all clusters for ever.
+pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
+    let mut tasks = JoinSet::new();
+    let mut followed: HashMap<Name, tokio::task::AbortHandle> = HashMap::new();
+    loop {
+        while tasks.try_join_next().is_some() {}
+        followed.retain(|_, task| !task.is_finished());
+        for cluster in resources.clusters.store.state() {
+            let name = (cluster.namespace().unwrap_or_default(), cluster.name_any());
+            followed.entry(name.clone()).or_insert_with(|| {
+                let follower = Follower {
+                    resources: resources.clone(),
+                    directory: directory.clone(),
+                    name,
+                    index: None,
+                    queues_digest: None,
+                    snapshot: Snapshot::default(),
+                    views: HashMap::new(),
+                };
+                tasks.spawn(follower.run())
+            });
+        }
+        tokio::time::sleep(GATHER).await;
+    }
+}
+
+/// The last view of each resource, by uid and generation.
+type Views = HashMap<(String, i64), u64>;
+
+struct Follower {
+    resources: Resources,
+    directory: Directory,
+    name: Name,
+    /// Metadata index of the snapshot.
+    index: Option<u64>,
+    /// Digest of the queues in the snapshot.
+    queues_digest: Option<u64>,
+    snapshot: Snapshot,
+    views: Views,
+}
+
+impl Follower {
+    async fn run(mut self) {
+        let mut failures: u32 = 0;
+        while self.directory.cluster(&self.name.0, &self.name.1).is_some() {
+            match self.poll().await {
+                Ok(()) => failures = 0,
+                Err(error) => {
+                    tracing::debug!(cluster = self.name.1, error = error.chain(), "poll failed");
+                    failures = failures.saturating_add(1);
+                    if failures == FAILURES_MAX {
+                        self.lose_cluster();
+                    }
+                    tokio::time::sleep(GATHER).await;
+                }
+            }
+        }
+        self.lose_cluster();
+        self.directory.forget(&self.name);
+    }
+
+    async fn poll(&mut self) -> Result<(), Error> {
+        let admin = self.directory.admin(&self.name.0, &self.name.1)?;
+        let changes = admin.changes(self.index.unwrap_or_default(), GATHER).await;
+        let changes = changes.doing("report changes")?;
+        let topics = self.members(&self.resources.topics);
+        let queues = self.members(&self.resources.queues);
+        let exchanges = self.members(&self.resources.exchanges);
+        let groups = self.members(&self.resources.groups);
+        let own = self.directory.cluster(&self.name.0, &self.name.1);
+        let has_new = self.has_new(own.as_slice())
+            || self.has_new(&topics)
+            || self.has_new(&queues)
+            || self.has_new(&exchanges)
+            || self.has_new(&groups);
+        // An index that went back is a cluster that lost its data: a change, too.
+        if self.index == Some(changes.index) && !has_new {
+            return Ok(());
+        }
+
+        let cluster = admin.cluster().await.doing("describe the cluster")?;
+        self.snapshot.set_cluster(&cluster);
+        if !topics.is_empty() {
+            let all = admin.topics().await.doing("list the topics")?;
+            self.snapshot.set_topics(&all);
+        }
+        let exchange_vhosts = vhosts(&exchanges);
+        // Listing queues asks the host of each for its depth, so the digest spares most of these lists.
+        if has_new || changes.queues.is_none() || changes.queues != self.queues_digest {
+            self.queues_digest = None;
+            self.snapshot.queues.clear();
+            for vhost in vhosts(&queues).union(&exchange_vhosts) {
+                let all = found(admin.queues(vhost).await).doing("list the queues")?;
+                self.snapshot.add_queues(&all.unwrap_or_default());
+            }
+            self.queues_digest = changes.queues;
+        }
+        self.snapshot.exchanges.clear();
+        for vhost in exchange_vhosts {
+            let all = found(admin.exchanges(vhost).await).doing("list the exchanges")?;
+            self.snapshot.add_exchanges(all.unwrap_or_default());
+        }
+
+        self.index = Some(changes.index);
+        let (all, mut views) = (&self.resources, Views::new());
+        self.compare(&all.clusters, own.as_slice(), &mut views);
+        self.compare(&all.topics, &topics, &mut views);
+        self.compare(&all.queues, &queues, &mut views);
+        self.compare(&all.exchanges, &exchanges, &mut views);
+        self.compare(&all.groups, &groups, &mut views);
+        self.views = views;
+        tokio::time::sleep(GATHER).await;
+        Ok(())
+    }
+
+    /// Asks for a reconcile of each resource with another view than before.
+    fn compare<K: Viewed>(&self, kind: &Watched<K>, of: &[Arc<Parsed<K>>], views: &mut Views) {
+        for object in of.iter().filter_map(|object| object.valid()) {
+            let (key, view) = (key(object), object.view(&self.snapshot));
+            if self.views.get(&key) != Some(&view) {
+                kind.request(&self.name.0, &object.name_any());
+            }
+            views.insert(key, view);
+        }
+    }
+
+    /// The cluster is unreachable or deleted, which the status of all its resources has to tell.
+    fn lose_cluster(&mut self) {
+        self.index = None;
+        self.views.clear();
+        self.request_all(&self.resources.topics);
+        self.request_all(&self.resources.queues);
+        self.request_all(&self.resources.exchanges);
+        self.request_all(&self.resources.groups);
+    }
+
+    fn request_all<K: Declared>(&self, kind: &Watched<K>) {
+        for object in self.members(kind) {
+            kind.request(&self.name.0, &object.name_any());
+        }
+    }
+
+    fn has_new<K: Viewed>(&self, of: &[Arc<Parsed<K>>]) -> bool {
+        let mut valid = of.iter().filter_map(|object| object.valid());
+        valid.any(|object| !self.views.contains_key(&key(object)))
+    }
+
+    /// This cluster's resources of one kind.
+    fn members<K: Declared>(&self, kind: &Watched<K>) -> Vec<Arc<Parsed<K>>> {
+        let (namespace, cluster) = &self.name;
+        let mut all = kind.store.state();
+        all.retain(|parsed| {
+            parsed.valid().is_some_and(|object| {
+                object.meta().namespace.as_ref() == Some(namespace) && object.cluster() == cluster
+            })
+        });
+        all
+    }
+}
+
+fn key(object: &impl ResourceExt) -> (String, i64) {
+    let generation = object.meta().generation.unwrap_or_default();
+    (object.uid().unwrap_or_default(), generation)
+}
+
+fn vhosts<K: Declared>(of: &[Arc<Parsed<K>>]) -> BTreeSet<&str> {
+    let valid = of.iter().filter_map(|object| object.valid());
+    valid.map(|object| object.identity().0).collect()
+}

@@ -1,0 +1,145 @@
+//! The part of a cluster's metadata on which the reconcile of one resource depends, as a hash. Pure.
+
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use api::admin::{self, Destination};
+use crds::broker_cluster::BrokerCluster;
+use crds::consumer_group::ConsumerGroup;
+use crds::exchange::{BindingPolicy, Exchange};
+use crds::queue::Queue;
+use crds::topic::Topic;
+
+use crate::plan::exchange::binding;
+use crate::status::Kind;
+
+#[cfg(test)]
+mod tests;
+
+/// Virtual host and name.
+type Key = (String, String);
+
+/// What the brokers hold.
+#[derive(Default)]
+pub(super) struct Snapshot {
+    /// Hash of the brokers' states and the controller. An absent object may be waiting for those.
+    brokers: u64,
+    /// Hash of the rest of a BrokerCluster's status.
+    health: u64,
+    topics: HashMap<String, u64>,
+    pub(super) queues: HashMap<Key, u64>,
+    pub(super) exchanges: HashMap<Key, admin::Exchange>,
+}
+
+impl Snapshot {
+    pub(super) fn set_cluster(&mut self, cluster: &admin::Cluster) {
+        let state = |b: &admin::Broker| (b.id, b.epoch, b.fenced, b.draining);
+        let brokers: Vec<_> = cluster.brokers.iter().map(state).collect();
+        self.brokers = hash((brokers, cluster.controller));
+        let counts = &cluster.partitions;
+        self.health = hash((
+            &cluster.voters,
+            counts.offline,
+            counts.under_replicated,
+            counts.under_min_isr,
+        ));
+    }
+
+    /// Leaves out which broker leads: no status shows it.
+    pub(super) fn set_topics(&mut self, topics: &[admin::Topic]) {
+        let entry = |topic: &admin::Topic| {
+            let health = |p: &admin::Partition| (p.replicas.len(), p.isr.len(), p.leader.is_some());
+            let partitions: Vec<_> = topic.partitions.iter().map(health).collect();
+            let settings = (&topic.configs, topic.min_insync_replicas);
+            (topic.name.clone(), hash((&topic.id, settings, partitions)))
+        };
+        self.topics = topics.iter().map(entry).collect();
+    }
+
+    /// Leaves out the depths, which a Queue's periodic reconcile reads.
+    pub(super) fn add_queues(&mut self, queues: &[admin::Queue]) {
+        for queue in queues {
+            let flags = (queue.durable, queue.auto_delete, queue.exclusive);
+            let declared = format!("{:?}", (queue.kind, flags, &queue.arguments));
+            self.queues
+                .insert(key(&queue.vhost, &queue.name), hash(declared));
+        }
+    }
+
+    pub(super) fn add_exchanges(&mut self, exchanges: Vec<admin::Exchange>) {
+        let entries = exchanges.into_iter().map(|e| (key(&e.vhost, &e.name), e));
+        self.exchanges.extend(entries);
+    }
+
+    fn has(&self, vhost: &str, destination: &Destination) -> bool {
+        match destination {
+            Destination::Queue(name) => self.queues.contains_key(&key(vhost, name)),
+            Destination::Exchange(name) => self.exchanges.contains_key(&key(vhost, name)),
+        }
+    }
+}
+
+pub(super) trait Viewed: Kind {
+    /// Differs between two snapshots if a reconcile could do or report something else.
+    fn view(&self, snapshot: &Snapshot) -> u64;
+}
+
+impl Viewed for BrokerCluster {
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        hash((snapshot.brokers, snapshot.health))
+    }
+}
+
+impl Viewed for Topic {
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        let topic = snapshot.topics.get(self.broker_name());
+        topic.copied().unwrap_or(snapshot.brokers)
+    }
+}
+
+impl Viewed for Queue {
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        let key = key(&self.spec.vhost, self.broker_name());
+        let queue = snapshot.queues.get(&key);
+        queue.copied().unwrap_or(snapshot.brokers)
+    }
+}
+
+impl Viewed for Exchange {
+    /// Bindings that clients add for their own queues do not count.
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        let vhost = &self.spec.vhost;
+        let Some(exchange) = snapshot.exchanges.get(&key(vhost, self.broker_name())) else {
+            return snapshot.brokers;
+        };
+        let bindings: Vec<(bool, bool)> = (self.spec.bindings.iter().filter_map(binding))
+            .map(|wanted| {
+                let is_bound = exchange.bindings.contains(&wanted);
+                (is_bound, snapshot.has(vhost, &wanted.destination))
+            })
+            .collect();
+        let flags = (exchange.durable, exchange.auto_delete, exchange.internal);
+        let declared = format!("{:?}", (exchange.kind, flags, &exchange.arguments));
+        // With that policy the reconcile removes every other binding.
+        let is_exclusive = self.spec.binding_policy == BindingPolicy::Exclusive;
+        let all = is_exclusive.then_some(exchange.bindings.len());
+        hash((declared, bindings, all))
+    }
+}
+
+impl Viewed for ConsumerGroup {
+    /// Groups are not in the metadata; their reconcile is periodic.
+    fn view(&self, _: &Snapshot) -> u64 {
+        0
+    }
+}
+
+fn key(vhost: &str, name: &str) -> Key {
+    (vhost.to_owned(), name.to_owned())
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}

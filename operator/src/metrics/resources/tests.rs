@@ -1,0 +1,71 @@
+use super::*;
+use crate::parsed::Parsed;
+use crate::parsed::tests::resource;
+use kube::runtime::watcher::Event;
+use prometheus_client::registry::Registry;
+use serde_json::{Value, json};
+
+fn parsed<K: Kind>(name: &str, spec: &Value, ready_at_generation: i64) -> Parsed<K> {
+    let status = json!({ "conditions": [{
+        "type": "Ready", "status": "True", "reason": "Declared", "message": "",
+        "observedGeneration": ready_at_generation, "lastTransitionTime": "2026-01-01T00:00:00Z",
+    }]});
+    serde_json::from_str(&resource(name, spec, &status)).unwrap()
+}
+
+#[test]
+fn series_follow_their_resources_and_end_with_them() {
+    let (clusters, mut cluster_writer, _) = Watched::new();
+    let (groups, mut group_writer, _) = Watched::new();
+    let mut registry = Registry::default();
+    registry.register_collector(Box::new(Resources {
+        clusters,
+        topics: Watched::new().0,
+        queues: Watched::new().0,
+        exchanges: Watched::new().0,
+        groups,
+    }));
+    let series = || -> Vec<String> {
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        let lines = text.lines().filter(|line| !line.starts_with('#'));
+        lines
+            .map(|l| l.replace(r#"namespace="shop","#, ""))
+            .collect()
+    };
+    let group = |topics: &[&str], slo: Value| {
+        let spec = json!({ "clusterRef": { "name": "main" }, "topics": topics, "slo": slo });
+        Event::Apply(parsed("g", &spec, 1))
+    };
+
+    let cluster = parsed("main", &json!({ "storage": { "size": "1Gi" } }), 0);
+    cluster_writer.apply_watcher_event(&Event::Apply(cluster.clone()));
+    let both = json!({ "maxLagTime": "1500ms", "maxLagRecords": 10 });
+    group_writer.apply_watcher_event(&group(&["a", "b"], both));
+    assert_eq!(
+        series(),
+        [
+            r#"millrace_resource_ready{kind="BrokerCluster",name="main"} 0"#,
+            r#"millrace_resource_ready{kind="ConsumerGroup",name="g"} 1"#,
+            r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="a"} 1.5"#,
+            r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="b"} 1.5"#,
+            r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="a"} 10"#,
+            r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="b"} 10"#,
+        ]
+    );
+
+    cluster_writer.apply_watcher_event(&Event::Delete(cluster));
+    group_writer.apply_watcher_event(&group(&["b"], json!({ "maxLagRecords": 10 })));
+    assert_eq!(
+        series(),
+        [
+            r#"millrace_resource_ready{kind="ConsumerGroup",name="g"} 1"#,
+            r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="b"} 10"#,
+        ]
+    );
+
+    // Deleted while the watch was down: the next list lacks it.
+    group_writer.apply_watcher_event(&Event::Init);
+    group_writer.apply_watcher_event(&Event::InitDone);
+    assert_eq!(series(), [""; 0]);
+}
