@@ -11,8 +11,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use regex::Regex;
-
 use crate::metadata::user::{Granted, TopicPermission};
 use crate::policy;
 
@@ -62,7 +60,7 @@ pub fn expand(pattern: &str, user: &str, vhost: &str) -> String {
 #[derive(Debug, Default)]
 struct Pattern {
     /// `None` matches nothing.
-    regex: Option<Regex>,
+    regex: Option<policy::Pattern>,
     known: BTreeMap<Box<str>, bool>,
 }
 
@@ -131,17 +129,18 @@ impl Pattern {
     fn new(pattern: &str) -> Self {
         let pattern = if pattern.is_empty() { "^$" } else { pattern };
         Self {
-            regex: policy::pattern(pattern).ok(),
+            regex: policy::Pattern::new(pattern).ok(),
             known: BTreeMap::new(),
         }
     }
 
+    /// A match that reaches the bound on steps denies.
     fn matches(&mut self, name: &str) -> bool {
         if let Some(matches) = self.known.get(name) {
             return *matches;
         }
         let regex = self.regex.as_ref();
-        let matches = regex.is_some_and(|regex| regex.is_match(name));
+        let matches = regex.is_some_and(|regex| regex.matches(name) == Ok(true));
         if self.known.len() >= KNOWN_MAX {
             self.known.clear();
         }

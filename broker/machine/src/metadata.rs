@@ -20,6 +20,7 @@ pub mod image;
 mod leading;
 pub mod parameter;
 mod partition;
+mod patterns;
 pub mod policy;
 mod queues;
 pub mod quota;

@@ -7,26 +7,23 @@
 //! does not know: those mean nothing to it.
 
 mod definition;
+mod pattern;
 #[cfg(test)]
 mod tests;
 
 use std::cmp::Reverse;
 use std::sync::{Arc, OnceLock};
 
-use regex::{Regex, RegexBuilder};
-
 use crate::metadata::image::{Exchange, Queue, QueueKind, Vhost};
 use crate::metadata::policy::{ApplyTo, Policies, Policy};
 use crate::value::Table;
 
 pub use definition::{InvalidDefinition, check};
+pub use pattern::{Pattern, TooManySteps, looks_around};
 
 /// Argument of a queue that the broker made for messages with no place to go: the name of the queue that gave them up.
 /// Users' policies do not hold for it, since one for all queues would have them die there too. Operators' do.
 pub const PARKED_FROM: &str = "x-parked-from";
-
-/// Bytes that a compiled pattern may take: patterns come from clients.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 
 /// What a policy may hold for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +55,7 @@ pub struct Matcher {
 #[derive(Debug)]
 struct Candidate {
     policy: Arc<Policy>,
-    pattern: OnceLock<Option<Regex>>,
+    pattern: OnceLock<Option<Pattern>>,
 }
 
 /// The policies that hold for one queue or exchange.
@@ -66,15 +63,6 @@ struct Candidate {
 pub struct Held {
     pub user: Option<Arc<Policy>>,
     pub operator: Option<Arc<Policy>>,
-}
-
-/// The pattern of a policy, compiled. The text says what is wrong with one that is none.
-pub fn pattern(pattern: &str) -> Result<Regex, String> {
-    let compiled = RegexBuilder::new(pattern)
-        .size_limit(PATTERN_BYTES_MAX)
-        .dfa_size_limit(PATTERN_BYTES_MAX)
-        .build();
-    compiled.map_err(|error| error.to_string())
 }
 
 impl Matcher {
@@ -134,15 +122,18 @@ impl Matcher {
 }
 
 impl Candidate {
-    /// Patterns were checked when they were set; one that this build cannot read matches nothing.
+    /// Patterns were checked when they were set; one that this build cannot read matches nothing. A match that
+    /// reaches the bound on steps counts as no match.
     fn holds(&self, name: &str, subject: Subject) -> bool {
         if !applies(self.policy.apply_to, subject) {
             return false;
         }
         let compiled = self
             .pattern
-            .get_or_init(|| pattern(&self.policy.pattern).ok());
-        compiled.as_ref().is_some_and(|regex| regex.is_match(name))
+            .get_or_init(|| Pattern::new(&self.policy.pattern).ok());
+        compiled
+            .as_ref()
+            .is_some_and(|pattern| pattern.matches(name) == Ok(true))
     }
 }
 

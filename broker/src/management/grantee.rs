@@ -33,7 +33,7 @@ impl Grantee {
     /// 400 when it is none for them.
     pub(super) fn pattern(&self, body: &Body, name: &str) -> Result<Arc<str>, Failure> {
         let pattern = body.text(name)?;
-        machine::policy::pattern(&access::expand(pattern, &self.user, &self.vhost))
+        machine::policy::Pattern::new(&access::expand(pattern, &self.user, &self.vhost))
             .map_err(|why| Failure::bad_request(json!(["invalid_regexp", pattern, why])))?;
         Ok(pattern.into())
     }

@@ -1,9 +1,11 @@
 //! What a request asks of a list: an order, some columns, a page.
 
 use std::cmp::Ordering;
+use std::fmt::Display;
 
 use axum::Json;
 use axum::http::StatusCode;
+use machine::policy::Pattern;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -118,9 +120,7 @@ impl Listing {
         let name = |item: &Value| at(item, "name").and_then(Value::as_str).map(str::to_owned);
         let mut items = items;
         if self.use_regex.as_deref() == Some("true") {
-            let pattern = machine::policy::pattern(&format!("(?i){wanted}"));
-            let pattern = pattern.map_err(|_| invalid())?;
-            items.retain(|item| name(item).is_some_and(|name| pattern.is_match(&name)));
+            items = matching(wanted, items)?;
         } else {
             let wanted = wanted.to_lowercase();
             items.retain(|item| name(item).is_some_and(|n| n.to_lowercase().contains(&wanted)));
@@ -137,6 +137,24 @@ impl Listing {
         }
         items
     }
+}
+
+/// The items whose names match `wanted`, in any case. A match that reaches the bound on steps fails the request: a
+/// list that silently lacks a queue would mislead an autoscaler.
+fn matching(wanted: &str, items: Vec<Value>) -> Result<Vec<Value>, Failure> {
+    let refused = |why: &dyn Display| {
+        Failure::bad_request(format!("name is not a usable regular expression: {why}"))
+    };
+    let pattern = Pattern::new(&format!("(?i){wanted}")).map_err(|why| refused(&why))?;
+    let mut matching = Vec::new();
+    for item in items {
+        if let Some(name) = at(&item, "name").and_then(Value::as_str)
+            && pattern.matches(name).map_err(|why| refused(&why))?
+        {
+            matching.push(item);
+        }
+    }
+    Ok(matching)
 }
 
 fn bad_page(error: &'static str, reason: String) -> Failure {

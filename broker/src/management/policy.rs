@@ -117,7 +117,7 @@ pub(super) async fn set(
 pub(super) fn read(author: Author, name: &str, body: &Body) -> Result<Policy, Failure> {
     body.require(&["pattern", "definition"])?;
     let pattern = body.text("pattern")?;
-    machine::policy::pattern(pattern).map_err(|why| {
+    machine::policy::Pattern::new(pattern).map_err(|why| {
         let why = format!("pattern should be regular expression but is invalid: {why}");
         Failure::validation_failed(&why)
     })?;

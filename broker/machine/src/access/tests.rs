@@ -53,3 +53,26 @@ fn topics_know_who_asks_and_only_those_exchanges_that_were_named() {
     assert!(rights.allow_topic(Action::Read, "x", "v"));
     assert!(rights.allow_topic(Action::Write, "y", "bob.a"));
 }
+
+#[test]
+fn look_around_is_obeyed_and_a_check_that_reaches_the_bound_denies() {
+    // The second branch would allow the long name.
+    let costly = "^(a|aa)+(?=b)|a$";
+    let topics = TopicPermission {
+        write: r"^(?!{username}\.secret)".into(),
+        read: costly.into(),
+    };
+    let granted = Granted {
+        topics: [(Arc::from("x"), Arc::new(topics))].into_iter().collect(),
+        ..granted(r"^(?!amq\.).*", "", costly)
+    };
+    let mut rights = Rights::new("ann", "/", &granted, false);
+    assert!(rights.allow(Action::Configure, "orders"));
+    assert!(!rights.allow(Action::Configure, "amq.gen"));
+    assert!(rights.allow_topic(Action::Write, "x", "ann.public"));
+    assert!(!rights.allow_topic(Action::Write, "x", "ann.secret"));
+    for (name, allowed) in [("aaa".to_owned(), true), ("a".repeat(255), false)] {
+        assert_eq!(rights.allow(Action::Read, &name), allowed);
+        assert_eq!(rights.allow_topic(Action::Read, "x", &name), allowed);
+    }
+}

@@ -24,6 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
+use super::patterns;
 use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
 use crate::routing::filter;
 
@@ -76,6 +77,7 @@ impl Default for Level {
 fn level_of(command: &Command) -> i16 {
     match command {
         _ if super::depth::has_deep_value(command) => 9,
+        command if patterns::look_around(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {

@@ -180,7 +180,17 @@ fn definitions_are_checked_as_rabbitmq_checks_them() {
     assert!(check(Author::User, "expires", Value::Int(0)).is_some());
     assert!(check(Author::User, "overflow", text("drop-tail")).is_some());
     assert!(check(Author::Operator, "dead-letter-exchange", text("x")).is_some());
-    assert!(pattern("(").is_err());
+    assert!(Pattern::new("(").is_err());
     // A pattern that would take gigabytes when it is compiled.
-    assert!(pattern("(((a{1000}){1000}){1000})").is_err());
+    assert!(Pattern::new("(((a{1000}){1000}){1000})").is_err());
+}
+
+#[test]
+fn a_policy_whose_match_reaches_the_bound_gives_way_to_the_next() {
+    let limit = [("max-length", Value::Int(1))];
+    let costly = policy("costly", "^(a|aa)+(?=b)|a$", 1, &limit);
+    let matcher = matcher(vec![costly, policy("next", "^(?!b)", 0, &limit)], vec![]);
+    let held = |name: &str| matcher.held_by(name, Subject::ClassicQueue).user.unwrap();
+    assert_eq!(&*held("aaa").name, "costly");
+    assert_eq!(&*held(&"a".repeat(255)).name, "next");
 }

@@ -86,3 +86,15 @@ fn pages_count_and_end() {
     let empty = listing(&[("page", "1")]).of(Vec::new()).unwrap();
     assert_eq!(empty["page_count"], 0);
 }
+
+#[test]
+fn a_pattern_may_look_around_within_the_bound_on_steps() {
+    let query = |name| [("page", "1"), ("use_regex", "true"), ("name", name)];
+    assert_eq!(names(&query(r"^(?!orders\.).*")), ["Orders", "retries"]);
+    for (pattern, reason) in [("^(a|aa)+(?=b)|a$", "steps"), ("(", "unclosed group")] {
+        let long = json!({ "name": "a".repeat(255) });
+        let refused = listing(&query(pattern)).of([long]).unwrap_err();
+        let told = refused.reason().to_string();
+        assert!(told.contains(reason), "{told}");
+    }
+}
