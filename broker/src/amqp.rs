@@ -52,7 +52,7 @@ pub use metrics::Metrics;
 pub(crate) use topology::{check_queue_arguments, queue_arguments_are_stored, stream_command};
 pub use tracking::Tracking;
 pub use users::{InvalidUsers, Users, users_file_line};
-pub(crate) use users::{hashed, is_hash};
+pub(crate) use users::{algorithm_of, hashed, is_hash};
 
 /// What all connections share.
 pub struct Front {

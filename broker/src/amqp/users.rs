@@ -11,6 +11,7 @@ use std::net::IpAddr;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use md5::Md5;
 use sha2::{Digest as _, Sha256, Sha512};
 
 const SALT_LEN: usize = 4;
@@ -40,6 +41,8 @@ pub enum InvalidUsers {
 impl Users {
     /// Reads the text of a users file (`millrace.amqp.users.file`).
     pub fn parse(text: &str) -> Result<Self, InvalidUsers> {
+        // A byte order mark would become part of the first name.
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let mut by_name = HashMap::new();
         for (at, line) in text.lines().map(str::trim).enumerate() {
             if line.is_empty() || line.starts_with('#') {
@@ -122,9 +125,19 @@ pub(crate) fn hashed(password: &[u8]) -> String {
     STANDARD.encode(bytes)
 }
 
-/// RabbitMQ's names of the algorithms that are known here.
+/// RabbitMQ's names of the algorithms that are known here, with the bytes of their digests.
+const ALGORITHMS: [(&str, usize); 3] = [(SHA256, HASH_LEN), (SHA512, 64), (MD5, 16)];
 pub(crate) const SHA256: &str = "rabbit_password_hashing_sha256";
 const SHA512: &str = "rabbit_password_hashing_sha512";
+/// Only checked, for imported users. A new password is never hashed with it.
+const MD5: &str = "rabbit_password_hashing_md5";
+
+/// The algorithm that makes hashes as long as this one.
+pub(crate) fn algorithm_of(hash: &str) -> Option<&'static str> {
+    let bytes = STANDARD.decode(hash).ok()?.len();
+    let found = ALGORITHMS.iter().find(|(_, len)| SALT_LEN + len == bytes);
+    found.map(|(name, _)| *name)
+}
 
 /// Whether it is a `password_hash` of some algorithm: base64 of a salt and more.
 pub(crate) fn is_hash(hash: &str) -> bool {
@@ -145,6 +158,10 @@ pub(super) fn is_password(hash: &str, algorithm: &str, password: &[u8]) -> bool 
         "" | SHA256 => Salted::hash(*salt, password).to_vec(),
         SHA512 => {
             let hash = Sha512::new().chain_update(salt).chain_update(password);
+            hash.finalize().to_vec()
+        }
+        MD5 => {
+            let hash = Md5::new().chain_update(salt).chain_update(password);
             hash.finalize().to_vec()
         }
         _ => return false,

@@ -1,6 +1,6 @@
 //! The body of a request: a JSON object, whose values RabbitMQ takes as text too.
 
-mod weight;
+pub(super) mod weight;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +32,9 @@ pub(super) const ROOM_BYTES: usize = 128 << 20;
 /// Time for a body to come whole, since others may wait for its room.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Editors on Windows put it before UTF-8.
+pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+
 /// An empty body is an empty object.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Body {
@@ -53,59 +56,31 @@ impl FromRequest<Api> for Body {
     type Rejection = Failure;
 
     async fn from_request(request: Request, api: &Api) -> Result<Self, Failure> {
-        Self::read(request, api, WEIGHT_MAX).await
-    }
-}
-
-impl Body {
-    /// One that may take `weight_max` bytes in memory.
-    ///
-    /// # Errors
-    /// 413 for more, 408 when it does not come in time, 400 when it is no JSON object.
-    pub(super) async fn read(
-        request: Request,
-        api: &Api,
-        weight_max: usize,
-    ) -> Result<Self, Failure> {
-        let mut room = api.bodies.claim();
-        room.admit().await;
-        let announced = request.body().size_hint().upper();
-        let announced = announced.and_then(|bytes| usize::try_from(bytes).ok());
-        room.set(announced.unwrap_or(usize::MAX).min(LARGE_BYTES_MAX));
-        let read = timeout(READ_TIMEOUT, Bytes::from_request(request, api)).await;
-        let late = |_| {
-            let reason = format!("the body did not come within {READ_TIMEOUT:?}");
-            Failure::new(StatusCode::REQUEST_TIMEOUT, "bad_request", reason)
-        };
-        let bytes = read.map_err(late)?.map_err(|rejection| {
-            let reason = match rejection.status() {
-                StatusCode::PAYLOAD_TOO_LARGE => format!(
-                    "the body is too large: {LARGE_BYTES_MAX} bytes are taken of a message or of definitions, which \
-                     can be imported in parts, and {BYTES_MAX} of anything else"
-                ),
-                _ => rejection.body_text(),
-            };
-            Failure::new(rejection.status(), "bad_request", reason)
-        })?;
+        let (bytes, mut room) = receive(request, api).await?;
         if bytes.is_empty() {
             return Ok(Self::default());
         }
         let weight = weight::of(&bytes);
-        if weight > weight_max {
+        if weight > WEIGHT_MAX {
             let reason =
-                format!("the body holds too much: {weight} bytes in memory, not {weight_max}");
-            let status = StatusCode::PAYLOAD_TOO_LARGE;
-            return Err(Failure::new(status, "bad_request", reason));
+                format!("the body holds too much: {weight} bytes in memory, not {WEIGHT_MAX}");
+            return Err(too_large(reason));
         }
-        room.set(bytes.len());
-        room.admit().await;
-        room.set(weight);
-        match serde_json::from_slice(&bytes) {
-            Ok(Value::Object(fields)) => Ok(Self {
-                fields,
-                _room: Some(Arc::new(room)),
-            }),
+        make_room(&mut room, bytes.len(), weight).await;
+        let json = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes);
+        match serde_json::from_slice(json) {
+            Ok(Value::Object(fields)) => Ok(Self::holding(fields, room)),
             _ => Err(Failure::bad_request("not_json")),
+        }
+    }
+}
+
+impl Body {
+    /// A body that keeps `room` until its request is carried out.
+    pub(super) fn holding(fields: Map<String, Value>, room: Claim) -> Self {
+        Self {
+            fields,
+            _room: Some(Arc::new(room)),
         }
     }
 
@@ -196,6 +171,45 @@ impl Body {
             _ => Self::default(),
         }
     }
+}
+
+/// The bytes of a request, and the memory that is claimed for them.
+///
+/// # Errors
+/// 413 for too many, 408 when they do not come in time.
+pub(super) async fn receive(request: Request, api: &Api) -> Result<(Bytes, Claim), Failure> {
+    let mut room = api.bodies.claim();
+    room.admit().await;
+    let announced = request.body().size_hint().upper();
+    let announced = announced.and_then(|bytes| usize::try_from(bytes).ok());
+    room.set(announced.unwrap_or(usize::MAX).min(LARGE_BYTES_MAX));
+    let read = timeout(READ_TIMEOUT, Bytes::from_request(request, api)).await;
+    let late = |_| {
+        let reason = format!("the body did not come within {READ_TIMEOUT:?}");
+        Failure::new(StatusCode::REQUEST_TIMEOUT, "bad_request", reason)
+    };
+    let bytes = read.map_err(late)?.map_err(|rejection| {
+        let reason = match rejection.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => format!(
+                "the body is too large: {LARGE_BYTES_MAX} bytes are taken of a message or of definitions, which \
+                 can be imported in parts, and {BYTES_MAX} of anything else"
+            ),
+            _ => rejection.body_text(),
+        };
+        Failure::new(rejection.status(), "bad_request", reason)
+    })?;
+    Ok((bytes, room))
+}
+
+/// Waits until a text of `bytes` may be parsed, and claims its `weight`.
+pub(super) async fn make_room(room: &mut Claim, bytes: usize, weight: usize) {
+    room.set(bytes);
+    room.admit().await;
+    room.set(weight);
+}
+
+pub(super) fn too_large(reason: String) -> Failure {
+    Failure::new(StatusCode::PAYLOAD_TOO_LARGE, "bad_request", reason)
 }
 
 /// A name or key that fits AMQP's short strings.

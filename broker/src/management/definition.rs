@@ -1,9 +1,11 @@
 //! `/api/definitions`: what a cluster has beside its messages, in the form in which RabbitMQ writes and reads
 //! it. So a cluster can be moved from one to the other.
 
+mod document;
 mod import;
+mod upload;
 
-use axum::extract::{DefaultBodyLimit, FromRequest, Path, Request, State};
+use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -13,14 +15,17 @@ use machine::metadata::image::{Destination, Queue, QueueKind, Vhost};
 use machine::metadata::policy::Author;
 use serde_json::{Map, Value, json};
 
-use super::body::{Body, LARGE_BYTES_MAX};
+use super::body::LARGE_BYTES_MAX;
 use super::merge::merge;
 use super::role::Administrator;
 use super::{
     Api, Failure, binding, exchange, parameter, permission, policy, queue, topic_permission, user,
     vhost,
 };
+pub use document::{Document, InvalidDocument};
+use import::Outcome;
 pub use import::load;
+use upload::Upload;
 
 /// Component under which RabbitMQ keeps the policies of operators.
 pub(super) const OPERATOR_POLICY: &str = "operator_policy";
@@ -33,20 +38,6 @@ pub(super) fn routes() -> Router<Api> {
             get(export_vhost).post(import_into_vhost),
         )
         .layer(DefaultBodyLimit::max(LARGE_BYTES_MAX))
-}
-
-/// Bytes that definitions may take in memory: what becomes of [`LARGE_BYTES_MAX`] that say something. Only
-/// administrators send them.
-const WEIGHT_MAX: usize = 512 << 20;
-
-struct Definitions(Body);
-
-impl FromRequest<Api> for Definitions {
-    type Rejection = Failure;
-
-    async fn from_request(request: Request, api: &Api) -> Result<Self, Failure> {
-        Body::read(request, api, WEIGHT_MAX).await.map(Self)
-    }
 }
 
 async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
@@ -172,7 +163,7 @@ fn is_predeclared(exchange: &str) -> bool {
 async fn import(
     Administrator(visitor): Administrator,
     State(api): State<Api>,
-    Definitions(body): Definitions,
+    Upload(body): Upload,
 ) -> Result<Response, Failure> {
     Ok(told(import::all(&api, &visitor.name, &body, None).await?))
 }
@@ -181,17 +172,17 @@ async fn import_into_vhost(
     Administrator(visitor): Administrator,
     State(api): State<Api>,
     Path(vhost): Path<String>,
-    Definitions(body): Definitions,
+    Upload(body): Upload,
 ) -> Result<Response, Failure> {
     api.enter(&visitor, &vhost)?;
     let imported = import::all(&api, &visitor.name, &body, Some(&vhost));
     Ok(told(imported.await?))
 }
 
-/// RabbitMQ's 204 when all was taken over; otherwise what was not, and why.
-fn told(skipped: Vec<Value>) -> Response {
+/// RabbitMQ's 204 when all was imported; otherwise what was left out and why, and how many objects were imported.
+fn told(Outcome { imported, skipped }: Outcome) -> Response {
     if skipped.is_empty() {
         return StatusCode::NO_CONTENT.into_response();
     }
-    Json(json!({ "skipped": skipped })).into_response()
+    Json(json!({ "imported": imported, "skipped": skipped })).into_response()
 }

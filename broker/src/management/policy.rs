@@ -94,7 +94,9 @@ async fn put(
     check(author, &visitor)?;
     let (_, found) = api.enter(&visitor, &vhost)?;
     let is_new = !found.policies_of(author).contains_key(&*name);
-    let policy = read(author, &name, &body)?;
+    let policy = read(&name, &body)?;
+    machine::policy::check(author, &policy.definition)
+        .map_err(|invalid| Failure::bad_request(invalid.to_string()))?;
     set(&api, vhost, author, policy).await?;
     Ok(Declared { is_new })
 }
@@ -113,8 +115,8 @@ pub(super) async fn set(
     api.submit(command).await.map(drop)
 }
 
-/// A policy that holds, or why it cannot.
-pub(super) fn read(author: Author, name: &str, body: &Body) -> Result<Policy, Failure> {
+/// The policy that a body describes. The caller checks the keys of its definition.
+pub(super) fn read(name: &str, body: &Body) -> Result<Policy, Failure> {
     body.require(&["pattern", "definition"])?;
     let pattern = body.text("pattern")?;
     machine::policy::Pattern::new(pattern).map_err(|why| {
@@ -122,8 +124,6 @@ pub(super) fn read(author: Author, name: &str, body: &Body) -> Result<Policy, Fa
         Failure::validation_failed(&why)
     })?;
     let definition = body.table("definition")?;
-    machine::policy::check(author, &definition)
-        .map_err(|invalid| Failure::bad_request(invalid.to_string()))?;
     let priority = body.number("priority").map_err(|_| {
         let given = body.get("priority").unwrap_or(&Value::Null);
         let why = format!("priority should be a number, actually was {given}");

@@ -21,7 +21,7 @@ use super::listing::Listing;
 use super::role::Administrator;
 use super::{Api, Failure, limit, permission};
 use crate::amqp::tracking::Which;
-use crate::amqp::{hashed, is_hash};
+use crate::amqp::{algorithm_of, hashed, is_hash};
 
 const SHA256: &str = "rabbit_password_hashing_sha256";
 
@@ -203,10 +203,24 @@ fn password(definition: &Body) -> Result<(Arc<str>, Arc<str>), Failure> {
     }
     let algorithm = definition.text("hashing_algorithm")?;
     match definition.text("password")? {
-        "" if algorithm.is_empty() => Ok((hash.into(), SHA256.into())),
+        // Exports of RabbitMQ before 3.6.1 name no algorithm.
+        "" if algorithm.is_empty() => {
+            Ok((hash.into(), algorithm_of(hash).unwrap_or(SHA256).into()))
+        }
         "" => Ok((hash.into(), algorithm.into())),
         password => Ok((hashed(password.as_bytes()).into(), SHA256.into())),
     }
+}
+
+/// Why no password fits the hash that a definition gives, if so.
+pub(super) fn unusable_hash(definition: &Body) -> Option<String> {
+    let (hash, algorithm) = password(definition).ok()?;
+    (!hash.is_empty() && algorithm_of(&hash) != Some(&*algorithm)).then(|| {
+        format!(
+            "the user cannot log in: the hash is not one by SHA-256, SHA-512 or MD5 that fits {algorithm}; \
+             set a password with change_password"
+        )
+    })
 }
 
 async fn delete(

@@ -18,6 +18,7 @@ enum Meeting {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
+    Any,
     /// Not negative.
     Number,
     /// Greater than 0.
@@ -181,6 +182,28 @@ const SETTINGS: &[Setting] = &[
     // Of classic queues that were mirrored; definitions of old clusters still have them.
     setting("ha-mode", Form::Text, Meeting::First, NOBODY, false),
     setting("ha-sync-mode", Form::Text, Meeting::First, NOBODY, false),
+    setting("ha-params", Form::Any, Meeting::First, NOBODY, false),
+    setting(
+        "ha-sync-batch-size",
+        Form::Any,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
+    setting(
+        "ha-promote-on-failure",
+        Form::Any,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
+    setting(
+        "ha-promote-on-shutdown",
+        Form::Any,
+        Meeting::First,
+        NOBODY,
+        false,
+    ),
 ];
 
 /// Why a definition is refused.
@@ -313,6 +336,7 @@ fn fault(form: Form, value: &Value) -> Option<String> {
         return None;
     }
     Some(match form {
+        Form::Any => return None,
         Form::Number => "must be a whole number, 0 or more".to_owned(),
         Form::Positive => "must be a whole number greater than 0".to_owned(),
         Form::Integer => "must be a whole number".to_owned(),

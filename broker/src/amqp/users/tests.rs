@@ -50,3 +50,9 @@ fn a_line_that_is_made_lets_its_user_in() {
     assert!(users.allow("a:b", b"secret", local()));
     assert_ne!(line, users_file_line("a:b", b"secret"));
 }
+
+#[test]
+fn a_byte_order_mark_is_no_part_of_the_first_name() {
+    let users = Users::parse(&format!("\u{feff}me:{TEST12}\r\n")).unwrap();
+    assert!(users.allow("me", b"test12", local()));
+}

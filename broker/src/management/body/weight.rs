@@ -8,7 +8,7 @@ const ITEM_BYTES: usize = 128;
 const OBJECT_BYTES: usize = 640;
 
 /// Bytes at most, whether the text is JSON or not.
-pub(super) fn of(json: &[u8]) -> usize {
+pub(in crate::management) fn of(json: &[u8]) -> usize {
     let (mut is_text, mut is_escaped) = (false, false);
     let mut weight = json.len();
     let mut last = 0;

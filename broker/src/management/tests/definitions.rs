@@ -101,3 +101,85 @@ async fn a_queue_that_is_older_than_the_default_type_stays_classic() {
     let types: Vec<_> = queues.map(|of| &of["arguments"]["x-queue-type"]).collect();
     assert_eq!(types, ["quorum", "classic"]);
 }
+
+#[tokio::test]
+async fn a_policy_loses_only_the_keys_that_cannot_be_used() {
+    let fixture = Fixture::new().await;
+    let policy = |name, pattern, priority, definition: Value| json!({ "vhost": "/", "name": name, "pattern": pattern, "priority": priority, "definition": definition });
+    let mirrored = json!({
+        "ha-mode": "nodes", "ha-params": ["rabbit@a"], "ha-sync-batch-size": 5, "ha-promote-on-failure": "always",
+        "ha-promote-on-shutdown": "always", "max-length": 7,
+    });
+    let mixed = json!({ "federation-upstream-set": "all", "expires": 0, "message-ttl": 9 });
+    let bound = json!({ "pattern": "^m", "definition": { "ha-mode": "all", "max-length": 3 } });
+    let given = json!({
+        "policies": [
+            policy("mirrored", "", 0, mirrored.clone()),
+            policy("mixed", "^m", 1, mixed),
+            policy("federated", "^f", 1, json!({ "federation-upstream": "eu" })),
+        ],
+        "parameters": [{ "vhost": "/", "component": "operator_policy", "name": "bound", "value": bound }],
+        "queues": (["f", "m", "q"].map(|name| json!({ "vhost": "/", "name": name, "durable": true }))),
+    });
+    let (_, told) = fixture.ask(Method::POST, "/definitions", given).await;
+    let skipped = told["skipped"].as_array().unwrap().iter();
+    let lost: Vec<_> = skipped.map(|of| json!([of["name"], of["key"]])).collect();
+    let expected = json!([
+        ["bound", "ha-mode"],
+        ["mixed", "expires"],
+        ["mixed", "federation-upstream-set"],
+        ["federated", "federation-upstream"],
+    ]);
+    assert_eq!((json!(lost), &told["imported"]), (expected, &json!(7)));
+    for (queue, expected) in [
+        ("f", json!({})),
+        ("m", json!({ "message-ttl": 9, "max-length": 3 })),
+        ("q", mirrored),
+    ] {
+        let queue = fixture.get(&format!("/queues/%2F/{queue}")).await;
+        assert_eq!(queue["effective_policy_definition"], expected, "{queue}");
+    }
+    let exported = fixture.get("/definitions").await;
+    fixture.check("POST /definitions", exported, "204").await;
+}
+
+#[tokio::test]
+async fn a_user_logs_in_or_the_import_says_why_not() {
+    let fixture = Fixture::new().await;
+    let user = |name, algorithm: Option<&str>| json!({ "name": name, "password_hash": "AQIDBAA9mbR4hJU+NcLEn/+xnLw=", "hashing_algorithm": algorithm, "tags": "management" });
+    let users = [
+        user("old", None),
+        user("unknown", Some("rabbit_password_hashing_bcrypt")),
+        user("mislabelled", Some("rabbit_password_hashing_sha256")),
+    ];
+    let given = json!({ "users": users });
+    let (_, told) = fixture.ask(Method::POST, "/definitions", given).await;
+    let skipped = told["skipped"].as_array().unwrap().iter();
+    let names: Vec<_> = skipped.map(|of| &of["name"]).collect();
+    assert_eq!(names, ["unknown", "mislabelled"]);
+    for (login, status) in [("old:example", 200), ("unknown:example", 401)] {
+        let login = fixture.ask_as(login, Method::GET, "/whoami", Value::Null);
+        assert_eq!(login.await.0, status);
+    }
+}
+
+#[tokio::test]
+async fn permissions_may_look_around() {
+    let fixture = Fixture::new().await;
+    let given = json!({
+        "users": [{ "name": "a-b", "password": "p", "tags": "management" }],
+        "permissions": [{ "user": "a-b", "vhost": "/", "configure": "^(?!admin)", "write": ".*", "read": "" }],
+        "topic_permissions": [{ "user": "a-b", "vhost": "/", "exchange": "amq.topic", "write": "^(?!{username})", "read": "" }],
+    });
+    fixture.check("POST /definitions", given, "204").await;
+    for (path, status) in [("/queues/%2F/orders", 201), ("/queues/%2F/admin", 401)] {
+        let put = fixture.ask_as("a-b:p", Method::PUT, path, json!({}));
+        assert_eq!(put.await.0, status, "{path}");
+    }
+    for (key, allowed) in [("c", true), ("a-b", false)] {
+        let message = json!({ "routing_key": key, "properties": {}, "payload": "", "payload_encoding": "string" });
+        let path = "/exchanges/%2F/amq.topic/publish";
+        let (status, said) = fixture.ask_as("a-b:p", Method::POST, path, message).await;
+        assert_eq!(status == 200, allowed, "{key}: {said}");
+    }
+}
