@@ -7,5 +7,6 @@
 pub mod admin;
 pub mod client;
 pub mod config;
+pub mod escape;
 pub mod metric;
 pub mod port;

@@ -1,9 +1,11 @@
-//! What the verbs print: tables for people, JSON for programs, errors as one sentence.
+//! What the verbs print: tables for people, JSON for programs, errors as one sentence. All of it passes
+//! through [`escape`].
 
+use std::fmt;
 use std::io::{self, Write};
 
 use anyhow::Result;
-use api::client;
+use api::{client, escape};
 use clap::ValueEnum;
 use serde::Serialize;
 
@@ -31,7 +33,7 @@ impl<const N: usize> Table<N> {
     }
 
     pub(crate) fn row(&mut self, cells: [String; N]) {
-        self.rows.push(cells);
+        self.rows.push(cells.map(|cell| escape::line(&cell)));
     }
 
     fn text(&self) -> String {
@@ -67,15 +69,38 @@ pub(crate) fn show<T: Serialize, const N: usize>(
     print(&text)
 }
 
-/// A reader that has gone (`| head`) is no failure.
+/// Prints to standard output. Line feeds and tabs stay, so a caller escapes a client's text with [`escape::line`].
 pub(crate) fn print(text: &str) -> Result<()> {
+    print_verbatim(&escape::lines(text))
+}
+
+/// Prints one line to standard error, beside the output of a verb.
+pub(crate) fn note(text: &str) {
+    eprintln!("{}", escape::line(text));
+}
+
+/// Only for the content of a file, made of the user's own words. A reader that has gone (`| head`) is no failure.
+pub(crate) fn print_verbatim(text: &str) -> Result<()> {
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
         _ => Ok(()),
     }
 }
 
-/// An error and its causes on one line; manifest problems keep their lines.
+/// An error of several lines. Any other error is kept on one line, since it may quote a client.
+#[derive(Debug)]
+pub(crate) struct Lines(pub(crate) Vec<String>);
+
+impl fmt::Display for Lines {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines: Vec<String> = self.0.iter().map(|line| escape::line(line)).collect();
+        f.write_str(&lines.join("\n"))
+    }
+}
+
+impl std::error::Error for Lines {}
+
+/// An error and its causes on one line. Problems of manifests and of the broker's configuration keep their lines.
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     let manifest = |e: &operator::local::manifest::Error| {
         matches!(e, operator::local::manifest::Error::Invalid(_))
@@ -86,8 +111,15 @@ pub(crate) fn sentence(error: &anyhow::Error) -> String {
         Some(operator::local::Error::Manifests(e)) if manifest(e)
     );
     if direct || in_local {
-        return error.to_string();
+        return escape::lines(&error.to_string());
     }
+    if error.is::<Lines>() || error.is::<broker::config::Invalid>() {
+        return escape::lines(&with_causes(error));
+    }
+    escape::line(&with_causes(error))
+}
+
+fn with_causes(error: &anyhow::Error) -> String {
     if let Some(client::Error::Unreachable { tried, .. }) = error.downcast_ref() {
         return format!(
             "millrace: no broker answers at {tried}; give an admin address with --admin or MILLRACE_ADMIN"

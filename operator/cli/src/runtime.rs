@@ -1,9 +1,14 @@
 //! The runtimes that the verbs run on, and where their logs go.
 
+use std::fmt;
 use std::future::Future;
 
 use anyhow::{Context as _, Result};
+use api::escape::Escaping;
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::field::RecordFields;
+use tracing_subscriber::fmt::FormatFields;
+use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 
 /// Runs a client verb, or local mode, on the main thread.
 pub(crate) fn one_thread(work: impl Future<Output = Result<()>>) -> Result<()> {
@@ -30,6 +35,7 @@ pub(crate) fn log(default: &str) {
     let builder = tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
         .with_ansi(false)
+        .fmt_fields(EscapedFields)
         .with_env_filter(filter)
         .with_filter_reloading();
     let reload = builder.reload_handle();
@@ -39,4 +45,14 @@ pub(crate) fn log(default: &str) {
         reload.reload(filter).map_err(|error| error.to_string())
     };
     broker::telemetry::levels::install(&directives, Box::new(set));
+}
+
+/// Escapes the message and the fields of every event and span, so one event is one line whatever a client sent.
+struct EscapedFields;
+
+impl<'writer> FormatFields<'writer> for EscapedFields {
+    fn format_fields<R: RecordFields>(&self, writer: Writer<'writer>, fields: R) -> fmt::Result {
+        let mut escaping = Escaping(writer);
+        DefaultFields::new().format_fields(Writer::new(&mut escaping), fields)
+    }
 }

@@ -3,6 +3,8 @@
 
 use std::io::{self, Write};
 
+use api::escape;
+
 use super::layout::{LISTENERS, Layout};
 
 #[cfg(test)]
@@ -32,7 +34,7 @@ impl<W: Write> Report<W> {
 
     /// A sentence on a line of its own.
     pub(super) fn say(&mut self, text: impl std::fmt::Display) {
-        self.print(format_args!("{text}\n"));
+        self.print(format_args!("{}\n", escape::line(&text.to_string())));
     }
 
     /// Opens a table of `total` rows whose names are `names`.
@@ -81,7 +83,7 @@ impl<W: Write> Report<W> {
     fn line(&mut self, [progress, kind, name, result, detail]: [&str; 5]) {
         let width = self.name_width;
         let text = format!("{progress:>7}  {kind:<13}  {name:<width$}  {result:<9}  {detail}");
-        self.print(format_args!("{}\n", text.trim_end()));
+        self.say(text.trim_end());
     }
 
     fn print(&mut self, text: std::fmt::Arguments<'_>) {

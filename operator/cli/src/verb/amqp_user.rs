@@ -30,5 +30,5 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         "the password is empty; write it to standard input"
     );
     let line = broker::amqp::users_file_line(&args.name, &password);
-    output::print(&format!("{line}\n"))
+    output::print_verbatim(&format!("{line}\n"))
 }

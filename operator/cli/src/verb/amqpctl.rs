@@ -2,6 +2,9 @@
 //! A file named `rabbitmqctl` that runs `millrace amqpctl "$@"` stands in for it.
 
 mod change;
+mod definitions;
+mod formatter;
+mod help;
 mod listing;
 mod management;
 mod term;
@@ -12,10 +15,13 @@ use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
 use crate::output;
+use formatter::Formatter;
+use help::Help;
 use management::Management;
 use words::Words;
 
 #[derive(clap::Args)]
+#[command(after_help = help::overview())]
 pub(crate) struct Args {
     /// Address of the management API, with a user and a password
     #[arg(
@@ -26,90 +32,118 @@ pub(crate) struct Args {
         default_value = "http://guest:guest@localhost:15672"
     )]
     management: String,
-    /// A verb of rabbitmqctl, its arguments and its options; nothing: list the verbs
+    /// A verb of rabbitmqctl, its arguments and its options; `help` lists the verbs
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
 }
 
-/// Verbs with what follows them.
-const VERBS: [(&str, &str); 49] = [
-    ("add_user", "NAME PASSWORD"),
-    ("add_vhost", "[--default-queue-type TYPE] NAME"),
-    ("await_startup", ""),
-    ("change_password", "NAME PASSWORD"),
-    ("clear_global_parameter", "NAME"),
-    ("clear_operator_policy", "[-p VHOST] NAME"),
-    ("clear_parameter", "[-p VHOST] COMPONENT NAME"),
-    ("clear_permissions", "[-p VHOST] USER"),
-    ("clear_policy", "[-p VHOST] NAME"),
-    ("clear_topic_permissions", "[-p VHOST] USER [EXCHANGE]"),
-    ("close_all_connections", "[-p VHOST] REASON"),
-    ("close_all_user_connections", "USER REASON"),
-    ("close_connection", "PID REASON"),
-    ("delete_queue", "[-p VHOST] [--if-empty] [--if-unused] NAME"),
-    ("delete_user", "NAME"),
-    ("delete_vhost", "NAME"),
-    ("export_definitions", "FILE (- is standard output)"),
-    ("import_definitions", "FILE (- is standard input)"),
-    ("list_bindings", "[-p VHOST] [COLUMN...]"),
-    ("list_channels", "[COLUMN...]"),
-    ("list_connections", "[COLUMN...]"),
-    ("list_consumers", "[-p VHOST] [COLUMN...]"),
-    ("list_exchanges", "[-p VHOST] [COLUMN...]"),
-    ("list_global_parameters", ""),
-    ("list_operator_policies", "[-p VHOST]"),
-    ("list_parameters", "[-p VHOST]"),
-    ("list_permissions", "[-p VHOST]"),
-    ("list_policies", "[-p VHOST]"),
-    ("list_queues", "[-p VHOST] [COLUMN...]"),
-    ("list_topic_permissions", "[-p VHOST]"),
-    ("list_user_permissions", "USER"),
-    ("list_users", ""),
-    ("list_vhosts", "[COLUMN...]"),
-    ("ping", ""),
-    ("purge_queue", "[-p VHOST] NAME"),
-    ("set_disk_free_limit", "SIZE | mem_relative FACTOR"),
-    ("set_global_parameter", "NAME JSON"),
-    (
-        "set_operator_policy",
-        "[-p VHOST] [--priority N] [--apply-to KIND] NAME PATTERN JSON",
-    ),
-    ("set_parameter", "[-p VHOST] COMPONENT NAME JSON"),
-    ("set_permissions", "[-p VHOST] USER CONFIGURE WRITE READ"),
-    (
-        "set_policy",
-        "[-p VHOST] [--priority N] [--apply-to KIND] NAME PATTERN JSON",
-    ),
-    (
-        "set_topic_permissions",
-        "[-p VHOST] USER EXCHANGE WRITE READ",
-    ),
-    ("set_user_tags", "NAME [TAG...]"),
-    ("set_vhost_limits", "[-p VHOST] JSON"),
-    ("set_vm_memory_high_watermark", "FRACTION | absolute SIZE"),
-    ("status", ""),
-    ("trace_off", "[-p VHOST]"),
-    ("trace_on", "[-p VHOST]"),
-    ("version", ""),
-];
-
 pub(crate) async fn run(args: Args) -> Result<()> {
     let words = Words::read(args.words)?;
-    let Some((verb, arguments)) = words.split_verb() else {
-        bail!("name a verb\n{}", verbs());
+    let asked = words.split_verb();
+    let (verb, arguments) = match asked.as_ref().map(|(verb, rest)| (*verb, rest.as_slice())) {
+        None if !words.has("help") => return Err(help::with_verbs("name a verb")),
+        None | Some(("help", [] | ["help", ..])) => {
+            let usage = "Usage: millrace amqpctl [--management URL] VERB [ARGUMENT...]";
+            return output::print(&format!("{usage}\n\n{}", help::overview()));
+        }
+        Some(("help", [verb, ..])) => return output::print(&Help::of(verb)?.text()),
+        Some(asked) => asked,
     };
-    let Some((_, usage)) = VERBS.iter().find(|(known, _)| *known == verb) else {
-        bail!("'{verb}' is no verb\n{}", verbs());
-    };
+    let help = Help::of(verb)?;
+    if words.has("help") {
+        return output::print(&help.text());
+    }
     let management = Management::new(&args.management)?;
-    if let Some(changes) = change::of(verb, &arguments, &words)? {
+    if let Some(list) = listing::of(verb) {
+        return list.print(&management, arguments, &words).await;
+    }
+    if let Some(text) = report(&management, verb, arguments, &words).await? {
+        return output::print(&text);
+    }
+    // Asked first: the verb may take the user's access away.
+    let done = match words.formatter {
+        Formatter::Json => {
+            let overview = management.get(&["overview"]).await?;
+            format!("{}\n", json!({ "node": overview["node"], "result": "ok" }))
+        }
+        Formatter::Table | Formatter::Csv => String::new(),
+    };
+    match (verb, arguments) {
+        ("export_definitions", [file]) => {
+            definitions::export(&management, file).await?;
+            if *file == "-" {
+                return Ok(());
+            }
+        }
+        ("import_definitions", [file]) => {
+            let has_printed = definitions::import(&management, file, words.option("vhost")).await?;
+            if has_printed {
+                return Ok(());
+            }
+        }
+        _ => apply(&management, verb, arguments, &words, &help).await?,
+    }
+    output::print(&done)
+}
+
+/// The output of a verb that only asks and is no list; `None` for another verb.
+async fn report(
+    management: &Management,
+    verb: &str,
+    arguments: &[&str],
+    words: &Words,
+) -> Result<Option<String>> {
+    Ok(Some(match (verb, arguments) {
+        ("version", []) => {
+            let overview = management.get(&["overview"]).await?;
+            let version = &overview["rabbitmq_version"];
+            match words.formatter {
+                Formatter::Json => {
+                    let value = json!({ "version": version });
+                    let result =
+                        json!({ "node": overview["node"], "result": "ok", "value": value });
+                    format!("{result}\n")
+                }
+                other => other.rows(
+                    &["version"],
+                    &[vec![version.clone()]],
+                    other == Formatter::Csv,
+                )?,
+            }
+        }
+        ("status", []) if words.formatter == Formatter::Csv => {
+            bail!("status has no rows for CSV; use --formatter json")
+        }
+        ("status", []) => format!("{:#}\n", management.get(&["overview"]).await?),
+        ("ping" | "await_startup", []) => {
+            management.get(&["whoami"]).await?;
+            let message = "Ping succeeded";
+            words.say(message)?;
+            match words.formatter {
+                Formatter::Json => format!("{}\n", json!({ "message": message })),
+                Formatter::Table | Formatter::Csv => String::new(),
+            }
+        }
+        _ => return Ok(None),
+    }))
+}
+
+/// Carries out a verb that changes something.
+async fn apply(
+    management: &Management,
+    verb: &str,
+    arguments: &[&str],
+    words: &Words,
+    help: &Help,
+) -> Result<()> {
+    if let Some(changes) = change::of(verb, arguments, words)? {
         for change in changes {
             words.say(&change.said)?;
             management.carry_out(change).await?;
         }
         return Ok(());
     }
-    match (verb, arguments.as_slice()) {
+    match (verb, arguments) {
         ("add_user", [name, password]) => {
             words.say(&format!("Adding user \"{name}\" ..."))?;
             if management.find(&["users", name]).await?.is_some() {
@@ -123,60 +157,19 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         }
         ("change_password", [name, password]) => {
             words.say(&format!("Changing password for user \"{name}\" ..."))?;
-            change_user(&management, name, "password", json!(password)).await
+            change_user(management, name, "password", json!(password)).await
         }
         ("set_user_tags", [name, tags @ ..]) => {
             let tags = tags.join(",");
             words.say(&format!("Setting tags for user \"{name}\" to [{tags}] ..."))?;
-            change_user(&management, name, "tags", json!(tags)).await
+            change_user(management, name, "tags", json!(tags)).await
         }
         ("close_all_connections", [reason]) => {
             words.say(&format!("Closing all connections (reason: {reason}) ..."))?;
-            close_all(&management, words.option("vhost"), reason).await
+            close_all(management, words.option("vhost"), reason).await
         }
-        ("export_definitions", [file]) => {
-            let definitions = management.get(&["definitions"]).await?;
-            let text = serde_json::to_string_pretty(&definitions)? + "\n";
-            match *file {
-                "-" => output::print(&text),
-                file => Ok(std::fs::write(file, text)?),
-            }
-        }
-        ("import_definitions", [file]) => {
-            let text = match *file {
-                "-" => std::io::read_to_string(std::io::stdin())?,
-                file => std::fs::read_to_string(file)?,
-            };
-            let definitions: Value = serde_json::from_str(&text)?;
-            let skipped = management.post(&["definitions"], &definitions).await?;
-            match skipped {
-                Value::Null => Ok(()),
-                skipped => output::print(&format!("{skipped:#}\n")),
-            }
-        }
-        ("version", []) => {
-            let overview = management.get(&["overview"]).await?;
-            output::print(&format!("{}\n", term::text(&overview["rabbitmq_version"])))
-        }
-        ("status", []) => {
-            let overview = management.get(&["overview"]).await?;
-            output::print(&format!("{overview:#}\n"))
-        }
-        ("ping" | "await_startup", []) => {
-            management.get(&["whoami"]).await?;
-            words.say("Ping succeeded")
-        }
-        _ => match listing::of(verb) {
-            Some(list) => list.print(&management, &arguments, &words).await,
-            None => bail!("write: millrace amqpctl {verb} {usage}"),
-        },
+        _ => bail!("write: {}", help.usage()),
     }
-}
-
-fn verbs() -> String {
-    let lines = VERBS.map(|(verb, arguments)| format!("  {verb} {arguments}"));
-    let lines = lines.map(|line| line.trim_end().to_owned());
-    format!("the verbs are:\n{}", lines.join("\n"))
 }
 
 /// Sets a field of a user and keeps the others.

@@ -28,7 +28,10 @@ enum Verb {
     /// All groups
     List,
     /// The members of one group and what is assigned to them
+    #[command(visible_alias = "describe")]
     Show { group: String },
+    #[command(hide = true, alias = "put")]
+    Create { group: Option<String> },
     /// Delete a group that has no members, and its offsets
     Delete { group: String },
 }
@@ -39,6 +42,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     match args.verb {
         Verb::List => show(format, &admin.groups().await?, |groups| summary(groups)),
         Verb::Show { group } => show(format, &admin.group(&group).await?, members),
+        Verb::Create { group } => anyhow::bail!(
+            "a group exists once a consumer joins it or commits an offset; then see it with millrace group show {}",
+            group.as_deref().unwrap_or("GROUP")
+        ),
         Verb::Delete { group } => {
             admin.delete_group(&group).await?;
             print(&format!("group '{group}' is deleted\n"))

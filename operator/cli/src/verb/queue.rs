@@ -14,7 +14,7 @@ use api::client::Admin;
 use clap::{Subcommand, ValueEnum};
 
 use super::{Target, key_value};
-use crate::output::{Table, known, list, print, show};
+use crate::output::{Table, known, list, note, print, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -32,10 +32,12 @@ enum Verb {
     /// All queues of the virtual host
     List,
     /// One queue
+    #[command(visible_alias = "describe")]
     Show { name: String },
     /// Show messages without delivering them: their order and delivery counts stay
     Browse(browse::Args),
     /// Declare a durable queue
+    #[command(visible_aliases = ["create", "declare"])]
     Put {
         name: String,
         #[arg(long = "type", value_enum, default_value_t)]
@@ -214,7 +216,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Salvage { name } => {
             let salvaged = admin.salvage_queue(&vhost, &name).await?;
             show(format, &salvaged, salvage::table)?;
-            eprintln!("{}", salvage::summary(&name, &salvaged));
+            note(&salvage::summary(&name, &salvaged));
             Ok(())
         }
         Verb::Delete {
@@ -239,9 +241,9 @@ async fn warn_of_missing_source(admin: &Admin, queue: &Queue) {
             .await
             .is_err_and(|error| error.is_not_found())
     {
-        eprintln!(
+        note(&format!(
             "topic '{topic}' does not exist, so nothing feeds this queue; create it, or check the name with millrace topic list"
-        );
+        ));
     }
 }
 

@@ -24,8 +24,10 @@ enum Verb {
         internal: bool,
     },
     /// The partitions of one topic, with leaders and in-sync replicas
+    #[command(visible_alias = "describe")]
     Show { name: String },
     /// Create a topic, or change what can be changed of it
+    #[command(visible_alias = "create")]
     Put {
         name: String,
         /// Grows only [default for a new topic: the cluster's num.partitions]

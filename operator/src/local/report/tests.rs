@@ -14,3 +14,11 @@ fn rows_line_up_and_count() {
          2/2  Queue          cancelled  unchanged\n"
     );
 }
+
+#[test]
+fn a_refusal_that_quotes_a_client_stays_in_its_row() {
+    let mut out = Vec::new();
+    Report::new(&mut out).row("Queue", "q", "failed", "current is '\x1b[2J\n'");
+    let text = String::from_utf8(out).unwrap();
+    assert!(text.ends_with("current is '\\u001b[2J\\n'\n"), "{text}");
+}

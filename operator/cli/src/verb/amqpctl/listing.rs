@@ -1,10 +1,10 @@
-//! Verbs that list: columns apart by tabs, under their names.
+//! Verbs that list: where the rows come from, and their columns.
 
 use anyhow::{Result, bail};
 use serde_json::Value;
 
+use super::formatter::Formatter;
 use super::management::Management;
-use super::term;
 use super::words::Words;
 use crate::output;
 
@@ -15,7 +15,7 @@ pub(super) struct List {
     is_within: bool,
     /// What is told before it.
     title: &'static str,
-    columns: &'static [&'static str],
+    pub(super) columns: &'static [&'static str],
 }
 
 const LISTS: [List; 15] = [
@@ -174,7 +174,7 @@ impl List {
             arguments
         };
         let is_bare = words.has("silent") || words.has("bare");
-        output::print(&self.text(&all, columns, is_bare)?)
+        output::print(&self.text(&all, columns, words.formatter, is_bare)?)
     }
 
     /// Where it is, and what is left of the arguments.
@@ -196,30 +196,25 @@ impl List {
         Ok((path, arguments))
     }
 
-    fn text(&self, all: &Value, columns: &[&str], is_bare: bool) -> Result<String> {
+    fn text(
+        &self,
+        all: &Value,
+        columns: &[&str],
+        formatter: Formatter,
+        is_bare: bool,
+    ) -> Result<String> {
         let all = all.as_array().map(Vec::as_slice).unwrap_or_default();
-        let mut text = String::new();
-        if !is_bare && !all.is_empty() {
-            text = columns.join("\t") + "\n";
-        }
         for column in columns {
             if !all.is_empty() && all.iter().all(|item| self.field(item, column).is_none()) {
                 bail!("{} have no '{column}'", self.title);
             }
         }
-        for item in all {
-            let cells = columns.iter().map(|column| {
-                let value = self.field(item, column).unwrap_or_default();
-                match *column {
-                    "tags" => term::atoms(&value),
-                    "definition" | "value" => value.to_string(),
-                    _ => term::text(&value),
-                }
-            });
-            text.push_str(&cells.collect::<Vec<_>>().join("\t"));
-            text.push('\n');
-        }
-        Ok(text)
+        let row = |item: &Value| -> Vec<Value> {
+            let fields = columns.iter().map(|column| self.field(item, column));
+            fields.map(Option::unwrap_or_default).collect()
+        };
+        let rows: Vec<_> = all.iter().map(row).collect();
+        formatter.rows(columns, &rows, !is_bare)
     }
 
     /// Some columns have another name in the API.
@@ -244,16 +239,18 @@ impl List {
 mod tests {
     use serde_json::json;
 
+    use super::Formatter::Table;
+
     #[test]
     fn columns_are_apart_by_tabs_under_their_names() {
         let users =
             json!([{ "name": "guest", "tags": ["administrator"] }, { "name": "a", "tags": [] }]);
         let list = super::of("list_users").unwrap();
-        let text = list.text(&users, list.columns, false).unwrap();
+        let text = list.text(&users, list.columns, Table, false).unwrap();
         assert_eq!(text, "user\ttags\nguest\t[administrator]\na\t[]\n");
-        let text = list.text(&users, &["user"], true).unwrap();
+        let text = list.text(&users, &["user"], Table, true).unwrap();
         assert_eq!(text, "guest\na\n");
-        let refused = list.text(&users, &["nope"], true).unwrap_err();
+        let refused = list.text(&users, &["nope"], Table, true).unwrap_err();
         assert_eq!(refused.to_string(), "users have no 'nope'");
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::Value;
 
@@ -57,7 +58,7 @@ impl Management {
             status if status.is_success() => Ok(Some(body)),
             status => match &body["reason"] {
                 Value::Null => bail!("the management API answered {status}"),
-                Value::String(reason) => bail!("{reason}"),
+                Value::String(reason) => bail!("{}", one_line(reason)),
                 reason => bail!("{reason}"),
             },
         }
@@ -78,8 +79,9 @@ impl Management {
         Ok(())
     }
 
-    pub(super) async fn post(&self, path: &[&str], body: &Value) -> Result<Value> {
-        let answer = self.send(self.request(Method::POST, path)?.json(body));
+    pub(super) async fn post(&self, path: &[&str], json: String) -> Result<Value> {
+        let request = self.request(Method::POST, path)?;
+        let answer = self.send(request.header(CONTENT_TYPE, "application/json").body(json));
         answer.await?.context("the management API has no such path")
     }
 
@@ -107,6 +109,17 @@ impl Management {
         let request = self.request(Method::DELETE, &["connections", name])?;
         self.send(request.header("X-Reason", reason)).await?;
         Ok(())
+    }
+}
+
+/// RabbitMQ's refusals have a heading and several lines.
+fn one_line(reason: &str) -> String {
+    match reason.strip_prefix("Validation failed\n") {
+        Some(why) => {
+            let words: Vec<&str> = why.split_whitespace().collect();
+            format!("Validation failed: {}", words.join(" "))
+        }
+        None => reason.to_owned(),
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, Result, bail};
 
+use super::formatter::Formatter;
 use crate::output;
 
 /// Options with a value: as written, and what they are called here. Nodes are not chosen: every broker answers
@@ -26,7 +27,10 @@ const VALUED: [(&str, &str); 15] = [
     ("--script-name", "script"),
 ];
 
-const FLAGS: [(&str, &str); 14] = [
+const FLAGS: [(&str, &str); 17] = [
+    ("-h", "help"),
+    ("-?", "help"),
+    ("--help", "help"),
     ("-q", "quiet"),
     ("--quiet", "quiet"),
     ("-s", "silent"),
@@ -47,11 +51,12 @@ const FLAGS: [(&str, &str); 14] = [
 pub(super) struct Words {
     plain: Vec<String>,
     options: BTreeMap<&'static str, String>,
+    pub(super) formatter: Formatter,
 }
 
 impl Words {
     /// # Errors
-    /// An option that is not known, or that lacks its value.
+    /// An option that is not known, or that lacks its value; a formatter that is not known.
     pub(super) fn read(words: impl IntoIterator<Item = String>) -> Result<Self> {
         let mut read = Self::default();
         let mut words = words.into_iter();
@@ -80,6 +85,9 @@ impl Words {
                 read.plain.push(word);
             }
         }
+        if let Some(name) = read.option("formatter") {
+            read.formatter = Formatter::named(name)?;
+        }
         Ok(read)
     }
 
@@ -102,12 +110,12 @@ impl Words {
         self.option("vhost").unwrap_or("/")
     }
 
-    /// Tells what is being done, unless asked to be quiet.
+    /// Tells what is being done, unless asked to be quiet or the output is for a program.
     pub(super) fn say(&self, text: &str) -> Result<()> {
-        if self.has("quiet") || self.has("silent") {
+        if self.has("quiet") || self.has("silent") || self.formatter != Formatter::Table {
             return Ok(());
         }
-        output::print(&format!("{text}\n"))
+        output::print(&format!("{}\n", api::escape::line(text)))
     }
 }
 

@@ -57,9 +57,9 @@ pub(super) fn table(page: &[Browsed]) -> Table<6> {
     table
 }
 
-/// The beginning of what a publisher wrote, without characters that a terminal would obey.
+/// The beginning of what a publisher wrote. The table escapes it.
 fn preview(text: &str) -> String {
-    let mut chars = text.chars().map(|c| if c.is_control() { ' ' } else { c });
+    let mut chars = text.chars();
     let mut shown: String = chars.by_ref().take(PREVIEW_CHARS_MAX).collect();
     shown.extend(chars.next().map(|_| '…'));
     shown
@@ -70,8 +70,7 @@ mod tests {
     use super::preview;
 
     #[test]
-    fn a_preview_is_one_short_harmless_line() {
-        assert_eq!(preview("a\n\x1b[2J"), "a  [2J");
+    fn a_preview_is_short() {
         assert_eq!(preview(&"ä".repeat(61)), "ä".repeat(60) + "…");
     }
 }
