@@ -32,6 +32,7 @@ mod made;
 mod ownership;
 mod pod_check;
 mod pods;
+mod quorum;
 mod roll;
 mod trouble;
 mod validated;
@@ -98,6 +99,8 @@ struct Observed {
     summary: Result<Summary, Error>,
     /// The next step can follow at once.
     more: bool,
+    /// Absent when there is no StatefulSet, or its pods cannot be listed.
+    quorum: Option<Finding>,
 }
 
 impl Brokers {
@@ -125,18 +128,20 @@ impl Brokers {
             status: object.status.clone().unwrap_or_default(),
             summary: Err(error),
             more: false,
+            quorum: None,
         });
         // A fault of the spec comes before one of the pods.
-        let (outcome, warnings) = match applied {
+        let (outcome, mut findings) = match applied {
             Ok(applied) => (observed.summary, applied.warnings),
             Err(error) => (Err(error), Vec::new()),
         };
+        findings.extend(observed.quorum);
         let summary = outcome.as_ref().map_or_else(Error::summary, Clone::clone);
         if let Some(note) = newly_blocked(object, &summary) {
             self.desk.publish(object, note).await;
         }
         self.desk
-            .conclude(object, observed.status, &summary, warnings)
+            .conclude(object, observed.status, &summary, findings)
             .await?;
         match outcome {
             Ok(_) | Err(Error::Stalled { .. }) if observed.more => Ok(Some(SOON)),
@@ -233,6 +238,7 @@ impl Brokers {
             status,
             summary,
             more: step.more,
+            quorum: Some(quorum::finding(seen.as_ref())),
         })
     }
 }
@@ -341,6 +347,7 @@ fn summary(
             reason: "UpdatePaused",
             message: roll.waiting_for.join("; "),
         },
+        None if !seen.growing.is_empty() => going("Growing", seen.growing.join("; ")),
         None => Summary::Ready {
             reason: "BrokersReady",
             message: format!("{ready} brokers are ready"),

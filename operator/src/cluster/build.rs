@@ -22,8 +22,10 @@ mod tests;
 pub(super) const TARGET: &str = "millrace.dev/target";
 /// On the StatefulSet and on the volumes' claims: the cluster's id, fixed when it is made.
 pub(super) const CLUSTER_ID: &str = "millrace.dev/cluster-id";
-/// On the same: voters of the metadata group, fixed when the cluster is made.
+/// On the same: voters of the metadata group that the cluster was made with.
 pub(super) const VOTERS: &str = "millrace.dev/voters";
+/// On the StatefulSet: the most brokers that a configuration has named as voters.
+pub(super) const CANDIDATES: &str = "millrace.dev/voter-candidates";
 /// On a pod: the rack, set by the operator once the pod has a node; empty if the node has none.
 pub(super) const RACK: &str = "millrace.dev/rack";
 /// On a pod: `true` once [`RACK`] is final.

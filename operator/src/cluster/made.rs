@@ -1,4 +1,4 @@
-//! What a cluster was made with and keeps for life: its id and its voters. They stand on the
+//! What a cluster was made with and keeps for life: its id and its first voters. They stand on the
 //! StatefulSet and, for a cluster that was deleted while its volumes stayed, on the claims of those:
 //! data is served only under the id that it was written under.
 
@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kube::api::ListParams;
 use kube::{Api, Client, Resource, ResourceExt};
 
-use super::build::{CLUSTER_ID, VOTERS};
-use super::pods;
+use super::build::{CANDIDATES, CLUSTER_ID, VOTERS};
+use super::{pods, quorum};
 use crate::CLUSTER_LABEL;
 use crate::error::{Doing, Error};
 
@@ -18,8 +18,10 @@ mod tests;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Made {
     pub(super) cluster_id: String,
-    /// Brokers 0..voters carry the metadata group.
+    /// Voters that it was made with. The claim template carries them, and cannot change.
     pub(super) voters: i32,
+    /// Brokers 0..candidates may be voters by now.
+    pub(super) candidates: i32,
     /// Brokers that volumes are known of: fewer would leave data behind.
     pub(super) brokers: i32,
 }
@@ -60,9 +62,13 @@ fn from_claims(claims: &[PersistentVolumeClaim]) -> Option<Made> {
 
 fn written_on<K: Resource>(object: &K, brokers: i32) -> Option<Made> {
     let annotations = object.annotations();
+    let voters: i32 = annotations.get(VOTERS)?.parse().ok()?;
+    let candidates = annotations.get(CANDIDATES).and_then(|n| n.parse().ok());
     Some(Made {
         cluster_id: annotations.get(CLUSTER_ID)?.clone(),
-        voters: annotations.get(VOTERS)?.parse().ok()?,
+        voters,
+        // Claims do not tell how far the quorum has grown.
+        candidates: candidates.unwrap_or_else(|| voters.max(quorum::voters(brokers))),
         brokers,
     })
 }

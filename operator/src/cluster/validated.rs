@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::Toleration;
 use kube::ResourceExt;
 
 use super::made::Made;
+use super::quorum;
 use crate::plan::Refusal;
 
 #[cfg(test)]
@@ -18,8 +19,6 @@ pub(super) mod tests;
 
 /// Longest cluster name: a pod's name and its labels stay below 63 bytes.
 const NAME_MAX: usize = 40;
-/// What the metadata group is made of at most; more voters make every write slower and none safer.
-const VOTERS_MAX: i32 = 5;
 
 /// Where the users' Secret is mounted.
 pub(super) const USERS_DIR: &str = "/etc/users";
@@ -36,8 +35,10 @@ pub(super) struct Cluster {
     pub(super) image_pull_policy: String,
     pub(super) image_pull_secrets: Vec<PullSecret>,
     pub(super) replicas: i32,
-    /// Brokers 0..voters carry the metadata group. Fixed when the cluster is made.
+    /// Voters that the cluster was made with.
     pub(super) voters: i32,
+    /// Brokers 0..candidates may vote in the metadata group.
+    pub(super) candidates: i32,
     pub(super) storage: Storage,
     pub(super) zone_label: String,
     pub(super) resources: Option<Resources>,
@@ -73,7 +74,8 @@ pub(super) fn validate(
     let uid = cluster.uid().unwrap_or_default();
     let made = made.unwrap_or_else(|| Made {
         cluster_id: uid.clone(),
-        voters: voters(spec.replicas),
+        voters: quorum::voters(spec.replicas),
+        candidates: quorum::voters(spec.replicas),
         brokers: 0,
     });
     if spec.replicas < made.brokers {
@@ -99,6 +101,7 @@ pub(super) fn validate(
         image_pull_secrets: spec.image_pull_secrets.clone(),
         replicas: spec.replicas,
         voters: made.voters,
+        candidates: quorum::candidates(spec.replicas, &spec.config, made.candidates),
         storage: spec.storage.clone(),
         zone_label: spec.rack.key.clone(),
         resources: spec.resources.clone(),
@@ -194,12 +197,6 @@ fn check_config(config: &BTreeMap<String, Argument>) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// 1, 3 or 5: an even number survives no more failures than one fewer.
-fn voters(replicas: i32) -> i32 {
-    let n = replicas.clamp(1, VOTERS_MAX);
-    n - i32::from(n % 2 == 0)
-}
-
 fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> {
     let spec = &cluster.spec;
     let defaults = spec.defaults.clone().unwrap_or_default();
@@ -207,14 +204,6 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
         .replication_factor
         .unwrap_or_else(|| v.replicas.min(3));
     let min = defaults.min_in_sync.unwrap_or_else(|| (rf - 1).max(1));
-    let voters: Vec<String> = (0..v.voters)
-        .map(|id| {
-            format!(
-                "{id}@{}:{PEER_PORT}",
-                v.broker_host(&format!("{}-{id}", v.name))
-            )
-        })
-        .collect();
     let mut properties: BTreeMap<String, String> = spec
         .config
         .iter()
@@ -223,7 +212,7 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
     let mut set = |key: &str, value: String| properties.insert(key.to_owned(), value);
     set("cluster.id", v.cluster_id.clone());
     set("log.dirs", "/var/lib/millrace/data".to_owned());
-    set("controller.quorum.voters", voters.join(","));
+    set("controller.quorum.voters", v.peers(v.candidates));
     // Without a host: every address, IPv4 and IPv6, whichever the cluster gives its pods.
     let mut listeners = format!(
         "KAFKA://:{},AMQP://:{},ADMIN://:{ADMIN_PORT},PEER://:{PEER_PORT}",
@@ -263,6 +252,15 @@ impl Cluster {
     /// DNS name of a broker's pod; `pod` may be a variable that the kubelet expands.
     pub(super) fn broker_host(&self, pod: &str) -> String {
         format!("{pod}.{}.{}.svc", self.brokers_service(), self.namespace)
+    }
+
+    /// The first `count` brokers as `ID@host:port` of their PEER listeners.
+    pub(super) fn peers(&self, count: i32) -> String {
+        let peer = |id| {
+            let host = self.broker_host(&format!("{}-{id}", self.name));
+            format!("{id}@{host}:{PEER_PORT}")
+        };
+        (0..count).map(peer).collect::<Vec<_>>().join(",")
     }
 
     /// The configuration file.

@@ -30,8 +30,8 @@ use serde_json::json;
 
 use super::super::validated::USERS_DIR;
 use super::{
-    Cluster, PLACED, RACK, TARGET, config_map, fingerprint, label_selector, labels, made, metadata,
-    selector,
+    CANDIDATES, Cluster, PLACED, RACK, TARGET, config_map, fingerprint, label_selector, labels,
+    made, metadata, selector,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
@@ -56,9 +56,12 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     }
     if let Some(pod) = &mut template.spec {
         save_rack(pod);
+        list_brokers(cluster, pod);
     }
     let mut meta = metadata(cluster, cluster.name.clone());
-    meta.annotations = Some(made(cluster));
+    let mut annotations = made(cluster);
+    annotations.insert(CANDIDATES.to_owned(), cluster.candidates.to_string());
+    meta.annotations = Some(annotations);
     let reclaim = match cluster.storage.reclaim {
         Reclaim::Retain => "Retain",
         Reclaim::Delete => "Delete",
@@ -164,6 +167,18 @@ fn save_rack(pod: &mut PodSpec) {
     for projection in volumes.filter_map(|volume| volume.downward_api.as_mut()) {
         let items = projection.items.get_or_insert_default();
         items.push(annotation_file(PROJECTED, RACK));
+    }
+}
+
+/// Tells a broker with an empty volume which brokers may hold the cluster. This is no part of the
+/// target either: a pod with a new volume is a new pod, so scaling restarts no broker for it.
+fn list_brokers(cluster: &Cluster, pod: &mut PodSpec) {
+    for broker in &mut pod.containers {
+        broker.env.get_or_insert_default().push(EnvVar {
+            name: "MILLRACE_CLUSTER_BROKERS".to_owned(),
+            value: Some(cluster.peers(cluster.replicas)),
+            value_from: None,
+        });
     }
 }
 

@@ -82,6 +82,8 @@ fn the_same_cluster_has_the_same_target_whatever_its_size() {
     let five = of(5);
     assert_eq!(five.spec.as_ref().and_then(|s| s.replicas), Some(5));
     assert_eq!(target, statefulset::target_of(&five));
+    let listed = "3@main-3.main-brokers.shop.svc:7644,4@main-4.main-brokers.shop.svc:7644";
+    assert!(serde_json::to_string(&five).unwrap().contains(listed));
 }
 
 #[test]

@@ -14,6 +14,7 @@ pub(in crate::cluster) fn made() -> Made {
     Made {
         cluster_id: "u-0".to_owned(),
         voters: 3,
+        candidates: 3,
         brokers: 3,
     }
 }
@@ -32,10 +33,14 @@ fn replication_defaults_follow_the_number_of_brokers() {
 }
 
 #[test]
-fn voters_are_odd_at_most_five_and_stay_as_the_cluster_was_made() {
-    assert_eq!([1, 2, 3, 4, 5, 6, 100].map(voters), [1, 1, 3, 3, 5, 5, 5]);
+fn a_cluster_made_with_one_broker_names_three_voters_once_it_has_grown() {
+    let small = Made {
+        voters: 1,
+        candidates: 1,
+        ..made()
+    };
     let grown = cluster(json!({ "replicas": 5, "storage": { "size": "1Gi" } }));
-    let v = validate(&grown, "img", Some(made())).unwrap();
+    let v = validate(&grown, "img", Some(small)).unwrap();
     assert_eq!(
         v.properties["controller.quorum.voters"],
         "0@main-0.main-brokers.shop.svc:7644,1@main-1.main-brokers.shop.svc:7644,2@main-2.main-brokers.shop.svc:7644"
