@@ -100,8 +100,34 @@ spec:
                           type: string
                         values:
                           additionalProperties:
+                            additionalProperties:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            items:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
                             maxLength: 1024
-                            x-kubernetes-int-or-string: true
+                            x-kubernetes-preserve-unknown-fields: true
                           maxProperties: 64
                           type: object
                       required:
@@ -293,8 +319,34 @@ spec:
                               type: string
                             values:
                               additionalProperties:
+                                additionalProperties:
+                                  additionalProperties:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  items:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  maxLength: 1024
+                                  x-kubernetes-preserve-unknown-fields: true
+                                items:
+                                  additionalProperties:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  items:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  maxLength: 1024
+                                  x-kubernetes-preserve-unknown-fields: true
                                 maxLength: 1024
-                                x-kubernetes-int-or-string: true
+                                x-kubernetes-preserve-unknown-fields: true
                               maxProperties: 64
                               type: object
                           required:

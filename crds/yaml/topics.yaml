@@ -71,18 +71,37 @@ spec:
                   rule: self == oldSelf
               config:
                 additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
                   maxLength: 1024
-                  x-kubernetes-int-or-string: true
-                description: Other topic configs by their Kafka names, e.g. `max.message.bytes`.
+                  x-kubernetes-preserve-unknown-fields: true
+                description: "Other topic configs by their Kafka names, e.g. `max.message.bytes`: strings, numbers, booleans or lists."
                 maxProperties: 64
                 type: object
-                x-kubernetes-validations:
-                - message: state min.insync.replicas as spec.minInSync
-                  rule: "!('min.insync.replicas' in self)"
-                - message: state retention.ms as spec.retention.time
-                  rule: "!('retention.ms' in self)"
-                - message: state retention.bytes as spec.retention.bytes
-                  rule: "!('retention.bytes' in self)"
               deletionPolicy:
                 description: |-
                   What happens to the topic and its records when this resource is deleted. Absent: Delete if
@@ -136,10 +155,13 @@ spec:
                   bytes:
                     description: Bytes kept per partition (retention.bytes).
                     maxLength: 32
-                    pattern: ^[0-9]{1,15}(\.[0-9]{1,9})?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
-                    - message: retention.bytes must be above 0
+                    - message: >-
+                        retention.bytes must be above 0, like 1048576, 500M or 10Gi; leave it out for
+                        the default of the cluster
                       rule: quantity(string(self)).isGreaterThan(quantity('0'))
                   time:
                     description: |-
@@ -149,8 +171,12 @@ spec:
                     pattern: ^(Unlimited|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$
                     type: string
                     x-kubernetes-validations:
-                    - message: retention.time must be at least 1s, or Unlimited
-                      rule: self == 'Unlimited' || duration(self) >= duration('1s')
+                    - message: >-
+                        retention.time must be at least 1s and below 292 years, like 90s, 168h or
+                        1h30m, or Unlimited
+                      rule: >-
+                        self == 'Unlimited' || duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
                 type: object
             required:
             - clusterRef
@@ -167,6 +193,15 @@ spec:
             - fieldPath: .minInSync
               message: "minInSync cannot be above replicationFactor: no write with acks=all could ever succeed"
               rule: "!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync <= self.replicationFactor"
+            - fieldPath: .config
+              message: state min.insync.replicas as spec.minInSync
+              rule: "!has(dyn(self).config) || !['min.insync.replicas'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: state retention.ms as spec.retention.time
+              rule: "!has(dyn(self).config) || !['retention.ms'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: state retention.bytes as spec.retention.bytes
+              rule: "!has(dyn(self).config) || !['retention.bytes'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
           status:
             default:
               observedGeneration: -1

@@ -84,24 +84,38 @@ spec:
                 type: object
               config:
                 additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
                   maxLength: 1024
-                  x-kubernetes-int-or-string: true
+                  pattern: ^[^\n]*$
+                  x-kubernetes-preserve-unknown-fields: true
                 description: Broker configs by their Kafka names.
                 maxProperties: 128
                 type: object
-                x-kubernetes-validations:
-                - message: >-
-                    node.id, cluster.id, broker.rack, listeners, advertised.listeners, log.dirs,
-                    controller.quorum.voters and millrace.amqp.users.file are set by the operator
-                  rule: "!self.exists(k, k in ['node.id', 'broker.id', 'cluster.id', 'broker.rack', 'listeners', 'advertised.listeners', 'log.dirs', 'log.dir', 'controller.quorum.voters', 'millrace.amqp.users.file'])"
-                - message: >-
-                    state default.replication.factor, min.insync.replicas and num.partitions as
-                    spec.defaults
-                  rule: "!self.exists(k, k in ['default.replication.factor', 'min.insync.replicas', 'num.partitions'])"
-                - message: a config's name has no line break and no '='
-                  rule: self.all(k, !k.contains('\n') && !k.contains('='))
-                - message: a config's value is one line
-                  rule: self.all(k, !string(self[k]).contains('\n'))
               defaults:
                 description: What topics get that do not say.
                 properties:
@@ -278,7 +292,8 @@ spec:
                   size:
                     description: Size of each broker's volume.
                     maxLength: 32
-                    pattern: ^[0-9]{1,15}(\.[0-9]{1,9})?(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: storage.size must be at least 64Mi
@@ -349,6 +364,16 @@ spec:
             - storage
             type: object
             x-kubernetes-validations:
+            - fieldPath: .config
+              message: >-
+                node.id, cluster.id, broker.rack, listeners, advertised.listeners, log.dirs,
+                controller.quorum.voters and millrace.amqp.users.file are set by the operator
+              rule: "!has(dyn(self).config) || !['node.id', 'broker.id', 'cluster.id', 'broker.rack', 'listeners', 'advertised.listeners', 'log.dirs', 'log.dir', 'controller.quorum.voters', 'millrace.amqp.users.file'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: >-
+                state default.replication.factor, min.insync.replicas and num.partitions as
+                spec.defaults
+              rule: "!has(dyn(self).config) || !['default.replication.factor', 'min.insync.replicas', 'num.partitions'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
             - fieldPath: .defaults
               message: defaults.replicationFactor cannot be above replicas
               rule: "!has(self.defaults) || !has(self.defaults.replicationFactor) || self.defaults.replicationFactor <= self.replicas"

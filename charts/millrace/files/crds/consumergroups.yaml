@@ -98,8 +98,8 @@ spec:
                     pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
                     type: string
                     x-kubernetes-validations:
-                    - message: slo.maxLagTime must be at least 1s
-                      rule: duration(self) >= duration('1s')
+                    - message: slo.maxLagTime must be at least 1s and below 292 years, like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
                 type: object
                 x-kubernetes-validations:
                 - message: slo needs maxLagTime or maxLagRecords

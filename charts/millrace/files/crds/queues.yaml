@@ -60,16 +60,37 @@ spec:
             properties:
               arguments:
                 additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
                   maxLength: 1024
-                  x-kubernetes-int-or-string: true
-                description: Other queue arguments by their AMQP names. Immutable.
+                  x-kubernetes-preserve-unknown-fields: true
+                description: "Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Immutable."
                 maxProperties: 64
                 type: object
-                x-kubernetes-validations:
-                - message: >-
-                    type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their
-                    own
-                  rule: "!self.exists(k, k in ['x-queue-type', 'x-dead-letter-exchange', 'x-dead-letter-routing-key', 'x-delivery-limit', 'x-max-length', 'x-message-ttl'])"
               clusterRef:
                 description: The BrokerCluster, in this namespace, that holds the queue. Immutable.
                 properties:
@@ -138,8 +159,8 @@ spec:
                 pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
                 type: string
                 x-kubernetes-validations:
-                - message: messageTtl must be at least 1ms
-                  rule: duration(self) >= duration('1ms')
+                - message: messageTtl must be at least 1ms and below 292 years, like 90s, 168h or 1h30m
+                  rule: duration(self) >= duration('1ms') && duration(self) <= duration('2562047h')
               name:
                 description: >-
                   Name of the queue in the brokers, where it differs from metadata.name.
@@ -215,8 +236,13 @@ spec:
             - fieldPath: .arguments
               message: arguments are fixed when the queue is declared
               rule: >-
-                has(self.arguments) == has(oldSelf.arguments) && (!has(self.arguments) ||
-                self.arguments == oldSelf.arguments)
+                has(dyn(self).arguments) == has(dyn(oldSelf).arguments) &&
+                (!has(dyn(self).arguments) || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: >-
+                type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their
+                own
+              rule: "!has(dyn(self).arguments) || !['x-queue-type', 'x-dead-letter-exchange', 'x-dead-letter-routing-key', 'x-delivery-limit', 'x-max-length', 'x-message-ttl'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
           status:
             default:
               observedGeneration: -1
