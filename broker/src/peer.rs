@@ -18,11 +18,13 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use link::Link;
+use locator::{Locator, Resolver};
 
 mod connection;
 mod frame;
 mod link;
 mod listener;
+mod locator;
 #[cfg(test)]
 pub(crate) mod simulated;
 #[cfg(test)]
@@ -93,6 +95,8 @@ pub enum Service {
     Applied = 12,
     /// Tells a voter with an empty disk that the caller holds the metadata log.
     Bootstrap = 13,
+    /// The mesh's own: at which IP address a broker is connected to a peer.
+    Locate = 32,
 }
 
 /// Why a peer did not answer. The request may have had its effect on `Timeout` and `Unreachable`.
@@ -159,6 +163,8 @@ struct Inner {
     peers: RwLock<BTreeMap<BrokerId, Peer>>,
     alive: watch::Sender<Alive>,
     accepting: Mutex<Vec<JoinHandle<()>>>,
+    resolver: Resolver,
+    sources: locator::Sources,
     /// In place of connections.
     #[cfg(test)]
     wire: std::sync::OnceLock<Arc<dyn simulated::Wire>>,
@@ -182,28 +188,34 @@ impl Handlers {
 impl Mesh {
     /// A mesh that accepts peers on `listeners`; it reaches out to those of [`Mesh::set_peers`].
     pub fn start(identity: Identity, config: Config, listeners: Vec<TcpListener>) -> Self {
-        let mesh = Self::new(identity, config);
-        let inner = Arc::downgrade(&mesh.0);
-        let knock: listener::Knock = Arc::new(move |from| {
-            if let Some(inner) = inner.upgrade()
-                && let Some(peer) = inner.peers.read().get(&from)
-            {
-                peer.link.knock();
+        let mesh = Self::new(identity, config, locator::system_resolver());
+        mesh.accept(listeners);
+        mesh
+    }
+
+    fn accept(&self, listeners: Vec<TcpListener>) {
+        let inner = Arc::downgrade(&self.0);
+        self.serve(Service::Locate, Arc::new(locator::Server(inner.clone())));
+        let knock: listener::Knock = Arc::new(move |from, source| {
+            if let Some(inner) = inner.upgrade() {
+                inner.sources.lock().insert(from, source);
+                if let Some(peer) = inner.peers.read().get(&from) {
+                    peer.link.knock();
+                }
             }
         });
         let newest = Arc::default();
         for listener in listeners {
             let accepting = tokio::spawn(listener::accept(
                 listener,
-                Arc::clone(&mesh.0.identity),
-                Arc::clone(&mesh.0.config),
-                Arc::clone(&mesh.0.handlers),
+                Arc::clone(&self.0.identity),
+                Arc::clone(&self.0.config),
+                Arc::clone(&self.0.handlers),
                 Arc::clone(&knock),
                 Arc::clone(&newest),
             ));
-            mesh.0.accepting.lock().push(accepting);
+            self.0.accepting.lock().push(accepting);
         }
-        mesh
     }
 
     /// A mesh without peers: calls to itself are served, all else is unreachable. For tests and
@@ -216,10 +228,11 @@ impl Mesh {
                 incarnation: Uuid::nil(),
             },
             Config::default(),
+            locator::system_resolver(),
         )
     }
 
-    fn new(identity: Identity, config: Config) -> Self {
+    fn new(identity: Identity, config: Config, resolver: Resolver) -> Self {
         Self(Arc::new(Inner {
             identity: Arc::new(identity),
             config: Arc::new(config),
@@ -227,6 +240,8 @@ impl Mesh {
             peers: RwLock::default(),
             alive: watch::channel(Alive::default()).0,
             accepting: Mutex::default(),
+            resolver,
+            sources: Mutex::default(),
             #[cfg(test)]
             wire: std::sync::OnceLock::new(),
         }))
@@ -270,6 +285,7 @@ impl Mesh {
     }
 
     fn reach_out(&self, id: BrokerId, address: Address) -> Peer {
+        let locator = Locator::new(id, address.clone(), Arc::downgrade(&self.0));
         let (address, address_seen) = watch::channel(address);
         let link = Arc::new(Link::new(id, Arc::clone(&self.0.config)));
         self.0.alive.send_modify(|alive| {
@@ -284,8 +300,12 @@ impl Mesh {
                     .is_some_and(|known| std::mem::replace(known, answers) != answers)
             });
         });
-        let running =
-            tokio::spawn(Arc::clone(&link).run(Arc::clone(&self.0.identity), address_seen, report));
+        let running = tokio::spawn(Arc::clone(&link).run(
+            Arc::clone(&self.0.identity),
+            address_seen,
+            locator,
+            report,
+        ));
         Peer {
             link,
             address,

@@ -3,11 +3,13 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::select_ok;
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
@@ -17,6 +19,7 @@ use uuid::Uuid;
 
 use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Kind, VERSION};
+use super::locator::Locator;
 use super::{Address, Config, Error, Identity, Service};
 
 /// Waits between attempts to connect, doubling from the first to the second.
@@ -43,6 +46,7 @@ type Calls = Option<HashMap<u64, oneshot::Sender<Result<Bytes, Error>>>>;
 
 #[derive(Clone)]
 struct Connection {
+    remote: SocketAddr,
     outbox: Outbox,
     calls: Arc<Mutex<Calls>>,
 }
@@ -106,6 +110,11 @@ impl Link {
         *self.incarnation.lock()
     }
 
+    /// Where the peer is connected now.
+    pub(super) fn remote_ip(&self) -> Option<IpAddr> {
+        Some(self.connection.lock().as_ref()?.remote.ip())
+    }
+
     fn current(&self) -> Result<Connection, Error> {
         self.connection
             .lock()
@@ -118,12 +127,14 @@ impl Link {
         self: Arc<Self>,
         identity: Arc<Identity>,
         mut address: watch::Receiver<Address>,
+        mut locator: Locator,
         report: Report,
     ) {
         let mut pause = RECONNECT_AFTER.0;
         loop {
             let target = address.borrow_and_update().clone();
-            match self.open(&identity, &target).await {
+            locator.follow(&target);
+            match self.open(&identity, &mut locator).await {
                 Ok((inbox, connection)) => {
                     tracing::debug!(peer = %self.to, "connected");
                     pause = RECONNECT_AFTER.0;
@@ -157,15 +168,45 @@ impl Link {
             tokio::select! {
                 () = sleep(pause) => pause = (pause * 2).min(RECONNECT_AFTER.1),
                 () = self.knocked.notified() => pause = RECONNECT_AFTER.0,
+                () = locator.search() => pause = RECONNECT_AFTER.0,
             }
         }
     }
 
-    async fn open(&self, identity: &Identity, target: &Address) -> io::Result<(Inbox, Connection)> {
-        let connect = TcpStream::connect((target.host.as_str(), target.port));
-        let mut stream = timeout(self.config.suspect_after, connect)
-            .await
-            .map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+    /// Connects to all addresses that the peer may have, and greets at the first that accepts. Only one: the peer closes
+    /// the older of two connections.
+    async fn open(
+        &self,
+        identity: &Identity,
+        locator: &mut Locator,
+    ) -> io::Result<(Inbox, Connection)> {
+        let candidates = locator.candidates();
+        if candidates.is_empty() {
+            return Err(io::Error::other("no address is known yet"));
+        }
+        let connects = candidates.into_iter().map(|remote| {
+            Box::pin(async move { io::Result::Ok((TcpStream::connect(remote).await?, remote)) })
+        });
+        let connect = timeout(self.config.suspect_after, select_ok(connects));
+        let (stream, remote) = tokio::select! {
+            biased;
+            connected = connect => connected??.0,
+            () = locator.search() => return Err(io::Error::other("a newer address is known")),
+        };
+        let greeted = self.greet(identity, stream, remote).await;
+        match &greeted {
+            Ok(_) => locator.succeeded(remote),
+            Err(_) => locator.failed(remote),
+        }
+        greeted
+    }
+
+    async fn greet(
+        &self,
+        identity: &Identity,
+        mut stream: TcpStream,
+        remote: SocketAddr,
+    ) -> io::Result<(Inbox, Connection)> {
         let theirs = connection::greet(
             &mut stream,
             &Greeting {
@@ -186,6 +227,7 @@ impl Link {
         *self.incarnation.lock() = Some(theirs.incarnation);
         let (reader, writer) = stream.into_split();
         let connection = Connection {
+            remote,
             outbox: Outbox::start(writer, self.config.queue_bytes_max),
             calls: Arc::new(Mutex::new(Some(HashMap::new()))),
         };
@@ -284,6 +326,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let stream = TcpStream::connect(listener.local_addr().unwrap()).await;
         let connection = Connection {
+            remote: listener.local_addr().unwrap(),
             outbox: Outbox::start(stream.unwrap().into_split().1, 1024),
             calls: Arc::new(Mutex::new(Some(HashMap::new()))),
         };

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::net::IpAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
@@ -17,8 +18,8 @@ use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Header, Kind, VERSION};
 use super::{Config, Handlers, Identity, Service};
 
-/// Told who has connected.
-pub(super) type Knock = Arc<dyn Fn(BrokerId) + Send + Sync>;
+/// Told which peer has connected, and from where.
+pub(super) type Knock = Arc<dyn Fn(BrokerId, IpAddr) + Send + Sync>;
 
 /// The newest connection of each peer, which ends the one before: the network may bring what was sent there long
 /// after the peer has given it up, and has said other things since.
@@ -103,7 +104,7 @@ async fn serve(
         return Ok(());
     }
     let replaced = newest.begin(theirs.from);
-    knock(theirs.from);
+    knock(theirs.from, stream.peer_addr()?.ip().to_canonical());
     let (reader, writer) = stream.into_split();
     let outbox = Outbox::start(writer, config.queue_bytes_max);
     let mut inbox = Inbox::new(reader, config.frame_bytes_max);
