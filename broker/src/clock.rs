@@ -3,16 +3,22 @@
 //!
 //! [`wall_ms`] is for what ends up in records and logs. What is measured (sessions, lag, timeouts)
 //! uses a [`Clock`], which never jumps: a corrected clock must not expire every member of a group or
-//! put every follower out of sync.
+//! put every follower out of sync. Deadlines that are stored (TTLs, retries, delays) use [`steady_ms`].
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 #[cfg(not(test))]
 pub(crate) use tokio::time::{sleep, sleep_until, timeout};
 
 #[cfg(test)]
 pub(crate) use crate::process::{now, sleep, sleep_until, timeout};
+
+mod steady;
+mod wall;
+
+pub(crate) use steady::Steady;
 
 #[cfg(not(test))]
 pub(crate) fn now() -> Instant {
@@ -46,14 +52,22 @@ impl Clock {
     }
 }
 
-/// Milliseconds since 1970 by the system's clock.
+/// Milliseconds since 1970 by the system's clock. A step of that clock shows only once it has lasted.
 pub(crate) fn wall_ms() -> i64 {
     #[cfg(test)]
     if let Some(simulated) = crate::process::wall_ms() {
         return simulated;
     }
-    let since = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    wall::now_ms()
+}
+
+/// As [`wall_ms`], but after a step back the time continues from where it was.
+pub(crate) fn steady_ms() -> i64 {
+    static STEADY: Mutex<Steady> = Mutex::new(Steady::new());
+    #[cfg(test)]
+    if let Some(simulated) = crate::process::wall_ms() {
+        return simulated;
+    }
+    let mut steady = STEADY.lock();
+    steady.advance(wall::now_ms(), std::time::Instant::now())
 }

@@ -46,6 +46,7 @@ mod salvage;
 mod shared_store;
 #[cfg(test)]
 mod simulation;
+mod skew;
 mod store;
 mod stranded;
 pub mod stream;

@@ -55,6 +55,9 @@ pub struct Delivery {
     ahead: VecDeque<Appended>,
     /// Everything below is due or known ahead.
     seen: Offset,
+    /// The end of the log when a batch with a stamp from the future came first in line, and that moment. No batch below was
+    /// appended later, whatever its stamp says.
+    present: Option<Appended>,
 }
 
 // === impl Delay ===
@@ -98,6 +101,7 @@ impl Delivery {
             due,
             ahead: VecDeque::new(),
             seen: due,
+            present: None,
         };
     }
 
@@ -116,10 +120,19 @@ impl Delivery {
     pub fn advance(&mut self, start: Offset, end: Offset, now_ms: i64) -> Option<Offset> {
         let appended_after = self.delay.appended_after(now_ms);
         while let Some(first) = self.ahead.front()
-            && (first.next <= start || first.at_ms <= appended_after)
+            && (first.next <= start || self.appended_ms(*first) <= appended_after)
         {
             self.due = first.next;
             self.ahead.pop_front();
+        }
+        if let Some(first) = self.ahead.front()
+            && self.present.is_none_or(|present| present.next < first.next)
+            && first.at_ms > now_ms.saturating_add(SKEW_MS_MAX)
+        {
+            self.present = Some(Appended {
+                next: end,
+                at_ms: now_ms,
+            });
         }
         self.due = self.due.max(start);
         self.seen = self.seen.max(start);
@@ -153,6 +166,7 @@ impl Delivery {
         while self.ahead.back().is_some_and(|last| last.next > end) {
             self.ahead.pop_back();
         }
+        self.present = self.present.filter(|present| present.next <= end);
         self.due = self.due.min(end);
         self.seen = self.ahead.back().map_or(self.due, |last| last.next);
     }
@@ -169,6 +183,11 @@ impl Delivery {
     /// When the next record is due, in milliseconds since 1970; `None` when none is known that waits.
     pub fn next_due(&self) -> Option<i64> {
         let first = self.ahead.front()?;
-        Some(first.at_ms.saturating_add(self.delay.ms))
+        Some(self.appended_ms(*first).saturating_add(self.delay.ms))
+    }
+
+    fn appended_ms(&self, batch: Appended) -> i64 {
+        let present = self.present.filter(|present| batch.next <= present.next);
+        present.map_or(batch.at_ms, |present| present.at_ms.min(batch.at_ms))
     }
 }

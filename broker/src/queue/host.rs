@@ -6,7 +6,7 @@ use super::message::limited_size;
 use super::outbox::Outbox;
 use super::pack::Packed;
 use super::protocol::{Op, Outcome, Reply, Response, Resume, SessionKey, Stats};
-pub(crate) use crate::clock::wall_ms as now_ms;
+pub(crate) use crate::clock::steady_ms as now_ms;
 
 /// Deliveries that a quorum consumer without prefetch limit may hold (RabbitMQ's cap), and that a
 /// classic one may have unwritten.

@@ -133,7 +133,7 @@ struct Hosted {
 impl Hosted {
     fn observe(&self, metrics: &Metrics, now_ms: i64) {
         let stats = host::stats(&self.machine, now_ms);
-        let oldest = self.machine.oldest();
+        let oldest = super::skew::oldest(&self.machine, now_ms);
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
     }
 }

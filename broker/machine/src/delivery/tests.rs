@@ -66,6 +66,15 @@ fn a_record_is_readable_from_the_millisecond_in_which_its_delay_is_over() {
 }
 
 #[test]
+fn records_stamped_by_a_clock_that_was_ahead_wait_for_one_delay_together() {
+    let mut log = Log::new(100, &[3_600_000, 3_600_001, 3_600_002, 990]);
+    assert_eq!(log.at(1000), 0);
+    assert_eq!(log.delivery.next_due(), Some(1100));
+    log.appended.push(1050);
+    assert_eq!([1099, 1100, 1150].map(|now| log.at(now)), [0, 4, 5]);
+}
+
+#[test]
 fn nothing_overtakes_a_record_that_waits() {
     // The second leader's clock was behind, and the last two are older than the delay.
     let mut log = Log::new(100, &[1000, 950, i64::MIN, 1001]);

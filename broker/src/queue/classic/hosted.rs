@@ -348,7 +348,10 @@ impl Hosted {
 
     pub(super) fn observe(&mut self, context: &Context, now_ms: i64) {
         let stats = host::stats(&self.machine, now_ms);
-        let (metrics, oldest) = (&context.metrics, self.machine.oldest());
+        let (metrics, oldest) = (
+            &context.metrics,
+            crate::queue::skew::oldest(&self.machine, now_ms),
+        );
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
         if let Some(mut spent) = self.spent.take() {
             metrics.spent(Kind::Classic, &mut spent);

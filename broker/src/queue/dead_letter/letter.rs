@@ -33,7 +33,8 @@ pub(super) fn letter(dead: &Dead, exchange: &Arc<str>, routing_key: &Arc<str>) -
                 queue: queue.name.clone(),
                 reason,
                 count: 1,
-                time_ms: dead.at_ms,
+                // The clock of its queue may be ahead.
+                time_ms: dead.at_ms.min(crate::clock::wall_ms()),
                 exchange: message.exchange.clone(),
                 routing_keys,
                 original_expiration: message.expiration,

@@ -17,7 +17,6 @@ use parking_lot::Mutex;
 
 use super::{partitioner, partitions, record};
 use crate::leaders::{Gone, Leaders, Refused};
-use crate::queue::host;
 use crate::queue::inflight::Permit;
 use crate::queue::links::Links;
 use crate::queue::message::Message;
@@ -189,7 +188,7 @@ impl Appends {
 }
 
 fn batch(topic: TopicId, parcels: &[Parcel], producer: Producer) -> Bytes {
-    let now_ms = host::now_ms();
+    let now_ms = crate::clock::wall_ms();
     let mut builder = Builder::new(Offset(0)).producer(producer.id, 0, producer.next);
     let push = if retention::is_topic(topic) {
         record::push_retained

@@ -3,7 +3,7 @@
 use machine::queue::{Effect, NEVER};
 
 use super::Hosted;
-use crate::queue::store;
+use crate::queue::{host, skew, store};
 
 impl Hosted {
     /// Takes over what an earlier life left.
@@ -13,7 +13,9 @@ impl Hosted {
         let ttl = self.machine.config().message_ttl_ms;
         let ttl = ttl.map(|ttl| i64::try_from(ttl).unwrap_or(NEVER));
         let config = self.machine.config();
+        let now_ms = host::now_ms();
         self.store.open(config, |(mut message, due_ms)| {
+            let due_ms = skew::rebase(&mut message, due_ms, now_ms);
             if let Some(ttl) = ttl {
                 let deadline = message.enqueued_ms.saturating_add(ttl);
                 message.deadline_ms = message.deadline_ms.min(deadline);
