@@ -23,6 +23,7 @@ pub mod peer;
 mod process;
 pub mod queue;
 pub mod raft;
+mod slow_sync;
 pub mod telemetry;
 mod trim;
 mod values;

@@ -63,8 +63,6 @@ pub use voters::{VoterChange, VoterKey, VoterRefusal};
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause before the next offer when nobody leads or a leader has just gone.
 const OFFER_AGAIN: Duration = Duration::from_millis(20);
-/// How long one forwarded command may take before another leader is looked for.
-const FORWARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the first quorum queue waits for the brokers of a cluster that is starting.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -352,9 +350,7 @@ impl Handle {
         let reply = if target == self.0.this {
             forwarding::propose(group, submission).await
         } else {
-            let call = mesh.call(target, Service::Metadata, submission);
-            let reply = timeout(FORWARD_TIMEOUT, call).await.ok()?.ok()?;
-            Answer::decode(reply)?
+            forwarding::forward(mesh, group.leader(), target, submission).await?
         };
         match reply {
             Answer::Applied(reply) => Some(reply),

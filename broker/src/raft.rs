@@ -15,6 +15,7 @@ use applier::Applier;
 use types::TypeConfig;
 
 mod applier;
+mod campaign;
 mod codec;
 mod compaction;
 mod config;
@@ -23,12 +24,14 @@ mod formation;
 mod group;
 mod groups;
 mod halt;
+mod incoming;
 mod leading;
 mod local;
 mod membership;
 mod network;
 mod proposer;
 mod rejoin;
+mod runtime;
 mod server;
 #[cfg(test)]
 pub(crate) mod simulated;
@@ -88,7 +91,7 @@ impl Members {
 pub struct Entry {
     pub index: u64,
     pub term: u64,
-    /// The proposing leader's clock, milliseconds since 1970; never goes back along the log.
+    /// The proposing leader's [`Group::now_ms`], milliseconds since 1970; never goes back along the log.
     pub now_ms: i64,
     pub commands: Vec<Bytes>,
     /// Whether this broker leads the group while it applies the entry.

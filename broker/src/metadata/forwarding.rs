@@ -1,15 +1,21 @@
 //! Commands that arrive from other brokers, and what comes back.
 
+use std::time::Duration;
+
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use machine::metadata::command::Command;
 use model::BrokerId;
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use super::replica;
-use crate::peer::{Alive, Handler};
+use crate::peer::{Alive, Handler, Mesh, Service};
 use crate::raft::Group;
+
+/// How long one forwarded command may take. It waits for the entry before its own, and each takes up to two syncs.
+pub(super) const FORWARD_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What a broker says to a forwarded command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,6 +56,28 @@ pub(super) async fn propose(group: &Group, submission: Bytes) -> Answer {
         .propose(submission)
         .await
         .map_or_else(Answer::from, Answer::Applied)
+}
+
+/// Offers a submission to `target`. `None` when it does not answer in time, or another broker is elected meanwhile.
+pub(super) async fn forward(
+    mesh: &Mesh,
+    mut leader: watch::Receiver<Option<BrokerId>>,
+    target: BrokerId,
+    submission: Bytes,
+) -> Option<Answer> {
+    let call = timeout(
+        FORWARD_TIMEOUT,
+        mesh.call(target, Service::Metadata, submission),
+    );
+    let replaced = async {
+        let other = leader.wait_for(|leader| leader.is_some_and(|id| id != target));
+        other.await.is_ok()
+    };
+    tokio::select! {
+        biased;
+        reply = call => Answer::decode(reply.ok()?.ok()?),
+        true = replaced => None,
+    }
 }
 
 pub(super) struct Forwarded {

@@ -16,11 +16,13 @@ use super::{Handle, Unavailable};
 
 /// An election takes less.
 const ASKED_FOR: Duration = Duration::from_secs(1);
+/// How much longer a broker waits that hears the quorum, whose disks may be slow.
+const SLOW_QUORUM: Duration = Duration::from_secs(14);
 
 /// What this broker leads, by metadata as new as the question.
 pub struct Leadership {
     this: BrokerId,
-    /// `None` when the quorum has not answered within [`ASKED_FOR`].
+    /// `None` when the quorum has not answered in time.
     image: Option<Arc<Image>>,
 }
 
@@ -31,7 +33,11 @@ impl Handle {
     /// Asks the quorum, which takes a write to its log: one for all who ask while another is under way, since any
     /// client can have a broker ask.
     pub async fn leadership(&self) -> Leadership {
-        let caught_up = timeout(ASKED_FOR, self.catch_up_together()).await;
+        let mut asking = std::pin::pin!(self.catch_up_together());
+        let mut caught_up = timeout(ASKED_FOR, &mut asking).await;
+        if caught_up.is_err() && self.contact().is_informed() {
+            caught_up = timeout(SLOW_QUORUM, asking).await;
+        }
         Leadership {
             this: self.this_broker(),
             image: matches!(caught_up, Ok(Ok(()))).then(|| self.image()),

@@ -17,9 +17,10 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use super::Unavailable;
 use super::followers::Followers;
+use super::forwarding::FORWARD_TIMEOUT;
 use super::voters::{self, VoterChange, VoterRefusal};
-use super::{FORWARD_TIMEOUT, Unavailable};
 use crate::clock::wall_ms;
 use crate::peer::{Alive, Handler, Mesh, Service};
 use crate::raft::Group;

@@ -16,7 +16,7 @@ use super::Handle;
 const AGAIN: Duration = Duration::from_millis(100);
 
 /// How long a new cluster's level is waited for. A leader of another build may not raise it to that of this one.
-const LEVEL_TIMEOUT: Duration = Duration::from_secs(10);
+const LEVEL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Another process took this broker's id.
 #[derive(Debug, thiserror::Error)]

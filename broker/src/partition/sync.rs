@@ -9,6 +9,7 @@ use parking_lot::{Condvar, Mutex};
 use replica::SyncTask;
 
 use super::{driver::Job, handle::Handle, threads};
+use crate::slow_sync::PARTITIONS;
 
 /// So many logs that wait at once are synced together. One by one, twelve with 32 KB each take three times the
 /// processor time, a hundred fifteen times.
@@ -86,9 +87,11 @@ impl Queue {
     fn work(&self) {
         loop {
             match self.next() {
-                Work::One(Pending { task, replica }) => tell(replica, task.run()),
+                Work::One(Pending { task, replica }) => {
+                    tell(replica, PARTITIONS.time(|| task.run()))
+                }
                 Work::Many(many) => {
-                    self.run_all(many);
+                    PARTITIONS.time(|| self.run_all(many));
                     self.waiting.lock().together = false;
                     self.filled.notify_all();
                 }

@@ -16,6 +16,7 @@ use super::links::Links;
 use super::outbox::Outbox;
 use super::protocol::{QueueId, SessionKey};
 use super::shared_store;
+use crate::slow_sync::QUEUES;
 
 /// So many logs of one round are synced with one call, as those of a fan-out are.
 const TOGETHER_MIN: usize = 6;
@@ -131,9 +132,10 @@ fn run(jobs: &Receiver<(Job, Share)>, links: &Links, file_system: &FileSystem) {
             }
         }
         let outcomes = if tasks.len() >= TOGETHER_MIN && file_system.is_synced_whole() {
-            commitlog::run_all(tasks, file_system)
+            QUEUES.time(|| commitlog::run_all(tasks, file_system))
         } else {
-            tasks.into_iter().map(SyncTask::run).collect()
+            let run = |task: SyncTask| QUEUES.time(|| task.run());
+            tasks.into_iter().map(run).collect()
         };
         for ((queue, waiting), outcome) in owners.into_iter().zip(outcomes) {
             match outcome {

@@ -4,7 +4,7 @@
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::{Stream, StreamExt};
 use openraft::OptionalSend;
@@ -22,6 +22,7 @@ use super::types::{
 use super::wal::is_out_of_space;
 use super::wal::log::Log;
 use super::{Entry, GroupId, StateMachine, Stuck, codec};
+use crate::clock::{Steady, steady_ms};
 use model::BrokerId;
 
 #[cfg(test)]
@@ -47,6 +48,11 @@ pub(super) struct Parts {
 struct Shared {
     parts: Parts,
     state: Mutex<State>,
+    /// Continues from the highest time that an entry carried. Apart from `state`, which is locked while a snapshot is
+    /// installed.
+    clock: Mutex<Steady>,
+    /// False only if the machine knows that it does not lead. Spares a follower the lock of `state`.
+    may_lead: AtomicBool,
     applied: watch::Sender<u64>,
     /// The group stops: no snapshot is tried again.
     stopped: AtomicBool,
@@ -83,7 +89,11 @@ impl Applier {
         }
         let applied = state.applied.map_or(0, |id| id.index);
         let snapshot_bytes = parts.shelf.size_bytes(parts.group);
+        let mut clock = Steady::new();
+        clock.advance(state.clock_ms, Instant::now());
         Ok(Self(Arc::new(Shared {
+            clock: Mutex::new(clock),
+            may_lead: AtomicBool::new(false),
             snapshot_bytes: AtomicU64::new(snapshot_bytes),
             parts,
             state: Mutex::new(state),
@@ -99,10 +109,14 @@ impl Applier {
 
     /// Leadership of an earlier term is over.
     pub(super) fn follow(&self) {
+        if !self.0.may_lead.load(Ordering::SeqCst) {
+            return;
+        }
         let State {
             leading, machine, ..
         } = &mut *self.0.state.lock();
         leading.follow(machine.as_mut());
+        self.0.may_lead.store(false, Ordering::SeqCst);
     }
 
     /// Index of the last entry applied here.
@@ -115,9 +129,9 @@ impl Applier {
         self.0.snapshot_bytes.load(Ordering::Relaxed)
     }
 
-    /// The highest time that an applied entry carried.
-    pub(super) fn clock_ms(&self) -> i64 {
-        self.0.state.lock().clock_ms
+    /// See [`super::Group::now_ms`].
+    pub(super) fn now_ms(&self) -> i64 {
+        self.0.advance_clock(steady_ms())
     }
 
     fn leads_in(&self, entry_term: u64) -> bool {
@@ -133,6 +147,9 @@ impl Applier {
         let entry_term = term(&entry.log_id);
         let leads = self.leads_in(entry_term);
         let state = &mut *self.0.state.lock();
+        if leads {
+            self.0.may_lead.store(true, Ordering::SeqCst);
+        }
         let machine = state.machine.as_mut();
         state.leading.reach(entry_term, leads, machine);
         let replies = match entry.payload {
@@ -147,6 +164,7 @@ impl Applier {
                     self.halt(entry.log_id.index, &unknown)
                 })?;
                 state.clock_ms = state.clock_ms.max(now_ms);
+                self.0.advance_clock(now_ms);
                 let entry = Entry {
                     index: entry.log_id.index,
                     term: entry_term,
@@ -240,13 +258,17 @@ impl RaftStateMachine<TypeConfig> for Applier {
         let meta = meta.clone();
         blocking(move || {
             let shared = &applier.0;
-            let mut state = shared.state.lock();
             let (preamble, mut reader) = snapshot.read()?;
             if preamble.meta.last_log_id != meta.last_log_id {
                 return Err(io::Error::other("the snapshot is not the one announced"));
             }
+            shared.advance_clock(preamble.clock_ms);
+            // The long sync, before the lock.
+            snapshot.file.sync_all()?;
+            let mut state = shared.state.lock();
             // Before the machine gives up what the snapshot until now stands on.
-            shared.parts.shelf.put(shared.parts.group, &snapshot)?;
+            shared.parts.shelf.rename(shared.parts.group, &snapshot)?;
+            shared.parts.shelf.sync()?;
             state.restore(preamble, &mut reader)?;
             if let Some(last) = state.applied {
                 shared.applied.send_replace(last.index);
@@ -297,6 +319,11 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 }
 
 impl Shared {
+    fn advance_clock(&self, to_ms: i64) -> i64 {
+        let mut clock = self.clock.lock();
+        clock.advance(to_ms, Instant::now())
+    }
+
     /// Writes a snapshot; while the disk is full, again and again. To give up would stop the group for
     /// good, and it can do without: only its log grows.
     fn write(
@@ -327,24 +354,21 @@ impl Shared {
         let Parts { group, shelf, .. } = &self.parts;
         // A full disk may have no room for the name of a file either.
         let mut stored = shelf.temporary(*group)?;
-        let written = stored.write(preamble, state);
-        let put = written.and_then(|()| {
+        stored.write(preamble, state)?;
+        // No sync under the lock: applying an entry would block a thread of the runtime for as long.
+        stored.file.sync_all()?;
+        {
             let state = self.state.lock();
             if state.restored > preamble.meta.last_log_id {
                 // Meanwhile a newer one came from the leader, and the log begins behind that.
-                return Ok(());
+                return Ok(stored);
             }
             let bytes = stored.file.metadata()?.len();
             self.snapshot_bytes.store(bytes, Ordering::Relaxed);
-            shelf.put(*group, &stored)
-        });
-        match put {
-            Ok(()) => Ok(stored),
-            Err(error) => {
-                stored.discard();
-                Err(error)
-            }
+            shelf.rename(*group, &stored)?;
         }
+        shelf.sync()?;
+        Ok(stored)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Bounds and times of the groups, and what openraft is told of them.
 
 use std::io;
+use std::time::Duration;
 
 use super::GroupId;
 
@@ -49,18 +50,19 @@ impl Config {
     }
 }
 
-/// Votes that take longer are lost. No longer than that either: a leader that is killed just after it was
-/// heard keeps its voters from electing another for about this time.
-pub(super) const VOTE_TIMEOUT_MS: u64 = 170;
+/// After a leader was last heard, its voters refuse to elect another for about this time.
+pub(super) const ELECTION_TIMEOUT_MS: u64 = 170;
+pub(super) const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS);
+/// How long a candidate waits for a vote, which waits for the voter's disk. See [`super::runtime`].
+pub(super) const VOTE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What openraft is told about one group.
 pub(super) fn openraft_config(id: GroupId) -> io::Result<openraft::Config> {
     openraft::Config {
         cluster_name: id.0.to_string(),
-        // How long a candidate waits for a vote, which waits for the voter's disk.
-        election_timeout_min: VOTE_TIMEOUT_MS,
+        election_timeout_min: ELECTION_TIMEOUT_MS,
         // Also the lease during which voters refuse a candidate after they last heard the leader.
-        election_timeout_max: VOTE_TIMEOUT_MS + 5,
+        election_timeout_max: ELECTION_TIMEOUT_MS + 5,
         heartbeat_interval: 40,
         enable_tick: false,
         enable_heartbeat: false,

@@ -6,6 +6,8 @@
 //! whether it would be elected (Pre-Vote): a voter that could not win only raises the term, and a
 //! leader that restarts with an old log would unseat its successor.
 //!
+//! No voter campaigns, and no leader repeats its offer, while an election waits for disks ([`super::campaign`]).
+//!
 //! A leader whose disk is full hands over to a voter with room, and leads again when it has room itself: it
 //! could only refuse what is proposed. For the same reason it campaigns last.
 //!
@@ -14,14 +16,16 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use model::BrokerId;
 use openraft::ServerState;
 use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use super::applier::Applier;
-use super::config::VOTE_TIMEOUT_MS;
+use super::campaign::{Campaign, Stage};
+use super::config::ELECTION_TIMEOUT_MS;
 use super::rejoin::Part;
 use super::types::{Vote, broker_id, node_id};
 use super::wal::room::Room;
@@ -35,13 +39,12 @@ mod tests;
 const STEP: Duration = Duration::from_millis(150);
 /// The same in a shard, which is busy as a rule: its voters refuse everybody until the lease of the old leader is over, and
 /// one that came just before that would have to wait for its turn once more. The rest is for the first one to be elected.
-const SHARD_STEP: Duration = Duration::from_millis(VOTE_TIMEOUT_MS + 45);
+const SHARD_STEP: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS + 45);
 /// A campaign that was refused (the old leader's lease, a tie) is repeated after this.
 /// Doubled each time up to [`CAMPAIGN`], since answers may take longer than that.
 const AGAIN: Duration = Duration::from_millis(25);
-/// How long a campaign may stand: the votes for it come by then, or are lost. Each further one is given more
-/// time, up to [`CAMPAIGN`], since its own vote waits for a disk too.
-const STANDING: Duration = Duration::from_millis(VOTE_TIMEOUT_MS + 30);
+/// How long a campaign stands at least.
+const STANDING: Duration = Duration::from_millis(ELECTION_TIMEOUT_MS + 30);
 /// How long the campaign of a rival may stand before its vote is taken back.
 const CAMPAIGN: Duration = Duration::from_secs(1);
 /// How long a preferred voter must be up before it is handed the leadership.
@@ -49,6 +52,8 @@ const HAND_OVER_AFTER: Duration = Duration::from_secs(3);
 /// A leadership that was not taken is offered to the next voter after this; longer than a voter
 /// waits for its own disk before it declines.
 const OFFER_AGAIN: Duration = Duration::from_millis(200);
+/// How long a voter has to tell its [`Stage`]. It needs no disk for that.
+const STAGE_TIMEOUT: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
@@ -153,6 +158,7 @@ pub(super) struct Parts {
     pub(super) raft: Raft,
     pub(super) applier: Applier,
     pub(super) mesh: Mesh,
+    pub(super) campaign: Campaign,
     pub(super) members: watch::Receiver<Members>,
 }
 
@@ -179,6 +185,7 @@ pub(super) async fn supervise(
         raft,
         applier,
         mesh,
+        campaign,
         mut members,
     } = parts;
     let this = mesh.this_broker();
@@ -258,20 +265,36 @@ pub(super) async fn supervise(
                 Ok(()) = members.changed() => true,
             }
         };
-        let changed = match due {
-            None => Some(change.await),
-            Some(due) => timeout_at(due, change).await.ok(),
-        };
-        let acted = match (changed, step) {
-            (Some(going), _) => {
-                if !going {
-                    return;
-                }
-                continue;
+        let is_held_up = async {
+            match due {
+                Some(due) => sleep_until(due).await,
+                None => std::future::pending().await,
             }
-            (None, Step::Rest) => continue,
-            (None, Step::Campaign(_)) => raft.trigger().elect(true).await,
-            (None, Step::HandOver(to, _)) => {
+            // A leader that waits for its successor gives a slow one time, too.
+            let least = match step {
+                Step::HandOver(..) => Stage::Preparing,
+                _ => Stage::Deciding,
+            };
+            // The own stage last: it may change while the others answer.
+            has_election(&mesh, group, &voters, least).await || campaign.stage(this) != Stage::Idle
+        };
+        let is_held_up = tokio::select! {
+            biased;
+            going = change => match going {
+                true => continue,
+                false => return,
+            },
+            is_held_up = is_held_up => is_held_up,
+        };
+        if is_held_up {
+            // The voters take turns anew when that election has failed.
+            waiting_since = Some(Instant::now() + AGAIN);
+            continue;
+        }
+        let acted = match step {
+            Step::Rest => continue,
+            Step::Campaign(_) => raft.trigger().elect(true).await,
+            Step::HandOver(to, _) => {
                 // An offer cannot be taken back: the first goes to a voter that has caught up and has room.
                 if offers > 0 || (has_all(&raft, to) && has_room(&mesh, group, to).await) {
                     offered = Some((vote, offers + 1));
@@ -291,6 +314,14 @@ pub(super) async fn supervise(
             again = (again * 2).min(CAMPAIGN);
         }
     }
+}
+
+/// Whether the election of another voter has come to the stage `least`.
+async fn has_election(mesh: &Mesh, group: GroupId, voters: &[BrokerId], least: Stage) -> bool {
+    let others = voters.iter().filter(|id| **id != mesh.this_broker());
+    let asking = others.map(|id| timeout(STAGE_TIMEOUT, network::stage(mesh, group, *id)));
+    let stages = join_all(asking).await;
+    stages.into_iter().flatten().any(|stage| stage >= least)
 }
 
 /// The candidate of a vote that has not made a leader.

@@ -9,7 +9,8 @@ use openraft::rt::WatchReceiver;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 use super::applier::Applier;
-use super::{Config, GroupId, Members, Raft, types};
+use super::{Config, GroupId, Members, Raft, proposer, types};
+use crate::clock::steady_ms;
 
 /// Unit in which waiting bytes are counted: semaphores count in 32 bits.
 const ROOM_UNIT_BYTES: usize = 1024;
@@ -189,6 +190,15 @@ impl Group {
         }
     }
 
+    /// The time that an entry proposed now would carry, in milliseconds since 1970. It is this broker's clock, unless the
+    /// log holds a later time: then it continues from there, so that deadlines in the machine still come.
+    pub fn now_ms(&self) -> i64 {
+        match &self.replicated {
+            Some(replicated) => replicated.applier.now_ms(),
+            None => steady_ms(),
+        }
+    }
+
     pub fn status(&self) -> Status {
         let leader = *self.leader.borrow();
         let Some(Replicated { raft, .. }) = &self.replicated else {
@@ -218,6 +228,7 @@ impl Group {
             return Ok(());
         };
         let node = openraft::EmptyNode::new();
+        proposer::renew_lease(raft).await;
         match raft.add_learner(types::node_id(broker), node, false).await {
             Ok(_) => Ok(()),
             Err(openraft::errors::RaftError::Fatal(_)) => Err(ProposeError::Stopped),
@@ -232,6 +243,7 @@ impl Group {
         let Some(Replicated { raft, .. }) = &self.replicated else {
             return Ok(());
         };
+        proposer::renew_lease(raft).await;
         let gone = openraft::ChangeMembers::RemoveNodes([types::node_id(broker)].into());
         match raft.change_membership(gone, false).await {
             Ok(_) => Ok(()),

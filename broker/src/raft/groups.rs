@@ -16,6 +16,7 @@ use super::config::openraft_config;
 use super::formation::Formation;
 use super::group::{Queue, Replicated};
 use super::halt::{self, Halt};
+use super::incoming::Incoming;
 use super::rejoin::{Goals, Part};
 use super::server::{Served, Server};
 use super::snapshot::Shelf;
@@ -66,6 +67,12 @@ impl Groups {
     #[cfg(test)]
     pub(super) fn room(&self) -> Option<watch::Receiver<wal::room::Room>> {
         Some(self.0.durable.as_ref()?.wal.room())
+    }
+
+    /// `None` where groups live in memory only.
+    #[cfg(test)]
+    pub(super) fn wal(&self) -> Option<&Wal> {
+        Some(&self.0.durable.as_ref()?.wal)
     }
 
     /// The index of a group's log; `None` where groups live in memory only.
@@ -211,6 +218,7 @@ impl Groups {
             network::Factory {
                 group: id,
                 mesh: durable.mesh.clone(),
+                campaign: store.campaign().clone(),
             },
             store.clone(),
             applier.clone(),
@@ -218,16 +226,17 @@ impl Groups {
         .await
         .map_err(io::Error::other)?;
         let (part, part_seen) = watch::channel(part);
+        let incoming = Incoming::new(id, Arc::clone(&durable.shelf));
+        let campaign = store.campaign().clone();
         let served = Served {
             raft: raft.clone(),
             applier: applier.clone(),
-            shelf: Arc::clone(&durable.shelf),
             store: store.clone(),
             original: members.original,
             candidate: voter,
             mesh: durable.mesh.clone(),
             part: part_seen.clone(),
-            receiving: Arc::default(),
+            incoming: incoming.clone(),
         };
         durable.server.add(id, served);
         let (queue, waiting) = Queue::new(config, self.command_bytes_max());
@@ -249,6 +258,7 @@ impl Groups {
             halt: self.0.halt.clone(),
         };
         run(tokio::spawn(formation.run()));
+        run(tokio::spawn(incoming.expire()));
         run(tokio::spawn(halt::watch(
             id,
             raft.clone(),
@@ -260,6 +270,7 @@ impl Groups {
                 raft: raft.clone(),
                 applier: applier.clone(),
                 mesh: mesh.clone(),
+                campaign,
                 members,
             },
             part_seen,

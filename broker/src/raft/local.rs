@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use super::group::Queue;
 use super::{Config, Entry, Group, StateMachine};
-use crate::clock::wall_ms;
+use crate::clock::steady_ms;
 
 pub(super) fn start(
     config: &Config,
@@ -29,7 +29,7 @@ pub(super) fn start(
             let entry = Entry {
                 index,
                 term: 1,
-                now_ms: wall_ms(),
+                now_ms: steady_ms(),
                 commands,
                 leading: true,
             };

@@ -20,10 +20,12 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{EmptyNode, OptionalSend};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::GroupId;
+use super::campaign::{Campaign, Stage};
 use super::codec::{self, Malformed};
+use super::config::ELECTION_TIMEOUT;
 use super::rejoin::Standing;
 use super::snapshot::Stored;
 use super::types::{TypeConfig, Vote, broker_id, log_id};
@@ -51,6 +53,10 @@ pub(super) const LEADERLESS: u8 = 7;
 /// Asks for the members of the group; see [`super::membership`].
 pub(super) const MEMBERS: u8 = 8;
 
+/// As the body of a [`PROBE`], asks for the voter's [`Stage`] instead. An older build ignores it and answers with its
+/// standing, which is longer.
+pub(super) const STAGE: u8 = 1;
+
 /// After a snapshot was made whole in vain (some disk is full), the next try waits so many times as long as that took.
 const REST_FACTOR: u32 = 4;
 const REST_MAX: Duration = Duration::from_secs(60);
@@ -59,12 +65,15 @@ const REST_MAX: Duration = Duration::from_secs(60);
 pub(super) struct Factory {
     pub(super) group: GroupId,
     pub(super) mesh: Mesh,
+    pub(super) campaign: Campaign,
 }
 
+#[derive(Clone)]
 pub(super) struct Client {
     group: GroupId,
     to: BrokerId,
     mesh: Mesh,
+    campaign: Campaign,
 }
 
 /// What went wrong with one request.
@@ -95,6 +104,7 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
             group: self.group,
             to: broker_id(target),
             mesh: self.mesh.clone(),
+            campaign: self.campaign.clone(),
         }
     }
 }
@@ -112,6 +122,17 @@ pub(super) async fn probe(mesh: &Mesh, group: GroupId, voter: BrokerId) -> Optio
     let request = request(PROBE, group).freeze();
     let mut reply = mesh.call(voter, Service::Raft, request).await.ok()?;
     codec::standing(&mut reply).ok()
+}
+
+/// Asks a voter how far its election has come; idle when there is no answer.
+pub(super) async fn stage(mesh: &Mesh, group: GroupId, voter: BrokerId) -> Stage {
+    let mut request = request(PROBE, group);
+    request.put_u8(STAGE);
+    let reply = mesh.call(voter, Service::Raft, request.freeze()).await;
+    match reply.as_deref() {
+        Ok([stage]) => Stage::from_byte(*stage),
+        _ => Stage::Idle,
+    }
 }
 
 impl Client {
@@ -134,11 +155,7 @@ impl Client {
     {
         let mut out = request(APPEND, self.group);
         codec::put_append(&mut out, append);
-        let client = Self {
-            group: self.group,
-            to: self.to,
-            mesh: self.mesh.clone(),
-        };
+        let client = self.clone();
         async move {
             let mut reply = client.call(out).await?;
             Ok(codec::appended(&mut reply)?)
@@ -297,6 +314,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         vote: VoteRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        let _asking = self.campaign.ask(vote.vote);
         Ok(self.ask_for_vote(VOTE, &vote).await?)
     }
 
@@ -305,7 +323,9 @@ impl RaftNetworkV2<TypeConfig> for Client {
         vote: VoteRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        Ok(self.ask_for_vote(PRE_VOTE, &vote).await?)
+        // A pre-vote needs no sync, and a late grant would start an election that is no longer needed.
+        let answer = timeout(ELECTION_TIMEOUT, self.ask_for_vote(PRE_VOTE, &vote)).await;
+        Ok(answer.unwrap_or(Err(Failure::Peer(peer::Error::Timeout(self.to))))?)
     }
 
     async fn full_snapshot(

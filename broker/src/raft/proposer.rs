@@ -20,7 +20,6 @@ use super::group::Proposal;
 use super::types::{Payload, Replies, TypeConfig, broker_id};
 use super::wal::Wal;
 use super::{Config, GroupId, ProposeError, Raft, WORTH_BYTES, codec};
-use crate::clock::wall_ms;
 
 /// A leader whose term is not committed yet, or whose lease has run out, refuses writes; it is asked
 /// again for this long.
@@ -59,7 +58,6 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         config,
     } = parts;
     let mut siblings = None;
-    let mut clock_ms = 0;
     // A command that did not fit into the last entry.
     let mut held: Option<Proposal> = None;
     loop {
@@ -75,8 +73,7 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
             answer(Err(ProposeError::NoRoom), replies);
             continue;
         }
-        clock_ms = wall_ms().max(clock_ms).max(applier.clock_ms());
-        let payload = codec::encode_commands(clock_ms, &commands);
+        let payload = codec::encode_commands(applier.now_ms(), &commands);
         let outcome = write(&raft, payload).await;
         siblings = Some(Siblings {
             count: replies.len() + waiting.len(),
@@ -162,6 +159,24 @@ async fn write(raft: &Raft, payload: Payload) -> Result<Replies, ProposeError> {
         }
         pause = (pause * 2).min(ASK_AGAIN.1);
     }
+}
+
+/// Has a leader hear a majority of its voters, as openraft requires just before a write. Gives up silently: the write is
+/// refused then.
+pub(super) async fn renew_lease(raft: &Raft) {
+    let mut metrics = raft.metrics();
+    let before = standing(&metrics.borrow_and_update());
+    if !raft.is_leader() || raft.voter_ids().count() == 1 {
+        return;
+    }
+    let renewed = async {
+        raft.trigger().heartbeat().await.ok()?;
+        while standing(&metrics.borrow_and_update()) == before {
+            metrics.changed().await.ok()?;
+        }
+        Some(())
+    };
+    let _late = timeout(ASK_AGAIN.1, renewed).await;
 }
 
 /// What decides whether a write is taken.

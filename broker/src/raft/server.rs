@@ -3,8 +3,7 @@
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
-use std::sync::Arc;
+use std::io;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -13,16 +12,19 @@ use futures::future::BoxFuture;
 use model::BrokerId;
 use openraft::raft::{TransferLeaderError, TransferLeaderRequest};
 use openraft::storage::Snapshot;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::applier::Applier;
+use super::campaign::Stage;
 use super::codec::{self, Malformed};
+use super::incoming::{Chunk, Incoming};
 use super::membership::{self, Told};
-use super::network::{APPEND, LEADERLESS, MEMBERS, PRE_VOTE, PROBE, SNAPSHOT, TRANSFER, VOTE};
+use super::network::{
+    APPEND, LEADERLESS, MEMBERS, PRE_VOTE, PROBE, SNAPSHOT, STAGE, TRANSFER, VOTE,
+};
 use super::rejoin::Part;
-use super::snapshot::{Shelf, Stored};
 use super::store::Store;
 use super::types::{Vote, node_id};
 use super::{GroupId, Raft};
@@ -43,7 +45,6 @@ pub(super) struct Server {
 pub(super) struct Served {
     pub(super) raft: Raft,
     pub(super) applier: Applier,
-    pub(super) shelf: Arc<Shelf>,
     pub(super) store: Store,
     /// As in [`super::Members`].
     pub(super) original: bool,
@@ -51,13 +52,7 @@ pub(super) struct Served {
     pub(super) candidate: bool,
     pub(super) mesh: Mesh,
     pub(super) part: watch::Receiver<Part>,
-    pub(super) receiving: Arc<Mutex<Option<Receiving>>>,
-}
-
-/// A snapshot that arrives in chunks.
-pub(super) struct Receiving {
-    stored: Stored,
-    offset: u64,
+    pub(super) incoming: Incoming,
 }
 
 impl Server {
@@ -87,7 +82,7 @@ impl Handler for Server {
             return std::future::ready(ABSENT).boxed();
         };
         let mut answer = async move {
-            match served.answer(from, kind, group, request).await {
+            match served.answer(from, kind, request).await {
                 Ok(reply) => reply,
                 Err(error) => {
                     tracing::warn!(peer = %from, group = group.0, kind, %error, "raft request failed");
@@ -110,13 +105,7 @@ fn head(request: &mut Bytes) -> Option<(u8, GroupId)> {
 }
 
 impl Served {
-    async fn answer(
-        &self,
-        from: BrokerId,
-        kind: u8,
-        group: GroupId,
-        mut request: Bytes,
-    ) -> io::Result<Bytes> {
+    async fn answer(&self, from: BrokerId, kind: u8, mut request: Bytes) -> io::Result<Bytes> {
         let mut reply = BytesMut::new();
         match kind {
             APPEND => {
@@ -144,7 +133,7 @@ impl Served {
                 }
                 codec::put_vote_response(&mut reply, &response);
             }
-            SNAPSHOT => return self.receive_snapshot(group, request).await,
+            SNAPSHOT => return self.receive_snapshot(request).await,
             TRANSFER => {
                 let from = codec::vote(&mut request)?;
                 let to = request
@@ -158,14 +147,17 @@ impl Served {
                     .map_err(io::Error::other)?;
                 // openraft declines when it has written nothing of this term since it started, though
                 // the whole log may be on disk. The leader writes no more, so somebody has to stand;
-                // the voters see whose log is complete.
-                if matches!(accepted, Err(TransferLeaderError::LogNotFlushed { .. })) {
+                // the voters see whose log is complete. An offer that is repeated meanwhile must not start another term.
+                if matches!(accepted, Err(TransferLeaderError::LogNotFlushed { .. }))
+                    && self.stage() == Stage::Idle
+                {
                     let standing = self.raft.trigger().elect(false).await;
                     standing.map_err(io::Error::other)?;
                 }
                 reply.put_u8(u8::from(accepted.is_ok()));
             }
             LEADERLESS => reply.put_u8(u8::from(self.unseat(from).await?)),
+            PROBE if request.first() == Some(&STAGE) => reply.put_u8(self.stage() as u8),
             PROBE => {
                 let standing = self.store.standing(*self.part.borrow(), self.original);
                 codec::put_standing(&mut reply, &standing);
@@ -194,6 +186,10 @@ impl Served {
         Ok(held)
     }
 
+    fn stage(&self) -> Stage {
+        self.store.campaign().stage(self.mesh.this_broker())
+    }
+
     fn follows(&self, leader: &Vote) -> bool {
         self.part.borrow().follows(leader.leader_id.term)
     }
@@ -210,20 +206,22 @@ impl Served {
     }
 
     /// Chunks come in order from one leader; a chunk at 0 begins anew.
-    async fn receive_snapshot(&self, group: GroupId, mut request: Bytes) -> io::Result<Bytes> {
+    async fn receive_snapshot(&self, mut request: Bytes) -> io::Result<Bytes> {
         let malformed = Malformed("snapshot chunk");
         let vote = codec::vote(&mut request)?;
         if !self.follows(&vote) {
             return Ok(ABSENT);
         }
         let offset = request.try_get_u64().map_err(|_| malformed)?;
-        let last = request.try_get_u8().map_err(|_| malformed)? != 0;
+        let is_last = request.try_get_u8().map_err(|_| malformed)? != 0;
         let meta = codec::snapshot_meta(&mut request)?;
-        let this = self.clone();
-        let whole = tokio::task::spawn_blocking(move || this.store(group, offset, &request, last))
-            .await
-            .map_err(io::Error::other)??;
-        let vote_here = match whole {
+        let chunk = Chunk {
+            of: (vote, meta.last_log_id),
+            offset,
+            is_last,
+            bytes: request,
+        };
+        let vote_here = match self.incoming.receive(chunk).await? {
             None => vote,
             Some(stored) => {
                 let snapshot = Snapshot {
@@ -237,30 +235,5 @@ impl Served {
         let mut reply = BytesMut::new();
         codec::put_vote(&mut reply, &vote_here);
         Ok(reply.freeze())
-    }
-
-    fn store(
-        &self,
-        group: GroupId,
-        offset: u64,
-        chunk: &Bytes,
-        last: bool,
-    ) -> io::Result<Option<Stored>> {
-        let mut receiving = self.receiving.lock();
-        if offset == 0 {
-            *receiving = Some(Receiving {
-                stored: self.shelf.temporary(group)?,
-                offset: 0,
-            });
-        }
-        let Some(current) = receiving.as_mut().filter(|r| r.offset == offset) else {
-            return Err(io::Error::other("a snapshot chunk came out of order"));
-        };
-        current.stored.file.write_all(chunk)?;
-        current.offset += chunk.len() as u64;
-        Ok(match last {
-            true => receiving.take().map(|received| received.stored),
-            false => None,
-        })
     }
 }

@@ -9,7 +9,6 @@
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use crc_fast::{CrcAlgorithm, Digest};
@@ -30,7 +29,6 @@ const META_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug)]
 pub(super) struct Shelf {
     dir: PathBuf,
-    next_temporary: AtomicU64,
 }
 
 /// A snapshot on disk: the group's current one, or one being received.
@@ -40,6 +38,21 @@ pub(super) struct Stored {
     pub(super) file: File,
     /// Makes it whole for others.
     pub(super) completion: Option<Completion>,
+    _temporary: Option<Temporary>,
+}
+
+/// Removes a temporary file when it is dropped, unless the file was renamed.
+#[derive(Debug)]
+struct Temporary(PathBuf);
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        if let Err(error) = std::fs::remove_file(&self.0)
+            && error.kind() != io::ErrorKind::NotFound
+        {
+            tracing::warn!(path = %self.0.display(), %error, "temporary snapshot not removed");
+        }
+    }
 }
 
 /// What precedes the machine's state.
@@ -62,7 +75,6 @@ impl Shelf {
         }
         Ok(Self {
             dir: dir.to_owned(),
-            next_temporary: AtomicU64::new(0),
         })
     }
 
@@ -70,10 +82,10 @@ impl Shelf {
         self.dir.join(format!("{}.snapshot", group.0))
     }
 
-    /// A file to write a snapshot into; it counts for nothing until [`Shelf::put`].
+    /// A file to write a snapshot into; it is removed when it is dropped before [`Shelf::rename`].
     pub(super) fn temporary(&self, group: GroupId) -> io::Result<Stored> {
-        let n = self.next_temporary.fetch_add(1, Ordering::Relaxed);
-        let path = self.dir.join(format!("{}-{n}.temporary", group.0));
+        let name = format!("{}-{}.temporary", group.0, Uuid::new_v4());
+        let path = self.dir.join(name);
         let file = OpenOptions::new()
             .read(true)
             .write(true)
@@ -81,6 +93,7 @@ impl Shelf {
             .truncate(true)
             .open(&path)?;
         Ok(Stored {
+            _temporary: Some(Temporary(path.clone())),
             path,
             file,
             completion: None,
@@ -92,10 +105,13 @@ impl Shelf {
         std::fs::metadata(self.path(group)).map_or(0, |file| file.len())
     }
 
-    /// Makes a whole temporary the group's snapshot, durably.
-    pub(super) fn put(&self, group: GroupId, stored: &Stored) -> io::Result<()> {
-        stored.file.sync_all()?;
-        std::fs::rename(&stored.path, self.path(group))?;
+    /// Makes a whole, synced temporary the group's snapshot; durably after [`Shelf::sync`].
+    pub(super) fn rename(&self, group: GroupId, stored: &Stored) -> io::Result<()> {
+        std::fs::rename(&stored.path, self.path(group))
+    }
+
+    /// Makes renames durable.
+    pub(super) fn sync(&self) -> io::Result<()> {
         File::open(&self.dir)?.sync_all()
     }
 
@@ -115,6 +131,7 @@ impl Shelf {
                 path,
                 file,
                 completion: None,
+                _temporary: None,
             })),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
@@ -148,18 +165,12 @@ impl Stored {
             path,
             file,
             completion: None,
+            _temporary: None,
         };
         let (preamble, reader) = self.read()?;
         let reader = Mutex::new(reader);
         whole.write(&preamble, |out| complete(&mut *reader.lock(), out))?;
         Ok(whole.file)
-    }
-
-    /// Removes a temporary that came to nothing.
-    pub(super) fn discard(self) {
-        if let Err(error) = std::fs::remove_file(&self.path) {
-            tracing::debug!(path = %self.path.display(), %error, "temporary snapshot not removed");
-        }
     }
 
     /// Writes a whole snapshot.
@@ -285,7 +296,7 @@ mod tests {
         let state: Snapshot = Box::new(|out: &mut dyn Write| out.write_all(&[7; 700]));
         let mut stored = shelf.temporary(GroupId(3)).unwrap();
         stored.write(&preamble, &state).unwrap();
-        shelf.put(GroupId(3), &stored).unwrap();
+        shelf.rename(GroupId(3), &stored).unwrap();
         let read = || {
             let stored = Shelf::open(dir.path())?.get(GroupId(3))?.expect("there");
             let (preamble, mut state) = stored.read()?;

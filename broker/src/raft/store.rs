@@ -10,6 +10,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 
 use super::GroupId;
+use super::campaign::Campaign;
 use super::codec;
 use super::rejoin::{Part, Standing};
 use super::types::{Entry, LogId, TypeConfig, Vote, term};
@@ -28,6 +29,7 @@ pub(super) struct Store {
     group: GroupId,
     log: Arc<Mutex<Log>>,
     wal: Wal,
+    campaign: Campaign,
 }
 
 impl Store {
@@ -36,7 +38,12 @@ impl Store {
             group,
             log: wal.log(group),
             wal,
+            campaign: Campaign::default(),
         }
+    }
+
+    pub(super) fn campaign(&self) -> &Campaign {
+        &self.campaign
     }
 
     pub(super) fn log(&self) -> &Arc<Mutex<Log>> {
@@ -131,6 +138,7 @@ impl RaftLogStorage<TypeConfig> for Store {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
+        let _syncing = self.campaign.sync(*vote);
         self.log.lock().set_vote(*vote);
         self.wal
             .write_durably(vec![Record::vote(self.group, vote)])

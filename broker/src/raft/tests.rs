@@ -20,12 +20,14 @@ use super::{
 };
 use crate::peer::{self, Address, Identity, Mesh, Service};
 
+mod clock_ahead;
 mod invariants;
 mod ledger;
 mod lossy;
 mod referee;
 mod rule;
 mod sighting;
+mod slow_disks;
 
 /// Answers each command with its length. After one that begins with `bad` no snapshot can be taken.
 #[derive(Default)]
@@ -66,6 +68,10 @@ const HERE: BrokerId = BrokerId(1);
 
 /// A group of this broker alone, once it leads.
 async fn led(dir: &Path, config: Config) -> (Groups, Group) {
+    led_with(dir, config, Lengths::default()).await
+}
+
+async fn led_with(dir: &Path, config: Config, machine: impl StateMachine) -> (Groups, Group) {
     let groups = Groups::open(dir, config, Mesh::alone(HERE), ()).expect("opens");
     let members = Members {
         voters: vec![HERE],
@@ -73,7 +79,7 @@ async fn led(dir: &Path, config: Config) -> (Groups, Group) {
         original: true,
         joining: false,
     };
-    let started = groups.start_group(GroupId(1), members, Lengths::default());
+    let started = groups.start_group(GroupId(1), members, machine);
     let group = started.await.expect("starts");
     let mut leader = group.leader();
     leader
@@ -261,6 +267,11 @@ const THREE: [BrokerId; 3] = [BrokerId(0), BrokerId(1), BrokerId(2)];
 
 /// A group of three brokers, the first of which is preferred.
 async fn three(dir: &Path) -> [(Mesh, Groups, Group); 3] {
+    three_after(dir, |_| ()).await
+}
+
+/// As [`three`]; `prepare` runs for each broker before its group starts.
+async fn three_after(dir: &Path, prepare: impl Fn(&Groups) + Copy) -> [(Mesh, Groups, Group); 3] {
     let mut listeners = Vec::new();
     let mut addresses = BTreeMap::new();
     for broker in THREE {
@@ -286,6 +297,7 @@ async fn three(dir: &Path) -> [(Mesh, Groups, Group); 3] {
             let own = dir.join(broker.to_string());
             std::fs::create_dir(&own).expect("directory");
             let groups = Groups::open(&own, Config::default(), mesh.clone(), ()).expect("opens");
+            prepare(&groups);
             let members = Members {
                 voters: THREE.to_vec(),
                 preferred: THREE[0],

@@ -21,7 +21,6 @@ use super::resends::Resends;
 use super::source::Fed;
 use crate::clock::{now, sleep, sleep_until};
 use crate::peer::Alive;
-use crate::queue::host;
 use crate::queue::links::Links;
 use crate::queue::policies::Policies;
 use crate::queue::protocol::QueueId;
@@ -204,7 +203,7 @@ impl Keeper {
                 }
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
-                let is_due = due.deadline_ms.is_some_and(|at| at <= host::now_ms());
+                let is_due = due.deadline_ms.is_some_and(|at| at <= self.group.now_ms());
                 let is_due = is_due || self.outlook.resends.lock().is_ready();
                 let ticked = is_due && self.propose(&Command::Tick).await;
                 carried_out &= ticked || !is_due;
@@ -226,7 +225,7 @@ impl Keeper {
             let now = now();
             let deadline = due.deadline_ms.filter(|_| due.leading && carried_out);
             let deadline = deadline.map(|deadline| {
-                let wait = deadline.saturating_sub(host::now_ms()).max(1);
+                let wait = deadline.saturating_sub(self.group.now_ms()).max(1);
                 now + Duration::from_millis(wait.unsigned_abs())
             });
             let again = (!carried_out).then(|| now + AGAIN);

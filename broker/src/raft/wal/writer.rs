@@ -15,6 +15,7 @@ use super::log::Position;
 use super::record::{HEADER_BYTES, Kind, Record};
 use super::room::{Backlog, Room};
 use super::{Config, Done, Files, Logs, Request, bytes_of, file, is_out_of_space, stopped};
+use crate::slow_sync;
 
 /// Bytes gathered into one round.
 const ROUND_BYTES_MAX: usize = 8 << 20;
@@ -194,7 +195,7 @@ impl Writer {
         }
         slices.retain(|slice| !slice.is_empty());
         file::write_all_at(&self.active.file, &mut slices, at)?;
-        self.active.file.sync_data()?;
+        slow_sync::WAL.time(|| self.active.file.sync_data())?;
         self.active.at = offset;
         for (group, entries) in placed {
             let log = self.logs.read().get(&group).cloned();
