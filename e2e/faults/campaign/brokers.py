@@ -14,6 +14,7 @@ import urllib.request
 import uuid
 
 from disk import Disk
+from environment import Environment, host
 
 KAFKA, AMQP, ADMIN, PEER = 9092, 5672, 9644, 7644
 USER, PASSWORD = "campaign", "campaign"
@@ -47,7 +48,8 @@ class Network:
     def __init__(self, brokers: int):
         self.id = os.getpid() % 200 + 20
         self.bridge = f"mrc{self.id}"
-        self.addresses = [f"10.83.{self.id}.{broker + 1}" for broker in range(brokers)]
+        self.subnet = f"10.83.{self.id}"
+        self.addresses = [f"{self.subnet}.{broker + 1}" for broker in range(brokers)]
 
     def namespace(self, broker: int) -> str:
         return f"{self.bridge}-{broker}"
@@ -96,6 +98,7 @@ class Brokers:
     def __init__(self, binary: str, directory: pathlib.Path, count: int):
         self.binary, self.directory, self.count = binary, directory, count
         self.network = Network(count)
+        self.environment = Environment(directory, self.network.subnet, count)
         self.processes: dict[int, subprocess.Popen] = {}
         self.disks: dict[int, Disk] = {}
         self.deaths = 0
@@ -110,7 +113,7 @@ class Brokers:
         users = self.directory / "users"
         line = run(self.binary, "amqp-user", USER, input=PASSWORD + "\n").stdout
         users.write_text(line)
-        voters = ",".join(f"{b}@{a}:{PEER}" for b, a in enumerate(self.network.addresses))
+        voters = ",".join(f"{b}@{host(b)}:{PEER}" for b in range(self.count))
         cluster_id = uuid.uuid4().hex
         for broker, address in enumerate(self.network.addresses):
             self.data(broker).mkdir(parents=True)
@@ -137,6 +140,9 @@ class Brokers:
     def config(self, broker: int) -> pathlib.Path:
         return self.directory / f"broker-{broker}.properties"
 
+    def log(self, broker: int) -> pathlib.Path:
+        return self.directory / f"broker-{broker}.log"
+
     def start(self) -> None:
         self.guarding.clear()
         self.guard.start()
@@ -145,11 +151,11 @@ class Brokers:
     def launch(self, broker: int) -> None:
         if broker in self.disks:
             self.disks[broker].power_on()
-        with open(self.directory / f"broker-{broker}.log", "ab") as log:
+        with open(self.log(broker), "ab") as log:
             self.processes[broker] = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/{self.network.namespace(broker)}", self.binary, "broker",
                  "--config", str(self.config(broker)), "--exit-with-parent"],
-                stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL)
+                stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env=self.environment.variables(broker))
 
     def keep_alive(self) -> None:
         for broker in range(self.count):
@@ -218,6 +224,13 @@ class Brokers:
             except (OSError, ValueError, http.client.HTTPException):
                 continue
         return None
+
+    def ready(self, broker: int) -> bool:
+        try:
+            with urllib.request.urlopen(f"http://{self.network.addresses[broker]}:{ADMIN}/readyz", timeout=2):
+                return True
+        except (OSError, http.client.HTTPException):
+            return False
 
     def whole(self) -> bool:
         """Every broker takes part, every replica is in sync."""

@@ -13,12 +13,17 @@ from brokers import SCRUB_S, Brokers, Failure, wait_for
 from history import History
 from load import SEGMENT_S, TOPIC, WORKED, Client, Producing, Publishing
 from shards import JOIN, LEAVE, Shards
+from timers import Timers
 
 
 class Faults:
     """Kills are over at once; the others last `LASTS_S`, and every partition must acknowledge meanwhile."""
 
     LASTS_S = 10
+    # An election and the commits after it take some twenty syncs in a row, and a broker's start as many.
+    SLOW_HEAL_S = 120
+    # Longer than a broker ignores a step of its clock.
+    LASTING_STEP_S = 18
 
     def __init__(self, brokers: Brokers, history: History, clients: list[Client], heal_s: float, dice: random.Random):
         self.brokers, self.clients, self.heal_s, self.dice = brokers, clients, heal_s, dice
@@ -138,7 +143,50 @@ class Faults:
             time.sleep(self.dice.uniform(0, 0.8))
         self.shards.await_members(list(range(self.brokers.count)))
 
+    def slow_syncs(self) -> None:
+        """Every sync of every broker takes 2 s, later also less. The controller dies; leaders are elected and it registers again."""
+        everybody, controller = range(self.brokers.count), self.controller()
+        sync_ms = self.dice.choice([200, 700, 2000]) if self.name in self.gaps else 2000
+        with self.brokers.environment.changed(everybody, sync_ms=sync_ms):
+            self.restart([controller], self.SLOW_HEAL_S)
+            back = time.monotonic()
+            wait_for(f"every partition and queue acknowledges with syncs of {sync_ms} ms", self.SLOW_HEAL_S,
+                     lambda: min(self.oldest_ack(), *(p.last_ack for p in self.publishing)) > back)
+        if silent := [b for b in everybody if b"slow disk syncs" not in self.brokers.log(b).read_bytes()]:
+            raise Failure(f"brokers {silent} have not logged their slow syncs")
+
+    def slow_dns(self) -> None:
+        """Every lookup takes 2 s. Two brokers die, and have to find each other and the third."""
+        with self.brokers.environment.changed(range(self.brokers.count), lookup_ms=2000):
+            self.restart(self.others(self.anybody()), self.heal_s)
+
+    def step_clock(self) -> None:
+        """Clocks jump for a second, then for long enough to be believed. TTLs neither end early by the first nor freeze."""
+        everybody, timers = range(self.brokers.count), Timers(self.brokers, self.heal_s)
+        timers.publish(ttl_s=600)
+        for clock_s in (3600, -3600):
+            with self.brokers.environment.changed(everybody, clock_s=clock_s):
+                time.sleep(1)
+                timers.expect_kept()
+        timers.publish(ttl_s=1)
+        timers.expect_expired("after a short step")
+        # Less than the consumer timeout of 30 minutes, which a lasting step ahead rightly ends.
+        clock_s = self.dice.choice([600, -600]) if self.name in self.gaps else 600
+        stepping = self.dice.choice([everybody, [self.anybody()]]) if self.name in self.gaps else everybody
+        with self.brokers.environment.changed(stepping, clock_s=clock_s):
+            time.sleep(self.LASTING_STEP_S)
+            timers.publish(ttl_s=5)
+        self.restart(list(everybody), self.heal_s)
+        timers.expect_expired(f"after a lasting step of {clock_s} s and a restart")
+
     # How it is done.
+
+    def restart(self, brokers: list[int], within_s: float) -> None:
+        deaths = self.brokers.deaths
+        for broker in brokers:
+            self.brokers.signal(broker, signal.SIGKILL)
+        wait_for(f"brokers {brokers} are dead", self.LASTS_S, lambda: self.brokers.deaths >= deaths + len(brokers))
+        wait_for(f"brokers {brokers} are ready again ({self.name})", within_s, lambda: all(map(self.brokers.ready, brokers)))
 
     def leave_and_join(self, meanwhile) -> None:
         broker = self.anybody()
@@ -261,4 +309,5 @@ class Faults:
 EVERY = [name for name in vars(Faults) if name.startswith(("kill_", "pause_", "isolate_", "deaf_", "mute_", "cut_", "flip_"))]
 # They need a file system for each broker.
 OF_DISKS = [name for name in vars(Faults) if name.startswith("disk_")]
-EVERY += ["bridge", "lossy", *OF_DISKS, *(name for name in vars(Faults) if name.startswith("member_"))]
+EVERY += ["bridge", "lossy", "slow_syncs", "slow_dns", "step_clock"]
+EVERY += [*OF_DISKS, *(name for name in vars(Faults) if name.startswith("member_"))]

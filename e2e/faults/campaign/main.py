@@ -3,7 +3,7 @@
 Runs three brokers, each in a network of its own; idempotent producers, readers, publishers with confirms on quorum and
 classic queues, and workers on half of those, which write down what they do and see. Meanwhile brokers are killed (SIGKILL), stopped (SIGSTOP) and cut off
 from each other in one direction or both, their disks change bits, fill up, fail and lose power, and they leave and join the shards
-of the quorum queues. In the end everything is killed once more, started,
+of the quorum queues. Syncs and DNS lookups turn slow, and clocks step. In the end everything is killed once more, started,
 and read back. Fails when
 
 - the history breaks one of the checker's rules: an acknowledged record is lost, moved, twice or out of order, two clients
@@ -11,6 +11,7 @@ and read back. Fails when
   comes again after its acknowledgement, or out of order, or with a wrong count of its deliveries,
 - replicas differ in a byte, or the members of a shard in their state at one index,
 - the cluster does not serve while a minority is faulty, or again within --heal seconds of a fault,
+- a TTL freezes after a step of the clock, or ends early by a short one,
 - a broker does not start by itself from what its death left, or does not find and mend what its disk changed."""
 
 import argparse
