@@ -1,0 +1,47 @@
+"""The data directory of each release opens whole."""
+
+import contents
+import feature_level
+import stored_amqp
+import stored_kafka
+from local_cluster import KAFKA, admin, eventually, running, unpack
+
+
+def assert_everything_is_found(release):
+    for shard in admin("shards"):
+        eventually(lambda shard=shard: assert_members_are_equal(shard))
+    wrong = contents.differences(contents.load(release / "contents.jsonl"), stored_kafka.read() | stored_amqp.read())
+    assert not wrong, "\n".join(wrong)
+
+
+def assert_members_are_equal(shard):
+    digests = [member["digest"] for member in admin(f"shards/{shard['id']}/digests", "POST")["members"]]
+    assert len(digests) == 3 and len(set(digests)) == 1 and None not in digests, f"shard {shard['id']}: {digests}"
+
+
+def released_level(release):
+    prefix = f"feature {feature_level.FEATURE} "
+    return max(int(item.removeprefix(prefix)) for item in (release / "surface.txt").read_text().splitlines() if item.startswith(prefix))
+
+
+def test_everything_is_found_at_the_level_of_the_release(binary, release, tmp_path):
+    with running(binary, unpack(release / "data.tar.xz", tmp_path)):
+        assert_everything_is_found(release)
+        assert feature_level.levels(KAFKA)[0] == released_level(release), "the level rose by itself"
+
+
+def test_everything_is_found_after_a_raise_to_the_newest_level_and_a_restart(binary, release, tmp_path):
+    data = unpack(release / "data.tar.xz", tmp_path)
+    with running(binary, data):
+        _, newest = feature_level.levels(KAFKA)
+        feature_level.finalize(KAFKA, newest)
+    with running(binary, data):
+        assert feature_level.levels(KAFKA)[0] == newest
+        assert_everything_is_found(release)
+
+
+def test_the_comparison_allows_new_fields_and_nothing_else():
+    stored = {"a": {"body": "x", "headers": [1, 2]}, "b": 1}
+    assert contents.differences(stored, {"a": {"body": "x", "headers": (1, 2), "new": 0}, "b": 1}) == []
+    assert contents.differences(stored, {"a": {"body": "y", "headers": [1]}, "c": 1}) == [
+        "a.body: stored 'x', found 'y'", "a.headers: stored [1, 2], found [1]", "b: is gone", "c: was not stored"]
