@@ -41,7 +41,7 @@ mod volumes;
 use deployed::Deployed;
 use validated::Cluster;
 
-pub(crate) use validated::check_name;
+pub(crate) use validated::{check_name, check_resources};
 
 /// Reason of a roll that may not go on.
 const ROLL_BLOCKED: &str = "RollBlocked";

@@ -10,6 +10,8 @@ use crate::argument::NESTING_MAX;
 
 /// Fields that every object has and that are not the schema's business.
 const ENVELOPE: [&str; 3] = ["apiVersion", "kind", "metadata"];
+/// Longer than any label, config or AMQP name. The path of each violation below a key holds a copy of the key.
+const KEY_BYTES_MAX: usize = 512;
 
 /// The patterns of a schema, compiled.
 #[derive(Default)]
@@ -131,6 +133,13 @@ fn object(schema: &Value, map: &Map<String, Value>, path: &str, out: &mut Walk<'
     for (name, value) in map {
         let path = join(path, name);
         match properties.and_then(|p| p.get(name)).or(additional) {
+            Some(_) if name.len() > KEY_BYTES_MAX => {
+                refuse(
+                    out,
+                    &path,
+                    &format!("a key has at most {KEY_BYTES_MAX} bytes"),
+                );
+            }
             Some(schema) => node(schema, value, &path, out),
             None => refuse(out, &path, "unknown field"),
         }

@@ -142,7 +142,7 @@ pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
 }
 
 /// The API server answers a malformed quantity in an apply with an internal error that names no field.
-fn check_resources(resources: &Resources) -> Result<(), Refusal> {
+pub(crate) fn check_resources(resources: &Resources) -> Result<(), Refusal> {
     for (list, amounts) in [
         ("requests", &resources.requests),
         ("limits", &resources.limits),

@@ -81,6 +81,8 @@ fn files_that_kubectl_takes_are_right() {
     let list = r#"{"apiVersion": "millrace.dev/v1alpha1", "kind": "TopicList", "items": [
         {"metadata": {"name": "a", "annotations": {"note": "\ud83d\ude80"}}, "spec": {"clusterRef": {"name": "shop"}}}]}"#;
     assert_eq!(piped(list), right(1));
+    let list = fs::read_to_string(Path::new(TESTDATA).join("merge-key.yaml")).unwrap();
+    assert_eq!(piped(list.replace("kind: List", "kind: Bundle")), right(2));
 }
 
 #[test]
@@ -197,6 +199,11 @@ fn whatever_brokers_refuse_is_refused() {
             "not valid for this exchange type",
         ),
         (
+            cluster("name: shop", "") + "  resources: {limits: {memory: 2GB}}\n",
+            "8: spec.resources",
+            "write it like 2Gi",
+        ),
+        (
             cluster("name: shop", "millrace.peer.suspect.ms: 60"),
             "7: spec.config.millrace.peer.suspect.ms",
             "more than twice",
@@ -284,11 +291,22 @@ fn refusals_are_short_and_carry_no_control_characters() {
         "{}",
         text.len()
     );
+    let (key, items) = ("k".repeat(1 << 20), "[[1]],".repeat(5000));
+    let (code, text) = piped(resource(
+        "Queue",
+        "a",
+        &format!("arguments: {{? {key} : [{items}]}}"),
+    ));
+    assert!(
+        code == 1 && text.ends_with("a key has at most 512 bytes\n"),
+        "{text}"
+    );
     let (code, text) = piped("a: 1\n---\n".repeat(5000));
     assert_eq!((code, text.lines().count()), (1, 1001));
 }
 
-/// Compiling the schema for each resource would pass the cap on processor time, and all partitions that on memory.
+/// Making the schemas for each resource would exceed the cap on processor time. Holding all partitions would exceed
+/// the cap on memory.
 #[test]
 fn two_thousand_large_topics_are_checked_within_the_caps() {
     let topic = |n| {

@@ -28,6 +28,12 @@ pub(super) fn judge_cluster(cluster: &Located<BrokerCluster>) -> Verdict {
         let problem = document.problem("metadata.name", refusal.message);
         verdict.refused.push(problem);
     }
+    if let Some(resources) = &resource.spec.resources
+        && let Err(refusal) = crate::cluster::check_resources(resources)
+    {
+        let problem = document.problem("spec.resources", refusal.message);
+        verdict.refused.push(problem);
+    }
     for (key, value) in &resource.spec.config {
         let field = format!("spec.config.{key}");
         if let Err(rule) = check_property(key, value) {

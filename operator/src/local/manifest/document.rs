@@ -109,16 +109,15 @@ fn flatten(
     };
     // No real name is longer, and each item of a list would hold a copy.
     let [api_version, kind] = [api_version, kind].map(|s| &s[..s.floor_char_boundary(317)]);
-    match (
-        kind.strip_suffix("List"),
-        node.get("items").map(|i| &i.data),
-    ) {
-        (Some(kind), Some(Data::List(items))) => {
+    // To kubectl, every object with items is a list.
+    match node.get("items").map(|items| &items.data) {
+        Some(Data::List(items)) if !kind.is_empty() => {
+            let kind = kind.strip_suffix("List").unwrap_or(kind);
             for item in items {
                 flatten(file, item, (api_version, kind), documents)?;
             }
         }
-        (Some(_), Some(Data::Scalar(Value::Null))) => {}
+        Some(Data::Scalar(Value::Null)) if kind.ends_with("List") => {}
         _ => documents.push(Document {
             root: Arc::clone(node),
             api_version: api_version.to_owned(),

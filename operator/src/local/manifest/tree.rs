@@ -89,7 +89,7 @@ pub(super) fn parse(text: &str) -> Result<Parsed, Remark> {
         options.block_scalar_eof_without_line_feed = true;
         for event in Parser::new_from_str_with_options(part, options) {
             let (event, span) =
-                event.map_err(|e| (lines_before + e.marker().line(), syntax_error(&e)))?;
+                event.map_err(|e| (lines_before + e.marker().line(), syntax_error(&e, text)))?;
             composer.take(event, lines_before + span.start.line())?;
         }
         lines_before += part.matches('\n').count();
@@ -112,11 +112,16 @@ fn json_values(text: &str) -> Option<Vec<&str>> {
     Some(parts)
 }
 
-fn syntax_error(error: &ScanError) -> String {
-    match error.kind() {
-        ErrorKind::RecursionLimitExceeded => too_deep(),
-        _ => format!("not YAML: {}", error.info()),
+fn syntax_error(error: &ScanError, text: &str) -> String {
+    if matches!(error.kind(), ErrorKind::RecursionLimitExceeded) {
+        return too_deep();
     }
+    let mut reason = format!("not YAML: {}", error.info());
+    // Text from a web page has them, and an editor shows them as spaces.
+    if let Some(index) = text.lines().position(|line| line.contains('\u{a0}')) {
+        reason += &format!("; line {} has a no-break space (U+00A0)", index + 1);
+    }
+    reason
 }
 
 fn too_deep() -> String {

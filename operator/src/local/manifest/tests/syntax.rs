@@ -110,3 +110,12 @@ fn aliases_cannot_make_a_value_too_deep_too_large_or_endless() {
 fn text_after_a_nul_is_not_dropped() {
     assert_eq!(refusal("a: 1\n\0b: 2\n").0, 2);
 }
+
+#[test]
+fn no_break_space_is_named_as_a_cause() {
+    let (_, reason) = refusal("a:\u{a0}1\nb: 2\n");
+    assert!(
+        reason.ends_with("line 1 has a no-break space (U+00A0)"),
+        "{reason}"
+    );
+}
