@@ -277,6 +277,36 @@ impl Reader {
         }
     }
 
+    /// As [`Self::newest_batch`], of the batches that end at `start` or later. Scans a segment whose newest batch
+    /// lies below `start`.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn newest_batch_from(&self, start: Offset) -> Result<Option<Batch>, Error> {
+        let mut newest: Option<i64> = None;
+        for segment in self.shared.snapshot() {
+            match segment.newest()? {
+                Some(n) if n.offset >= start => newest = newest.max(Some(n.timestamp)),
+                Some(_) if self.shared.end_of(&segment) > start => {
+                    let end = scan::headers(&segment, 0, |header, _| {
+                        if header.last_offset() >= start {
+                            newest = newest.max(Some(header.max_timestamp));
+                        }
+                        ControlFlow::Continue(())
+                    })?;
+                    if let Some(fault) = end.fault {
+                        return Err(corrupt(&segment, end.position, start, fault));
+                    }
+                }
+                _ => {}
+            }
+        }
+        match newest {
+            Some(timestamp) => self.batch_for_time_from(start, timestamp),
+            None => Ok(None),
+        }
+    }
+
     /// The largest known leader epoch at or below `asked` and where it ends (KIP-101).
     pub fn epoch_end(&self, asked: Epoch) -> (Epoch, Offset) {
         self.shared.epochs().end_of(asked, self.end_offset())

@@ -224,11 +224,12 @@ pub(super) fn max_timestamp(
     reader: &Reader,
     waits_from: Option<Offset>,
 ) -> Result<Option<TimedOffset>, ReadError> {
+    let start = reader.start_offset();
     let Some(mut batch) = reader.newest_batch()? else {
-        return Ok(None);
+        return max_timestamp_from(reader, start);
     };
     if let Some(end) = waits_from.filter(|end| *end <= batch.header.base_offset) {
-        let last = Offset(end.0 - 1).max(reader.start_offset());
+        let last = Offset(end.0 - 1).max(start);
         let runs = reader.read_until(last, end, 1)?;
         match runs.into_iter().next() {
             Some(run) => {
@@ -238,7 +239,34 @@ pub(super) fn max_timestamp(
         }
     }
     let newest = batch.header.max_timestamp;
-    find(&batch, |r| r.timestamp == newest)
+    match find(&batch, |r| r.timestamp == newest && r.offset >= start)? {
+        None if batch.header.base_offset < start => max_timestamp_from(reader, start),
+        found => Ok(found),
+    }
+}
+
+/// As [`max_timestamp`] when the newest record that the indexes know was deleted.
+fn max_timestamp_from(reader: &Reader, start: Offset) -> Result<Option<TimedOffset>, ReadError> {
+    let Some(run) = reader.read(start, 1)?.into_iter().next() else {
+        return Ok(None);
+    };
+    // The log may start inside this batch, so its header does not tell the newest record that is left.
+    let first = Batch::parse(&run).map_err(|e| ReadError::Storage(e.to_string()))?;
+    let later = reader.newest_batch_from(first.header.next_offset())?;
+    let mut newest: Option<TimedOffset> = None;
+    for batch in [Some(first), later].iter().flatten() {
+        for record in records(batch)? {
+            let record = record.map_err(|e| ReadError::Storage(e.to_string()))?;
+            if record.offset >= start && newest.is_none_or(|n| record.timestamp > n.timestamp) {
+                newest = Some(TimedOffset {
+                    offset: record.offset,
+                    timestamp: record.timestamp,
+                    epoch: batch.header.leader_epoch,
+                });
+            }
+        }
+    }
+    Ok(newest)
 }
 
 /// The records of a batch, inflated where they are compressed. May take a while for a large one.

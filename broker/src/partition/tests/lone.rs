@@ -156,6 +156,31 @@ async fn record_is_found_by_time_inside_a_compressed_batch() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn max_timestamp_is_that_of_the_records_left_after_a_deletion() {
+    let (_cluster, _, handle) = lone(Config::default(), &[]).await;
+    for timestamps in [[900, 800], [100, 200], [700, 300], [400, 400]] {
+        let mut b = Builder::default();
+        for timestamp in timestamps {
+            b.push(timestamp, None, Some(b"v"));
+        }
+        let batch = append(b.build().unwrap(), Acks::All);
+        handle.append(batch).await.unwrap();
+    }
+    for (start, expected) in [
+        (1, Some((1, 800))),
+        (2, Some((4, 700))),
+        (5, Some((6, 400))),
+        (7, Some((7, 400))),
+        (8, None),
+    ] {
+        handle.delete_records(Offset(start)).await.unwrap();
+        let newest = handle.max_timestamp().unwrap();
+        let newest = newest.map(|found| (found.offset.0, found.timestamp));
+        assert_eq!(newest, expected, "log start {start}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn faulty_batches_are_told_apart() {
     let cluster = Cluster::start(1).await;
     let partition = cluster.topic(&[1], &[("cleanup.policy", "compact")]).await;
