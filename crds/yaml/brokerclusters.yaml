@@ -57,6 +57,11 @@ spec:
       openAPIV3Schema:
         description: A cluster of brokers that serve Kafka and AMQP clients.
         properties:
+          metadata:
+            properties:
+              name:
+                type: string
+            type: object
           spec:
             description: A cluster of brokers.
             properties:
@@ -556,6 +561,13 @@ spec:
         - spec
         title: BrokerCluster
         type: object
+        x-kubernetes-validations:
+        - fieldPath: .metadata.name
+          message: "metadata.name also names Services and pods: start it with a letter, use only a-z, 0-9 and '-', and at most 40 characters"
+          optionalOldSelf: true
+          rule: >-
+            (size(self.metadata.name) <= 40 &&
+            self.metadata.name.matches('^[a-z][-a-z0-9]*$')) || (oldSelf != null && oldSelf.hasValue())
     served: true
     storage: true
     subresources:
