@@ -45,7 +45,6 @@ fn scalars_have_kubectls_types() {
         ("2026-12-26", json!("2026-12-26")),
         ("!!str 12", json!("12")),
         ("!!int '12'", json!(12)),
-        (r#""\ud83d\ude80""#, json!("\u{1f680}")),
     ] {
         assert_eq!(
             values(&format!("a: {text}\n")),
@@ -78,10 +77,10 @@ both: {<<: [*a, *b]}
 
 #[test]
 fn json_objects_may_follow_each_other_and_keep_their_lines() {
-    let text = "{\"a\": 1}\n{\n\t\"a\":\t2.0\n}{\"a\": \"\\/\"}\n";
+    let text = "{\"a\": 1}\n{\n\t\"a\":\t2.0\n}{\"a\": \"\\/\\ud83d\\ude80\"}\n";
     assert_eq!(
         values(text),
-        [json!({"a": 1}), json!({"a": 2}), json!({"a": "/"})]
+        [json!({"a": 1}), json!({"a": 2}), json!({"a": "/\u{1f680}"})]
     );
     let roots = tree::parse(text).unwrap().roots;
     let lines: Vec<usize> = roots.iter().map(|root| root.line).collect();
