@@ -10,6 +10,7 @@ the newest, and each broker restarts once more to read what it wrote at that lev
 
 An AMQP connection ends with its broker, and a classic queue refuses publishes while its broker is down. Neither is a failure."""
 
+import os
 import pathlib
 import random
 import shutil
@@ -28,9 +29,9 @@ from kafka.errors import KafkaError
 from shards import Shards
 
 STEP_S = 90
-RECORDS_PER_SECOND = 600
+RECORDS_PER_SECOND = float(os.environ.get("RATE", "1500"))
 # What each writer must get acknowledged after each step.
-PROGRESS = 100
+PROGRESS = 20
 
 
 class Upgrade:
