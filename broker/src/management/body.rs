@@ -126,7 +126,10 @@ impl Body {
     pub(super) fn number(&self, name: &str) -> Result<Option<i64>, Failure> {
         let number = match self.get(name) {
             None | Some(Value::Null) => return Ok(None),
-            Some(Value::Number(number)) => number.as_i64(),
+            // Also `1.0`, which Rust prints as `1`.
+            Some(Value::Number(number)) => number
+                .as_i64()
+                .or_else(|| number.as_f64()?.to_string().parse().ok()),
             Some(Value::String(text)) => text.trim().parse().ok(),
             Some(_) => None,
         };

@@ -11,7 +11,7 @@ use machine::metadata::feature::Levels;
 use machine::metadata::image::Destination;
 use machine::metadata::policy::Author;
 use machine::policy::InvalidDefinition;
-use machine::value::Table;
+use machine::value::{Table, Value as Argument};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -187,8 +187,15 @@ async fn set_policy(
     let mut policy = policy::read(name, body)?;
     let mut lost = LostKeys::new();
     policy.definition.retain(|key, value| {
-        let alone = Table::from([(key.clone(), value.clone())]);
-        let reason = match machine::policy::check(author, &alone) {
+        let check = |value: &Argument| {
+            machine::policy::check(author, &Table::from([(key.clone(), value.clone())]))
+        };
+        if check(value).is_err()
+            && let Some(number) = whole_number(value)
+        {
+            *value = Argument::Int(number);
+        }
+        let reason = match check(value) {
             Ok(()) => return true,
             Err(InvalidDefinition::Value { why, .. }) => why,
             Err(InvalidDefinition::NotForOperators(_)) => "is not for operator policies".to_owned(),
@@ -200,6 +207,15 @@ async fn set_policy(
     });
     policy::set(api, vhost, author, policy).await?;
     Ok(lost)
+}
+
+/// Templates write a whole number as `"1000"` or `1000.0`.
+fn whole_number(value: &Argument) -> Option<i64> {
+    match value {
+        Argument::String(text) => text.trim().parse().ok(),
+        Argument::Float(number) => number.to_string().parse().ok(),
+        _ => None,
+    }
 }
 
 async fn declare(direct: &Direct, kind: &str, body: &Body) -> Result<(), Failure> {

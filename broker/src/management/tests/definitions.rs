@@ -183,3 +183,17 @@ async fn permissions_may_look_around() {
         assert_eq!(status == 200, allowed, "{key}: {said}");
     }
 }
+
+#[tokio::test]
+async fn numbers_of_a_policy_may_be_written_as_templates_write_them() {
+    let fixture = Fixture::new().await;
+    let definition = json!({ "max-length": "1000", "message-ttl": 6e4, "expires": 1.5, "dead-letter-exchange": "7" });
+    let policy = json!({ "vhost": "/", "name": "p", "pattern": "", "priority": 1.0, "definition": definition });
+    let given = json!({ "policies": [policy] });
+    let (_, told) = fixture.ask(Method::POST, "/definitions", given).await;
+    assert_eq!(told["skipped"][0]["key"], "expires");
+    assert_eq!(
+        fixture.get("/policies/%2F/p").await["definition"],
+        json!({ "max-length": 1000, "message-ttl": 60000, "dead-letter-exchange": "7" })
+    );
+}
