@@ -3,6 +3,8 @@
 use amqp_wire::method::{Method, basic, confirm, exchange, queue};
 use amqp_wire::table::DEPTH_MAX;
 use amqp_wire::{Properties, Table, Value};
+use machine::metadata::command::Command;
+use model::BrokerId;
 use serde_json::{Value as Json, json};
 use tokio::time::{interval, timeout};
 
@@ -13,6 +15,8 @@ use crate::streams::{begin, connect};
 
 /// Every group takes a snapshot after a few entries.
 const SMALL_LOG: &str = "millrace.raft.snapshot.log.bytes=4096";
+/// A group compares its log with that bound after so many entries.
+const ENTRIES_PER_SNAPSHOT: usize = 64;
 const KINDS: [&str; 3] = ["classic", "quorum", "stream"];
 
 fn deep() -> Table {
@@ -38,25 +42,19 @@ async fn declare(client: &mut Client, kind: &'static str) {
     assert!(matches!(declared, Method::Queue(_)), "{declared:?}");
 }
 
-/// Publishes a message that only the deep bindings match.
-async fn publish(client: &mut Client) {
-    let publish = basic::Publish {
-        exchange: "x".into(),
-        mandatory: true,
-        ..basic::Publish::default()
-    };
+async fn publish(client: &mut Client, publish: basic::Publish, headers: Option<Table>) {
     let properties = Properties {
-        headers: Some(deep()),
+        headers,
         delivery_mode: Some(2),
         ..Properties::default()
     };
-    client.publish(publish, &properties, &[0; 4096]).await;
+    client.publish(publish, &properties, &[0; 128]).await;
     let confirm = timeout(LONG, client.hear()).await.unwrap();
     let is_ack = matches!(confirm, Method::Basic(basic::Method::Ack(_)));
     assert!(is_ack, "{confirm:?}");
 }
 
-/// Declares a deep exchange, and a deep queue of each type with a deep binding.
+/// Declares a deep exchange, and a deep queue of each type with a deep binding. Publishes a message that matches them.
 async fn fill(cluster: &Cluster) {
     let mut client = connect(cluster, 0).await;
     let exchange = exchange::Declare {
@@ -78,7 +76,30 @@ async fn fill(cluster: &Cluster) {
         assert_eq!(client.ask(bind).await, queue::BindOk {}.into());
     }
     client.ask(confirm::Select::default()).await;
-    // Until the metadata and the queue's shard have a snapshot each.
+    let to_all = basic::Publish {
+        exchange: "x".into(),
+        mandatory: true,
+        ..basic::Publish::default()
+    };
+    publish(&mut client, to_all, Some(deep())).await;
+}
+
+/// Fills the logs of the metadata and of the quorum queue's shard until broker 0 has a snapshot of each.
+async fn take_snapshots(cluster: &Cluster) {
+    let mut client = connect(cluster, 0).await;
+    client.ask(confirm::Select::default()).await;
+    for _ in 0..ENTRIES_PER_SNAPSHOT {
+        let to_quorum = basic::Publish {
+            routing_key: "quorum".into(),
+            ..basic::Publish::default()
+        };
+        let broker = BrokerId(0);
+        let allocated = cluster
+            .metadata(0)
+            .submit(Command::AllocateProducerIds { broker });
+        let (allocated, ()) = tokio::join!(allocated, publish(&mut client, to_quorum, None));
+        allocated.unwrap();
+    }
     let snapshots = cluster.data_dir(0).join("raft/snapshots");
     let count = || {
         let files = std::fs::read_dir(&snapshots).unwrap().map(Result::unwrap);
@@ -86,20 +107,19 @@ async fn fill(cluster: &Cluster) {
         names.filter(|name| name.ends_with(".snapshot")).count()
     };
     let mut pace = interval(std::time::Duration::from_millis(20));
-    let published = async {
-        publish(&mut client).await;
+    let taken = async {
         while count() < 2 {
             pace.tick().await;
-            publish(&mut client).await;
         }
     };
-    timeout(LONG, published).await.unwrap();
+    timeout(LONG, taken).await.unwrap();
 }
 
 #[tokio::test]
 async fn the_deepest_tables_outlive_a_restart_and_are_shown_by_every_broker() {
     let mut cluster = Cluster::start_with(3, &[], &[GUEST, SMALL_LOG]).await;
     fill(&cluster).await;
+    take_snapshots(&cluster).await;
     cluster.stop_broker(0).await;
     cluster.start_broker(0).await;
     cluster.all_in().await;
