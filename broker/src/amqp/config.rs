@@ -160,3 +160,17 @@ fn quorum_body_bytes_max(broker: &crate::Config) -> u64 {
     let command = broker.raft.command_bytes_max(broker.peer.frame_bytes_max);
     command.saturating_sub(256 << 10) as u64
 }
+
+#[cfg(test)]
+mod tests {
+    use api::config::{Scope, catalogue};
+
+    use super::*;
+
+    #[test]
+    fn the_catalogue_shows_the_version_that_clients_read() {
+        let key = catalogue(Scope::Broker).get("millrace.amqp.version");
+        let shown = key.and_then(|key| key.default);
+        assert_eq!(shown, Some(&*Config::default().version));
+    }
+}

@@ -28,7 +28,7 @@ impl Session {
                 return Ok(None);
             }
             let text = format!("frame on channel {channel} before the connection is open");
-            return Err((0, Exception::new(ReplyCode::ChannelError, text)));
+            return Err((0, Exception::new(ReplyCode::UnexpectedFrame, text)));
         }
         self.channel_frame(frame).map_err(|error| (channel, error))
     }

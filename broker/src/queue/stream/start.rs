@@ -1,6 +1,7 @@
 //! Where in the log a consumer begins (its argument `x-stream-offset`), or a queue that is fed from it.
 
 use machine::age::age_ms;
+use machine::metadata::topology::equivalence::text_of;
 use machine::value::{Table, Value};
 
 /// The name of the argument, and of the header that tells where a message lies.
@@ -22,7 +23,8 @@ pub enum Start {
 
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error(
-    "invalid arg '{name}': {value:?} is none of first, last, next, an offset, a timestamp or an interval as 1h"
+    "invalid arg '{name}': '{}' is none of first, last, next, an offset, a timestamp or an interval as 1h",
+    text_of(.value)
 )]
 pub struct InvalidStart {
     name: &'static str,
