@@ -39,10 +39,14 @@ const (
 	answer = "    "
 )
 
-func readCases(dir string) ([]*File, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.txt"))
-	if err != nil || len(paths) == 0 {
-		return nil, fmt.Errorf("no cases in %s: %v", dir, err)
+func readCases(dirs ...string) ([]*File, error) {
+	var paths []string
+	for _, dir := range dirs {
+		found, err := filepath.Glob(filepath.Join(dir, "*.txt"))
+		if err != nil || len(found) == 0 {
+			return nil, fmt.Errorf("no cases in %s: %v", dir, err)
+		}
+		paths = append(paths, found...)
 	}
 	var files []*File
 	for _, path := range paths {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -23,7 +24,11 @@ type Conn struct {
 	// Answers a close with close-ok by itself.
 	polite bool
 	// The end was said, so the broker may close the socket.
-	ending   bool
+	ending bool
+	// The end of the stream is written down even then.
+	watched bool
+	// Frames that wait to be sent in one write; nil unless the case holds them.
+	held     *bytes.Buffer
 	channels map[uint16]*Channel
 }
 

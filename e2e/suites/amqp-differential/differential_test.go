@@ -42,7 +42,7 @@ func TestMistakesInCasesAreFound(t *testing.T) {
 }
 
 func TestCasesAreWrittenAsTheyWereRead(t *testing.T) {
-	files, err := readCases("cases")
+	files, err := readCases("cases", "cases/4.2")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestNamesOfTheBrokerAreCalledByTheirOrder(t *testing.T) {
 
 func TestOnlyListedDifferencesAreExplainedAndOnlyThoseThatDifferAreListed(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "known")
-	text := "# why\nx/a: basic.* => nothing\tmeant\nx/b: s => t\told\ny/*: s => t\tnot run\n"
+	text := "# why\nx/a: basic.ack => nothing\tmeant\nx/a: * => *\tno wildcard\ny/a: s => t\tnot run\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestOnlyListedDifferencesAreExplainedAndOnlyThoseThatDifferAreListed(t *tes
 	if len(unexplained) != 1 || unexplained[0].key() != "x/a: basic.ack => closed" {
 		t.Errorf("unexplained: %v", unexplained)
 	}
-	if len(stale) != 1 || stale[0].pattern != "x/b: s => t" {
+	if len(stale) != 1 || stale[0].key != "x/a: * => *" {
 		t.Errorf("stale: %v", stale)
 	}
 }
@@ -123,5 +123,31 @@ func TestAKnownDifferenceNeedsAReason(t *testing.T) {
 	}
 	if _, err := readKnown(file); err == nil {
 		t.Error("taken without a reason")
+	}
+}
+
+func TestEachKnownDifferenceNamesAStepOfACase(t *testing.T) {
+	files, err := readCases("cases", "cases/4.2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	steps := map[string]bool{}
+	for _, f := range files {
+		for _, c := range f.Cases {
+			for _, step := range c.Steps {
+				steps[c.Name+": "+step.Text] = true
+			}
+		}
+	}
+	for _, file := range []string{"known", "known-4.2"} {
+		list, err := readKnown(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, k := range list {
+			if where, _, _ := strings.Cut(k.key, " => "); !steps[where] {
+				t.Errorf("%s: no such step: %s", file, where)
+			}
+		}
 	}
 }

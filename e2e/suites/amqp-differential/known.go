@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -29,16 +29,15 @@ func inOneLine(answers []string) string {
 	return strings.Join(answers, " | ")
 }
 
-// Known is a difference that is meant: a pattern of its key, with * for any characters.
+// Known is a difference that is meant: its whole key. There are no wildcards, because they would excuse new faults too.
 type Known struct {
-	pattern string
-	form    *regexp.Regexp
-	reason  string
+	key    string
+	reason string
 }
 
 type KnownList []Known
 
-// readKnown reads lines of a pattern, a tab and a reason; empty ones and those that begin with # say nothing.
+// readKnown reads lines of a key, a tab and a reason; empty ones and those that begin with # say nothing.
 func readKnown(file string) (KnownList, error) {
 	in, err := os.Open(file)
 	if err != nil {
@@ -52,15 +51,14 @@ func readKnown(file string) (KnownList, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		pattern, reason, ok := strings.Cut(line, "\t")
+		key, reason, ok := strings.Cut(line, "\t")
 		if !ok || strings.TrimSpace(reason) == "" {
 			return nil, fmt.Errorf("%s: no tab and reason in %q", file, line)
 		}
-		if !strings.Contains(pattern, ": ") || !strings.Contains(pattern, " => ") {
-			return nil, fmt.Errorf("%s: %q is not CASE: STEP => ANSWER", file, pattern)
+		if !strings.Contains(key, ": ") || !strings.Contains(key, " => ") {
+			return nil, fmt.Errorf("%s: %q is not CASE: STEP => ANSWER", file, key)
 		}
-		form := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$")
-		list = append(list, Known{pattern, form, reason})
+		list = append(list, Known{key, reason})
 	}
 	return list, lines.Err()
 }
@@ -71,7 +69,7 @@ func (list KnownList) judge(found []Difference, ran []string) (unexplained []Dif
 	for _, d := range found {
 		explained := false
 		for i, k := range list {
-			if k.form.MatchString(d.key()) {
+			if k.key == d.key() {
 				used[i], explained = true, true
 			}
 		}
@@ -87,14 +85,7 @@ func (list KnownList) judge(found []Difference, ran []string) (unexplained []Dif
 	return unexplained, stale
 }
 
-// concerns says whether a case that ran could have shown this difference.
+// concerns says whether the case of this difference ran.
 func (k Known) concerns(ran []string) bool {
-	name, _, _ := strings.Cut(k.pattern, ": ")
-	form := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".*") + "$")
-	for _, r := range ran {
-		if form.MatchString(r) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ran, func(name string) bool { return strings.HasPrefix(k.key, name+": ") })
 }

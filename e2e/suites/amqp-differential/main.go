@@ -21,18 +21,18 @@ func main() {
 	flag.StringVar(&broker.address, "address", "", "host:port of the broker")
 	flag.StringVar(&broker.management, "management", "", "URL of its management API")
 	flag.StringVar(&broker.ctl, "ctl", "", "path of its rabbitmqctl")
-	dir := flag.String("cases", "cases", "folder of the cases")
+	dirs := flag.String("cases", "cases,cases/4.2", "folders of the cases, separated by commas")
 	knownFile := flag.String("known", "known", "list of known differences")
 	only := flag.String("only", "", "pattern of the cases to run; without it all of them")
 	learn := flag.Bool("learn", false, "write the broker's answers into the cases")
 	flag.Parse()
-	if err := run(broker, *dir, *knownFile, *only, *learn); err != nil {
+	if err := run(broker, *dirs, *knownFile, *only, *learn); err != nil {
 		fmt.Fprintln(os.Stderr, "amqp-differential:", err)
 		os.Exit(1)
 	}
 }
 
-func run(broker Broker, dir, knownFile, only string, learn bool) error {
+func run(broker Broker, dirs, knownFile, only string, learn bool) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func run(broker Broker, dir, knownFile, only string, learn bool) error {
 	if err != nil {
 		return err
 	}
-	files, err := readCases(dir)
+	files, err := readCases(strings.Split(dirs, ",")...)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func report(found []Difference, chosen []*Case, known KnownList) error {
 		fmt.Println(d)
 	}
 	for _, k := range stale {
-		fmt.Printf("listed and no longer different: %s\n", k.pattern)
+		fmt.Printf("listed and no longer different: %s\n", k.key)
 	}
 	fmt.Printf("%d cases, %d steps: %d differences known, %d unexplained, %d listed in vain\n",
 		len(ran), steps, len(found)-len(unexplained), len(unexplained), len(stale))

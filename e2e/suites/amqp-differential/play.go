@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -165,6 +166,19 @@ func (p *Play) act(d *doing, want []string) error {
 	case "manual":
 		c.polite = false
 		return nil
+	case "watch":
+		c.watched = true
+		return nil
+	case "hold":
+		c.held = &bytes.Buffer{}
+		return nil
+	case "send":
+		if c.held == nil {
+			return errors.New("nothing is held")
+		}
+		_, err := c.Write(c.held.Bytes())
+		c.held = nil
+		return err
 	case "drop":
 		c.ending = true
 		return c.Close()
@@ -175,6 +189,10 @@ func (p *Play) act(d *doing, want []string) error {
 		out, err := p.encode(c, d, n)
 		if err != nil {
 			return err
+		}
+		if c.held != nil {
+			c.held.Write(out)
+			continue
 		}
 		if _, err := c.Write(out); err != nil {
 			// That the connection is gone is seen where it is read.
@@ -321,7 +339,7 @@ func (p *Play) take(f incoming) {
 		p.seen = append(p.seen, sight{conn: c.letter, channel: f.channel, text: text})
 	}
 	if f.err != nil {
-		if !c.ending {
+		if !c.ending || c.watched {
 			if !errors.Is(f.err, io.EOF) && strings.HasPrefix(f.err.Error(), "no ") {
 				see(f.err.Error())
 			}

@@ -75,7 +75,7 @@ func showMethod(payload []byte, names func(string) string) (string, *Method) {
 		culprit := nameOf(uint16(from.number(2)), uint16(from.number(2)))
 		text += fmt.Sprintf(" %d %s %q", code, culprit, why)
 	} else {
-		text += shown(m.Fields, from, names)
+		text += clusterName.ReplaceAllString(shown(m.Fields, from, names), " cluster_name=NAME")
 	}
 	if from.err != nil || len(from.bytes) > 0 {
 		text += fmt.Sprintf(" (malformed: %v, %d bytes left)", from.err, len(from.bytes))
@@ -104,6 +104,9 @@ func (c *content) show(names func(string) string) string {
 
 // chosen are names that a broker draws: they are called amq.gen-1, amq.gen-2 and so on.
 var chosen = regexp.MustCompile(`amq\.(?:gen|ctag)-[A-Za-z0-9_-]+|amq\.rabbitmq\.reply-to\.[A-Za-z0-9+/=._-]+`)
+
+// clusterName differs from run to run.
+var clusterName = regexp.MustCompile(` cluster_name=\S+`)
 
 // Names maps between those of the broker and those of the case. $q is q with a prefix that no other case has.
 type Names struct {

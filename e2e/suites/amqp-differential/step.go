@@ -34,7 +34,7 @@ var stepForm = regexp.MustCompile(`^(?:([a-z]?)(\d*): )?(?:(\d+) times )?(\S+)(.
 // words that are no methods, and how many words they need at least.
 var verbs = map[string]int{
 	"connect": 0, "as": 1, "drop": 0, "manual": 0, "wait": 1, "await": 1, "take": 1, "bytes": 1, "frame": 2, "alone": 1, "header": 0,
-	"api": 2, "ctl": 1, "tally": 0,
+	"api": 2, "ctl": 1, "tally": 0, "hold": 0, "send": 0, "watch": 0,
 }
 
 func parseStep(text string) (*doing, error) {
