@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
@@ -27,8 +28,9 @@ const (
 	zstded
 )
 
-// Bits of a batch's attributes beside the codec.
+// Bits of a batch's attributes.
 const (
+	attrCodec         = 0x07
 	attrLogAppendTime = 0x08
 	attrTransactional = 0x10
 	attrControl       = 0x20
@@ -175,7 +177,7 @@ func put64(at int, v uint64) func([]byte) []byte {
 }
 
 // renderBatches writes down the header of every whole batch, and a checksum of its records as they came.
-func renderBatches(raw []byte, path string, out map[string]string) {
+func renderBatches(raw []byte, path string, inflatesGzip bool, out map[string]string) {
 	n := 0
 	for len(raw) >= atRecords {
 		length := int(binary.BigEndian.Uint32(raw[atLength:])) + 12
@@ -198,7 +200,22 @@ func renderBatches(raw []byte, path string, out map[string]string) {
 		out[at+".epoch"] = fmt.Sprint(int16(binary.BigEndian.Uint16(b[atEpoch:])))
 		out[at+".sequence"] = fmt.Sprint(int32(binary.BigEndian.Uint32(b[atSequence:])))
 		out[at+".count"] = fmt.Sprint(int32(binary.BigEndian.Uint32(b[atCount:])))
-		out[at+".records"] = fmt.Sprintf("%d bytes %08x", length-atRecords, crc32.ChecksumIEEE(b[atRecords:]))
+		records := b[atRecords:]
+		if inflatesGzip && binary.BigEndian.Uint16(b[atAttributes:])&attrCodec == gzipped {
+			var err error
+			if records, err = gunzip(records); err != nil {
+				out[at+".gzip"] = err.Error()
+			}
+		}
+		out[at+".records"] = fmt.Sprintf("%d bytes %08x", len(records), crc32.ChecksumIEEE(records))
 	}
 	out[path] = fmt.Sprintf("%d batches", n)
+}
+
+func gunzip(compressed []byte) ([]byte, error) {
+	reader, err := gzip.NewReader(bytes.NewReader(compressed))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(reader)
 }

@@ -110,6 +110,7 @@ func init() {
 		p.Ask("empty and twice", req)
 	}
 	cases["cluster/init producer id"] = func(p *Probe) {
+		p.awaitProducerIDs()
 		versions := p.target.shared[22]
 		for v := versions[0]; v <= versions[1]; v++ {
 			req := kmsg.NewPtrInitProducerIDRequest()

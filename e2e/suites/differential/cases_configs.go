@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -53,12 +54,17 @@ func init() {
 		p.Ask("kind 0", describeConfigs(0, "x"))
 		docs := p.quietly(describeConfigs(topicResource, topic)).(*kmsg.DescribeConfigsResponse)
 		undocumented := 0
+		var own []string
 		for _, c := range docs.Resources[0].Configs {
+			if strings.HasPrefix(c.Name, ownKeys) {
+				own = append(own, c.Name)
+			}
 			if c.Documentation == nil || *c.Documentation == "" {
 				undocumented++
 			}
 		}
 		p.Note("keys without documentation", undocumented)
+		p.Note("own keys", own)
 	}
 	cases["configs/describe broker"] = func(p *Probe) {
 		id := strconv.Itoa(int(p.target.brokers[0]))

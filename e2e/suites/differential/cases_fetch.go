@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -160,6 +162,13 @@ func init() {
 		keyed.Records[0].Key = []byte("k")
 		p.Produce("keyed", compacted, keyed)
 		p.Ask("of a compacted topic", p.DeleteBefore(compacted, 0, 1))
+		for _, timeout := range []int32{0, -1} {
+			hurried := p.Topic(fmt.Sprint("hurried", timeout), 1)
+			p.Produce(fmt.Sprint("fill for timeout ", timeout), hurried, of("a", "b", "c"))
+			req := p.DeleteBefore(hurried, 0, 2)
+			req.TimeoutMillis = timeout
+			p.Ask(fmt.Sprint("timeout ", timeout), req)
+		}
 	}
 }
 
@@ -237,5 +246,10 @@ func sessions(p *Probe) {
 	req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: [16]byte{7}, Topic: "x", Partitions: req.Topics[0].Partitions})
 	again := p.quietly(req).(*kmsg.FetchResponse)
 	p.deleteTopic(other)
-	ask("a topic of the session was deleted", again.SessionID, 1, nil)
+	if resp := ask("a topic of the session was deleted", again.SessionID, 1, nil); resp != nil {
+		// The order of the topics depends on their random ids.
+		slices.SortFunc(resp.Topics, func(a, b kmsg.FetchResponseTopic) int {
+			return strings.Compare(p.topicIDs[a.TopicID], p.topicIDs[b.TopicID])
+		})
+	}
 }

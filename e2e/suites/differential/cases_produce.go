@@ -71,6 +71,7 @@ func init() {
 		p.Log("log", small)
 	}
 	cases["produce/compression.type"] = func(p *Probe) {
+		p.inflatesGzip = true
 		for _, kind := range []string{"uncompressed", "gzip", "producer"} {
 			topic := p.Topic(kind, 1, "compression.type", kind)
 			for _, codec := range []int{plain, gzipped, lz4ed} {

@@ -1,9 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
-	"path"
+	"slices"
 	"sort"
 	"strings"
 )
@@ -38,6 +37,7 @@ func compare(name string, kafka, millrace []Step) []Difference {
 	var found []Difference
 	differ := func(step, field, k, m string) {
 		if k != m {
+			k, m = withoutShared(k, m)
 			found = append(found, Difference{name + " " + step + ": " + field, k, m})
 		}
 	}
@@ -103,74 +103,30 @@ func within(field string, kafka, millrace map[string]string) bool {
 	return false
 }
 
-// Known is a difference that is meant.
-type Known struct {
-	// Where, with * for any characters but slashes.
-	pattern string
-	reason  string
-}
-
-type KnownList []Known
-
-// readKnown reads lines of a pattern, a tab and a reason; empty ones and those that begin with # say nothing.
-func readKnown(lines *bufio.Scanner) (KnownList, error) {
-	var list KnownList
-	for lines.Scan() {
-		line := lines.Text()
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		pattern, reason, ok := strings.Cut(line, "\t")
-		if !ok || strings.TrimSpace(reason) == "" {
-			return nil, fmt.Errorf("no tab and reason in %q", line)
-		}
-		if _, err := path.Match(globbed(pattern), ""); err != nil {
-			return nil, fmt.Errorf("%q: %w", pattern, err)
-		}
-		list = append(list, Known{pattern, reason})
+// withoutShared shortens two lists to the elements that the other one lacks. Lists whose shared elements are in
+// another order, and all other values, stay whole.
+func withoutShared(kafka, millrace string) (string, string) {
+	elements := func(value string) ([]string, bool) {
+		inner, opens := strings.CutPrefix(value, "[")
+		inner, closes := strings.CutSuffix(inner, "]")
+		return strings.Fields(inner), opens && closes
 	}
-	return list, lines.Err()
-}
-
-// globbed lets * stand for anything and everything else for itself.
-func globbed(pattern string) string {
-	return strings.NewReplacer("[", `\[`, "]", `\]`, "/", "\x00").Replace(pattern)
-}
-
-func (k Known) matches(where string) bool {
-	ok, _ := path.Match(globbed(k.pattern), strings.ReplaceAll(where, "/", "\x00"))
-	return ok
-}
-
-// judge returns what differs without being listed, and what is listed for a case that ran without differing.
-func (list KnownList) judge(found []Difference, ran []string) (unexplained []Difference, stale []Known) {
-	used := make([]bool, len(list))
-	for _, d := range found {
-		explained := false
-		for i, k := range list {
-			if k.matches(d.Where) {
-				used[i], explained = true, true
+	split := func(list, other []string) (shared, own []string) {
+		for _, element := range list {
+			if slices.Contains(other, element) {
+				shared = append(shared, element)
+			} else {
+				own = append(own, element)
 			}
 		}
-		if !explained {
-			unexplained = append(unexplained, d)
-		}
+		return shared, own
 	}
-	for i, k := range list {
-		if !used[i] && k.concerns(ran) {
-			stale = append(stale, k)
-		}
+	k, isList := elements(kafka)
+	m, isListToo := elements(millrace)
+	sharedK, ownK := split(k, m)
+	sharedM, ownM := split(m, k)
+	if !isList || !isListToo || len(sharedK) == 0 || !slices.Equal(sharedK, sharedM) {
+		return kafka, millrace
 	}
-	return unexplained, stale
-}
-
-// concerns says whether a case that ran could have shown this difference.
-func (k Known) concerns(ran []string) bool {
-	name, _, _ := strings.Cut(k.pattern, " ")
-	for _, r := range ran {
-		if ok, _ := path.Match(globbed(name), strings.ReplaceAll(r, "/", "\x00")); ok {
-			return true
-		}
-	}
-	return false
+	return fmt.Sprint("also ", ownK), fmt.Sprint("also ", ownM)
 }

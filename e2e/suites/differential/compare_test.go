@@ -42,23 +42,38 @@ func TestEveryKindOfDifferenceIsFound(t *testing.T) {
 	}
 }
 
-func TestOnlyListedDifferencesAreExplainedAndOnlyThoseThatDifferAreListed(t *testing.T) {
-	list, err := readKnown(bufio.NewScanner(strings.NewReader("# why\nx/a v*: T[*].E\tmeant\nx/b s: E\told\ny/* s: E\tnot run\n")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := []Difference{{Where: "x/a v3: T[q].E"}, {Where: "x/a v3: T[q].F"}}
-	unexplained, stale := list.judge(found, []string{"x/a", "x/b"})
-	if got := wheres(unexplained); got != "x/a v3: T[q].F" {
-		t.Errorf("unexplained: %q", got)
-	}
-	if len(stale) != 1 || stale[0].pattern != "x/b s: E" {
-		t.Errorf("stale: %v", stale)
+func TestListsAreShortenedToWhatOnlyOneHas(t *testing.T) {
+	for _, c := range [][4]string{
+		{"[a b c]", "[a c d]", "also [b]", "also [d]"},
+		{"[a b c]", "[c a]", "[a b c]", "[c a]"},
+		{"[a]", "null", "[a]", "null"},
+	} {
+		if k, m := withoutShared(c[0], c[1]); k != c[2] || m != c[3] {
+			t.Errorf("%s and %s became %s and %s", c[0], c[1], k, m)
+		}
 	}
 }
 
-func TestAKnownDifferenceNeedsAReason(t *testing.T) {
-	if _, err := readKnown(bufio.NewScanner(strings.NewReader("x s: E\n"))); err == nil {
-		t.Error("taken without a reason")
+func TestAnEntryExcusesOnePlaceWithItsTwoValues(t *testing.T) {
+	text := "# why\nmeant\n\tx/a b v3: E\t1\t2\n\tx/a b v4: E\t1\t2\n\tx/a b v*: F\t1\t2\n\nnot run\n\ty/a s: E\t1\t2\n"
+	list, err := readKnown(bufio.NewScanner(strings.NewReader(text)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := []Difference{{"x/a b v3: E", "1", "2"}, {"x/a b v4: E", "1", "3"}, {"x/a b v3: F", "1", "2"}}
+	unexplained, stale := list.judge(found, []string{"x/a b"})
+	if got := wheres(unexplained); got != "x/a b v4: E; x/a b v3: F" {
+		t.Errorf("unexplained: %q", got)
+	}
+	if got := wheres(stale); got != "x/a b v4: E; x/a b v*: F" {
+		t.Errorf("stale: %q", got)
+	}
+}
+
+func TestAKnownDifferenceNeedsAReasonAndBothValues(t *testing.T) {
+	for _, text := range []string{"\tx s: E\t1\t2\n", "meant\n\n\tx s: E\t1\t2\n", "meant\n\tx s: E\n"} {
+		if _, err := readKnown(bufio.NewScanner(strings.NewReader(text))); err == nil {
+			t.Errorf("%q was taken", text)
+		}
 	}
 }

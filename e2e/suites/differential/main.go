@@ -61,7 +61,7 @@ func run(kafka, millrace []string, knownFile, only string) error {
 		fmt.Println(d)
 	}
 	for _, k := range stale {
-		fmt.Printf("listed in %s and no longer different: %s\n", knownFile, k.pattern)
+		fmt.Printf("listed in %s and not found: %s\n", knownFile, k)
 	}
 	fmt.Printf("%d cases, %d requests: %d differences known, %d unexplained, %d listed in vain\n",
 		len(ran), steps, len(found)-len(unexplained), len(unexplained), len(stale))

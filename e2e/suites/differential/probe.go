@@ -28,6 +28,8 @@ type Probe struct {
 	topics    map[string][16]byte
 	producers map[int64]string
 	settled   int
+	// The brokers compress with gzip themselves, each with its own library: the inflated records are compared.
+	inflatesGzip bool
 }
 
 // sight is a step before it is written out: aliases may come later.

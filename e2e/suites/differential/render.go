@@ -18,6 +18,10 @@ var ignored = map[string]bool{
 	"FinalizedFeaturesEpoch": true, "TotalBytes": true, "UsableBytes": true,
 }
 
+// ownKeys starts the topic keys that only Millrace has. "configs/describe topic" compares their names; other steps leave
+// them out.
+const ownKeys = "millrace."
+
 // Fields that name a broker.
 var brokerFields = map[string]bool{
 	"NodeID": true, "Leader": true, "LeaderID": true, "Replicas": true, "ISR": true, "OfflineReplicas": true,
@@ -34,11 +38,13 @@ var unordered = map[string]bool{
 	"OffsetDeleteResponseTopic": true, "DescribeGroupsResponseGroupMember": true, "MetadataResponseTopicPartition": true,
 	"ProduceResponseTopicPartition": true, "ProduceResponseTopic": true, "DescribeGroupsResponseGroup": true,
 	"ApiVersionsResponseFinalizedFeature": true, "ApiVersionsResponseSupportedFeature": true, "ApiVersionsResponseApiKey": true,
+	"DescribeProducersResponseTopicPartitionActiveProducer": true,
 }
 
 // What names an element of a list, in this order of preference.
 var keyFields = []string{
 	"Topic", "TopicID", "Partition", "Group", "MemberID", "Name", "ResourceName", "NodeID", "ApiKey", "Coordinator", "Key",
+	"ProducerID",
 }
 
 func (p *Probe) render(v reflect.Value, path string, out map[string]string) {
@@ -83,7 +89,7 @@ func (p *Probe) renderField(v reflect.Value, name, path string, out map[string]s
 func (p *Probe) renderList(v reflect.Value, name, path string, out map[string]string) {
 	switch {
 	case v.Type().Elem().Kind() == reflect.Uint8 && name == "RecordBatches":
-		renderBatches(v.Bytes(), path, out)
+		renderBatches(v.Bytes(), path, p.inflatesGzip, out)
 	case v.Type().Elem().Kind() == reflect.Uint8:
 		out[path] = p.renamed(fmt.Sprintf("%q", v.Bytes()))
 	case v.Type().Elem().Kind() == reflect.Struct:
@@ -91,6 +97,9 @@ func (p *Probe) renderList(v reflect.Value, name, path string, out map[string]st
 		seen := map[string]int{}
 		for i := range v.Len() {
 			key := p.key(v.Index(i), i)
+			if name == "Configs" && strings.HasPrefix(key, ownKeys) {
+				continue
+			}
 			if seen[key]++; seen[key] > 1 {
 				key = fmt.Sprintf("%s#%d", key, seen[key])
 			}
@@ -158,6 +167,10 @@ func (p *Probe) scalar(v reflect.Value, name string) string {
 		}
 		return clock(uint64(v.Int()))
 	case reflect.Int32:
+		// Kafka names a random broker.
+		if _, isBroker := p.target.at[int32(v.Int())]; isBroker && name == "ControllerID" {
+			return "a broker"
+		}
 		if brokerFields[name] {
 			return p.target.ordinal(int32(v.Int()))
 		}
@@ -203,6 +216,9 @@ func (p *Probe) renamed(s string) string {
 func clock(ms uint64) string {
 	if at := int64(ms); at >= started.Add(-time.Minute).UnixMilli() && at <= time.Now().Add(time.Minute).UnixMilli() {
 		return "now"
+	}
+	if after := int64(ms) - longAgo; after >= 0 && after < time.Hour.Milliseconds() {
+		return fmt.Sprintf("long ago+%d", after)
 	}
 	return fmt.Sprint(int64(ms))
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"sort"
 	"strings"
 	"time"
@@ -42,7 +43,55 @@ func connect(kafka, millrace []string) ([2]*Target, error) {
 		}
 	}
 	targets[0].shared, targets[1].shared = shared, shared
-	return targets, nil
+	return targets, copyClusterDefaults(targets[0], targets[1])
+}
+
+// copyClusterDefaults gives both clusters the same dynamic defaults: kafka-storage format stores min.insync.replicas as one.
+func copyClusterDefaults(from, to *Target) error {
+	wanted, err := from.clusterDefaults()
+	if err != nil {
+		return err
+	}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: brokerResource}
+	for name, value := range wanted {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
+	}
+	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	alter.Resources = append(alter.Resources, resource)
+	if _, err := to.callFirst(alter); err != nil {
+		return err
+	}
+	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		if now, err := to.clusterDefaults(); err != nil || maps.Equal(now, wanted) {
+			return err
+		}
+	}
+	return fmt.Errorf("%s does not take the defaults %v", to.name, wanted)
+}
+
+func (t *Target) clusterDefaults() (map[string]string, error) {
+	resp, err := t.callFirst(describeConfigs(brokerResource, ""))
+	if err != nil {
+		return nil, err
+	}
+	defaults := map[string]string{}
+	for _, c := range resp.(*kmsg.DescribeConfigsResponse).Resources[0].Configs {
+		if c.Value != nil {
+			defaults[c.Name] = *c.Value
+		}
+	}
+	return defaults, nil
+}
+
+// callFirst sends req in the highest shared version to the first broker.
+func (t *Target) callFirst(req kmsg.Request) (kmsg.Response, error) {
+	c, err := dial(t.at[t.brokers[0]])
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	req.SetVersion(t.shared[req.Key()][1])
+	return c.call(req, answerWithin)
 }
 
 func (t *Target) learn() error {
