@@ -12,7 +12,6 @@ spec:
     millrace.wal.file.bytes: 1048576
     millrace.raft.snapshot.log.bytes: 16384
     log.cleaner.backoff.ms: 500
-    # Retention runs at once, so a test sees what it would delete.
-    log.initial.task.delay.ms: 0
+    # Retention runs often, so a test sees what it would delete.
     log.retention.check.interval.ms: 500
     millrace.lag.interval.ms: 200
