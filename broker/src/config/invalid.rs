@@ -127,6 +127,13 @@ impl Problem {
 
     fn line(&self) -> String {
         match self {
+            Self::Value { value, .. } | Self::Refused(Refused::Value { value, .. })
+                if value.starts_with(['"', '\'']) =>
+            {
+                excerpt(&format!(
+                    "{self}; quotes are part of a value, so remove them"
+                ))
+            }
             // Kafka's words do not say what to do.
             Self::Refused(refused @ Refused::Value { .. }) => {
                 excerpt(&format!("{refused}; correct it in the configuration"))

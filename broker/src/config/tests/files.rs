@@ -179,3 +179,11 @@ fn a_refusal_is_short_and_free_of_control_characters() {
     let keys: Vec<String> = (0..3_000).map(|n| format!("k{n}=1")).collect();
     assert!(refusal(&keys.join("\n")).starts_with("the configuration has 3000 keys"));
 }
+
+#[test]
+fn the_refusal_of_a_quoted_value_names_the_quotes() {
+    for line in ["num.partitions=\"3\"", "listeners='PEER://:7644'"] {
+        let refused = refusal(&format!("{SMALL}{line}"));
+        assert!(refused.ends_with("so remove them"), "{refused}");
+    }
+}
