@@ -13,7 +13,7 @@ use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
 use kube::ResourceExt;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::manifest::{Located, Manifests, Problem};
 use super::report::Report;
@@ -22,8 +22,8 @@ use crate::plan::{self, Refusal, topic::Facts};
 
 /// Pause before a request is sent again that found no controller or no broker.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// Attempts of one request, together a minute.
-const ATTEMPTS_MAX: u32 = 300;
+/// Time after which a request is not sent again. One attempt may itself wait 20 s for a controller.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Why one resource is not as asked.
 #[derive(Debug, thiserror::Error)]
@@ -216,11 +216,10 @@ async fn retry<T, F>(mut request: impl FnMut() -> F) -> Result<T, client::Error>
 where
     F: Future<Output = Result<T, client::Error>>,
 {
-    let mut attempt = 1;
+    let deadline = Instant::now() + RETRY_TIMEOUT;
     loop {
         match request().await {
-            Err(error) if error.is_transient() && attempt < ATTEMPTS_MAX => {
-                attempt += 1;
+            Err(error) if error.is_transient() && Instant::now() < deadline => {
                 sleep(RETRY_PAUSE).await;
             }
             result => return result,
@@ -237,4 +236,33 @@ fn place(queue: admin::Queue) -> String {
     let kind = format!("{:?}", queue.kind).to_lowercase();
     let members: Vec<String> = queue.members.iter().map(ToString::to_string).collect();
     format!("{kind}, on broker {}", members.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use api::admin::{ErrorBody, ErrorCode};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_refusals_are_tried_for_a_minute() {
+        let mut attempts = 0;
+        let result: Result<(), _> = retry(|| {
+            attempts += 1;
+            async {
+                sleep(Duration::from_secs(20)).await;
+                Err(client::Error::Refused {
+                    status: 503,
+                    body: ErrorBody {
+                        code: ErrorCode::Unavailable,
+                        message: "no controller".to_owned(),
+                        field: None,
+                    },
+                })
+            }
+        })
+        .await;
+        assert!(result.is_err());
+        assert_eq!(attempts, 3);
+    }
 }

@@ -338,7 +338,10 @@ fn booleans_fractions_and_tables_reach_the_brokers_and_are_found_unchanged() {
         "ratio-and-boolean.yaml",
         "helm-number.yaml",
     ];
-    let place = Place::with(&files.map(testdata).join("---\n"));
+    let one_broker = "{apiVersion: millrace.dev/v1alpha1, kind: BrokerCluster, metadata: {name: shop}, \
+                      spec: {replicas: 1, storage: {size: 1Gi}}}";
+    let resources = files.map(testdata).join("---\n");
+    let place = Place::with(&format!("{resources}---\n{one_broker}\n"));
     let offset = Offset::claim();
     let cluster = Cluster::start(&place, &offset);
     let shown = |kind, name, field: &str| {
