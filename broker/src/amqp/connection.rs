@@ -178,6 +178,7 @@ struct Connection {
     session_full: bool,
     /// The input was left before a publish, because the broker's image may be stale ([`stale`]).
     awaits_lease: bool,
+    /// The broker was cut off from the metadata quorum at the last check of its lease.
     is_cut_off: bool,
     /// When the socket last gave bytes.
     received_at: tokio::time::Instant,

@@ -16,7 +16,7 @@ use super::{Handle, Unavailable};
 
 /// An election takes less.
 const ASKED_FOR: Duration = Duration::from_secs(1);
-/// How much longer a broker waits that hears the quorum, whose disks may be slow.
+/// Extra wait while the quorum is reachable, since its disks may be slow.
 const SLOW_QUORUM: Duration = Duration::from_secs(14);
 
 /// What this broker leads, by metadata as new as the question.

@@ -51,7 +51,7 @@ pub(super) fn system_resolver() -> Resolver {
     })
 }
 
-/// What is known of where one peer is.
+/// The known addresses of one peer, and the searches for newer ones.
 pub(super) struct Locator {
     peer: BrokerId,
     address: Address,
@@ -168,7 +168,7 @@ impl Locator {
     /// The peer has greeted at this address.
     pub(super) fn succeeded(&mut self, at: SocketAddr) {
         self.connected = Some(at);
-        // Their answers would be old by the time that the connection ends.
+        // The answers of the pending searches would be stale by the time that the connection ends.
         (self.lookup, self.asking) = (None, None);
     }
 

@@ -1,4 +1,4 @@
-//! Who may vote in a group, changed while it runs: voters come and go by joint consensus.
+//! Changes the voters of a running group, by joint consensus.
 //!
 //! A broker is made a voter only when it is a candidate: it names itself among the voters in its
 //! configuration, or knows that it is joining. Only then does it know, should it ever lose its log, that it

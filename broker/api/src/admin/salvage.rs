@@ -10,7 +10,7 @@ pub struct Salvaged {
     /// Bounds of the number of lost messages. They differ where the damage hides which records were unsettled messages.
     pub lost_min: u64,
     pub lost_max: u64,
-    /// The first 1,000.
+    /// The first 1,000 damaged ranges.
     pub damaged: Vec<DamagedRange>,
 }
 

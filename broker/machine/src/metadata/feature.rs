@@ -15,7 +15,8 @@
 //! their id, or retain what was acknowledged. Level 6 adds no command: snapshots of shards hold backlogs packed.
 //! From level 7 on policies bound streams, queues filter the topic that they are fed from, and are placed by a
 //! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`. Level 8 adds no command: classic queues share
-//! bodies on disk. Level 9 adds the rules that `docs/upgrades.md` lists.
+//! bodies on disk. Level 9 has patterns with look-around and values that nest deeper than 32 levels; from it on a
+//! quorum queue expires a requeued message with a TTL of 0.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

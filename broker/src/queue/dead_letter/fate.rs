@@ -127,7 +127,7 @@ fn is_at_least_once(queue: &Queue) -> bool {
 
 fn astray(dead: &Dead, why: Astray) -> Fate {
     let queue = &dead.queue;
-    // A queue that held what it has no room for would have no limit any more.
+    // Letters that a length limit dropped are never held: holding them would defeat the limit.
     let may_get_a_route = dead.exchange.is_some() && why != Astray::Circle;
     if may_get_a_route && dead.reason != Reason::MaxLen && is_at_least_once(queue) {
         return Fate::Held(why);

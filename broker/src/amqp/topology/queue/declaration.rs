@@ -121,7 +121,7 @@ async fn describe(
     queue: &Arc<Queue>,
     declare: &method::Declare,
 ) -> Result<Declared, Error> {
-    // Also without an answer: what the channel publishes next must reach the queue.
+    // A declare with no-wait waits too: the channel's next publish must reach the queue.
     let begun = client.front.queues.await_beginning(queue);
     if declare.no_wait {
         begun.await.map_err(Outage::from)?;

@@ -68,7 +68,7 @@ impl Hosted {
         if let Some(position) = self.letters.as_ref().and_then(|letters| letters.next()) {
             self.store.get(position)?;
         }
-        // It may have been purged, or have expired.
+        // The unreadable message may have been purged, or have expired.
         if let Some(position) = self.unreadable
             && self.machine.positions().any(|held| held == position)
         {

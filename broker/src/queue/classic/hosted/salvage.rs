@@ -51,7 +51,7 @@ impl Hosted {
                 lost.push(position);
             }
         }
-        // The others are with a consumer, or are dropped when their turn comes.
+        // A lost message that cannot be withdrawn is with a consumer, or is dropped when its turn comes.
         for position in &lost {
             if self.machine.withdraw(*position) {
                 self.store.settle(*position);
