@@ -151,9 +151,8 @@ pub(super) fn excerpt(text: &str) -> String {
         match position.checked_sub(END_CHARS) {
             Some(0) if omitted > 0 => line.push_str("[...]"),
             Some(beyond) if beyond < omitted => {}
-            _ if character.is_control() => line.extend(character.escape_default()),
             _ => line.push(character),
         }
     }
-    line
+    api::escape::line(&line)
 }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::StreamExt;
+use futures::stream::FuturesOrdered;
 use kafka_wire::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsTopicResult, Request,
     Response,
@@ -18,6 +19,8 @@ use super::{Front, directory, error_code, replicas};
 
 /// Stands for the end of what consumers can read.
 const ALL: i64 = -1;
+/// Partitions of one request that are under way at once. A request may list a million.
+const RUNNING_MAX: usize = 4_096;
 
 impl Serve for Request {
     const OFFERED: Versions = Versions::new(0, 2);
@@ -27,20 +30,31 @@ impl Serve for Request {
         let patience = Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default());
         let deadline = Instant::now() + patience;
         let (front, image) = (&*call.front, &*image);
-        // All partitions begin at once, so a slow follower delays only the partitions that it holds.
-        let topics = self.topics.iter().map(|topic| async move {
-            let partitions = topic.partitions.iter().map(|asked| async move {
-                line(
-                    asked,
-                    delete(front, image, &topic.name, asked, deadline).await,
-                )
-            });
-            DeleteRecordsTopicResult {
-                name: topic.name.clone(),
-                partitions: join_all(partitions).await,
+        // Partitions run side by side, so a slow follower delays only the partitions that it holds.
+        let mut lines = Vec::new();
+        let mut running = FuturesOrdered::new();
+        for topic in &self.topics {
+            for asked in &topic.partitions {
+                if running.len() == RUNNING_MAX {
+                    lines.extend(running.next().await);
+                }
+                running.push_back(async move {
+                    line(
+                        asked,
+                        delete(front, image, &topic.name, asked, deadline).await,
+                    )
+                });
             }
+        }
+        while let Some(line) = running.next().await {
+            lines.push(line);
+        }
+        let mut lines = lines.into_iter();
+        let topics = self.topics.iter().map(|topic| DeleteRecordsTopicResult {
+            name: topic.name.clone(),
+            partitions: lines.by_ref().take(topic.partitions.len()).collect(),
         });
-        let topics = join_all(topics).await;
+        let topics = topics.collect();
         Response {
             topics,
             ..Response::default()

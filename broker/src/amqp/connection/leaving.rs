@@ -201,3 +201,14 @@ pub(super) async fn await_deletion(client: &Client, queues: Vec<Arc<Queue>>) {
     }
     client.front.metadata.await_others().await;
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_may_linger_for_its_heartbeat_and_at_most_thirty_seconds() {
+        let seconds = [2, 0, 60].map(|heartbeat| linger(heartbeat).as_secs());
+        assert_eq!(seconds, [2, 30, 30]);
+    }
+}

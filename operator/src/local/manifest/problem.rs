@@ -50,13 +50,7 @@ impl fmt::Display for Problem {
                 write!(text, ": {part}")?;
             }
         }
-        text.chars().try_for_each(|c| {
-            if c.is_control() {
-                write!(f, "{}", c.escape_default())
-            } else {
-                f.write_char(c)
-            }
-        })
+        f.write_str(&api::escape::line(&text))
     }
 }
 
