@@ -38,7 +38,7 @@ impl Declared for Topic {
             (Plan::Nothing, Some(topic)) => (topic, before.origin.or(Some(Origin::Adopted)), None),
             (Plan::Create(spec), _) => {
                 let put = brokers
-                    .put_topic(name, &spec)
+                    .declare_topic(name, &spec)
                     .await
                     .doing("create the topic")?;
                 let note = Note::made("topic", name, before.topic_id.is_some());

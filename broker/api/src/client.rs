@@ -176,6 +176,14 @@ impl Admin {
             .await
     }
 
+    /// As [`Self::put_topic`], with all that the topic is to be: a provisional topic loses the settings that its
+    /// stream gave it.
+    pub async fn declare_topic(&self, name: &str, spec: &TopicSpec) -> Result<Put<Topic>, Error> {
+        let query = [("take_over", "true".to_owned())];
+        self.json(Method::PUT, &["v1", "topics", name], &query, spec)
+            .await
+    }
+
     pub async fn delete_topic(&self, name: &str) -> Result<(), Error> {
         self.empty(Method::DELETE, &["v1", "topics", name], &[], &())
             .await

@@ -470,7 +470,7 @@ async fn a_stream_and_its_topic_give_the_same_topic_in_either_order() {
                 admin.put_queue("/", &name, &stream).await.unwrap();
                 assert!(admin.topic(&name).await.unwrap().provisional);
             }
-            let outcome = admin.put_topic(&name, spec).await.unwrap().outcome;
+            let outcome = admin.declare_topic(&name, spec).await.unwrap().outcome;
             admin.put_queue("/", &name, &stream).await.unwrap();
             let (topic, image) = (admin.topic(&name).await.unwrap(), metadata.image());
             let partitions = &image.topics[&image.topic_names[name.as_str()]].partitions;
@@ -479,6 +479,21 @@ async fn a_stream_and_its_topic_give_the_same_topic_in_either_order() {
         }
         assert_eq!(results[0], results[1]);
     }
+}
+
+#[tokio::test]
+async fn a_change_of_a_provisional_topic_keeps_what_it_does_not_name() {
+    let Served { admin, .. } = &serve_streams().await;
+    admin.put_queue("/", "s", &stream_of("t")).await.unwrap();
+    let before = admin.topic("t").await.unwrap();
+    let more = TopicSpec {
+        partitions: Some(2),
+        ..TopicSpec::default()
+    };
+    let after = admin.put_topic("t", &more).await.unwrap().object;
+    assert_eq!(after.configs, before.configs);
+    assert_eq!(after.configs["retention.ms"], "-1");
+    assert_eq!(after.replication_factor(), 2);
 }
 
 #[tokio::test]

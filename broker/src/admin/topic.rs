@@ -10,10 +10,11 @@ use axum::http::StatusCode;
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::image::{self, ConfigResource, Image};
 use model::TopicId;
+use serde::Deserialize;
 use uuid::Uuid;
 
 use super::Api;
-use super::error::{Body, Failure};
+use super::error::{Body, Failure, Params};
 use crate::Config;
 use crate::config::effective::{broker_value, topic_settings};
 
@@ -48,10 +49,18 @@ pub(super) async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
+#[derive(Deserialize)]
+pub(super) struct PutOptions {
+    /// The body is the topic's whole declaration, so it replaces the settings of a provisional topic.
+    #[serde(default)]
+    take_over: bool,
+}
+
 /// Creates, or grows and sets configs. Each of its commands may be sent again.
 pub(super) async fn put(
     State(api): State<Api>,
     Path(name): Path<String>,
+    Params(options): Params<PutOptions>,
     Body(spec): Body<TopicSpec>,
 ) -> Result<Json<Put<Topic>>, Failure> {
     check_configs(&spec)?;
@@ -66,7 +75,10 @@ pub(super) async fn put(
     }
     let outcome = match find(&image, &name) {
         None => created?,
-        Some(topic) if provisional::is_provisional(&api.parts.config, &image, topic) => {
+        Some(topic)
+            if options.take_over
+                && provisional::is_provisional(&api.parts.config, &image, topic) =>
+        {
             provisional::take_over(&api, &image, topic, spec).await?
         }
         Some(topic) => alter(&api, &image, topic, spec).await?,

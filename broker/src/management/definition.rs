@@ -2,6 +2,7 @@
 //! it. So a cluster can be moved from one to the other.
 
 mod document;
+mod held_back;
 mod import;
 mod upload;
 

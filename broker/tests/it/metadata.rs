@@ -61,7 +61,7 @@ async fn one_broker_is_a_cluster_and_finds_its_data_again() {
 #[tokio::test]
 async fn a_command_that_nobody_could_read_back_is_refused() {
     let cluster = Cluster::start(1).await;
-    let deep = (0..100).fold(Value::Void, |inner, _| Value::Array(vec![inner]));
+    let deep = (0..200).fold(Value::Void, |inner, _| Value::Array(vec![inner]));
     for odd in [Value::Float(f64::NAN), deep] {
         let declare = Command::DeclareExchange {
             vhost: "/".to_owned(),

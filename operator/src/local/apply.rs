@@ -112,7 +112,7 @@ impl<W: Write> Run<'_, W> {
                 Ok(("unchanged", observed.map(shape).unwrap_or_default()))
             }
             plan::topic::Plan::Create(spec) => {
-                let made = retry(|| self.admin.put_topic(name, &spec)).await?;
+                let made = retry(|| self.admin.declare_topic(name, &spec)).await?;
                 Ok(("created", shape(made.object)))
             }
             plan::topic::Plan::Alter { spec, changes, .. } => {

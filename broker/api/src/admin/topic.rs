@@ -12,8 +12,8 @@ pub struct Topic {
     pub id: String,
     /// `__consumer_offsets` and its kin.
     pub internal: bool,
-    /// A stream queue made it less than a day ago, because the topic that it names did not exist. `PUT` treats it as a new
-    /// topic, and keeps its records.
+    /// A stream queue made it less than a day ago, because the topic that it names did not exist. `PUT` with
+    /// `?take_over=true` treats it as a new topic, and keeps its records.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub provisional: bool,
     /// Index in the vector = partition number.

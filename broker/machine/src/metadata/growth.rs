@@ -26,7 +26,7 @@ pub fn short_shards(image: &Image, size: usize) -> impl Iterator<Item = &Shard> 
     };
     let may_change = image.admits(&probe).is_ok();
     let shards = image.shards.values().map(|shard| &**shard);
-    shards.filter(move |shard| may_change && !shard.shrunk && shard.members.len() < target)
+    shards.filter(move |shard| may_change && !shard.is_shrunk() && shard.members.len() < target)
 }
 
 /// The next member of each short shard. A shard waits until it can reach its target: a shard of two members

@@ -29,10 +29,10 @@ pub struct Shard {
     /// Counts the changes that were begun.
     #[serde(default)]
     pub epoch: u32,
-    /// A request has left it with one member or an even number, so it does not grow by itself ([`super::growth`]).
-    /// No command's result depends on it, and older builds ignore it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub shrunk: bool,
+    /// See [`Shard::is_shrunk`]. `None` before the first change, and in a snapshot of an older build. No command's
+    /// result depends on it, and older builds ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shrunk: Option<bool>,
 }
 
 /// A change of a shard's members.
@@ -71,7 +71,7 @@ impl Shard {
             directories: Vec::new(),
             change: None,
             epoch: 0,
-            shrunk: false,
+            shrunk: None,
         }
     }
 
@@ -84,6 +84,18 @@ impl Shard {
     /// Whether the broker is a member, or may be one in the shard's own group by now.
     pub fn is_carried_by(&self, broker: BrokerId) -> bool {
         self.members.contains(&broker) || self.change.map(Change::broker) == Some(broker)
+    }
+
+    /// Whether a request has left it with one member or an even number, so that it does not grow by itself
+    /// ([`super::growth`]). Older builds changed members only on request.
+    pub fn is_shrunk(&self) -> bool {
+        self.shrunk
+            .unwrap_or_else(|| self.epoch > 0 && self.is_short())
+    }
+
+    fn is_short(&self) -> bool {
+        let members = self.target().len();
+        members == 1 || members.is_multiple_of(2)
     }
 
     /// The members once what is under way has ended.
@@ -111,11 +123,10 @@ pub(super) fn begin(image: &mut Image, id: ShardId, change: Change) -> Result<Re
             )));
         }
     }
+    let was_shrunk = shard.is_shrunk();
     shard.change = Some(change);
     shard.epoch = shard.epoch.wrapping_add(1);
-    let members = shard.target().len();
-    let is_short = members == 1 || members.is_multiple_of(2);
-    shard.shrunk = is_short && (shard.shrunk || matches!(change, Change::Remove(_)));
+    shard.shrunk = Some(shard.is_short() && (was_shrunk || matches!(change, Change::Remove(_))));
     if change == Change::Remove(shard.preferred) {
         // Or it would be handed back the leadership that it has to give up.
         shard.preferred = least_preferred(image, &shard);

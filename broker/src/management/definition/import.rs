@@ -243,8 +243,8 @@ pub async fn load(api: Api, file: &Path) {
     let read = File::open(file).map_err(InvalidDocument::from);
     let parsed = read.and_then(Document::read);
     let file = file.display();
-    let body = match parsed {
-        Ok(document) => Body::from(document.into_fields()),
+    let mut fields = match parsed {
+        Ok(document) => document.into_fields(),
         Err(error) => {
             tracing::error!(%file, %error, "definitions cannot be loaded");
             return;
@@ -259,7 +259,10 @@ pub async fn load(api: Api, file: &Path) {
     if timeout(LEVEL_TIMEOUT, newest).await.is_err() {
         tracing::warn!(%file, "definitions that need a newer level of the metadata are left out");
     }
-    match all(&api, "definitions", &body, None).await {
+    for policy in super::held_back::remove(&mut fields, api.image().level) {
+        tracing::warn!(%file, policy, "a policy with a key that older builds refuse is left out until millrace.version is 9");
+    }
+    match all(&api, "definitions", &Body::from(fields), None).await {
         Ok(Outcome { imported, skipped }) => {
             tracing::info!(%file, imported, skipped = skipped.len(), "definitions loaded");
         }

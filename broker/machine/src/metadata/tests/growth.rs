@@ -109,6 +109,15 @@ fn a_shard_that_was_shrunk_by_hand_stays_so() {
 }
 
 #[test]
+fn a_shard_that_an_older_build_has_shrunk_stays_so() {
+    let mut cluster = with_shards(&["a", "b", "c"]);
+    by_hand(&mut cluster, Change::Remove(BrokerId(2)));
+    let shard = cluster.image.shards.get_mut(&FIRST).unwrap();
+    std::sync::Arc::make_mut(shard).shrunk = None;
+    assert_eq!(settle(&mut cluster, 3), brokers(&[0, 1]));
+}
+
+#[test]
 fn a_topic_gets_the_replicas_that_it_lacks_once() {
     let mut cluster = Cluster::with_racks(&["a"]);
     let id = cluster.create("offsets", spread(4, 1));
