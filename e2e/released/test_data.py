@@ -8,10 +8,17 @@ from local_cluster import KAFKA, admin, eventually, running, unpack
 
 
 def assert_everything_is_found(release):
+    # A change of leader marks the deliveries under way as redelivered.
+    eventually(assert_preferred_members_lead)
     for shard in admin("shards"):
         eventually(lambda shard=shard: assert_members_are_equal(shard))
     wrong = contents.differences(contents.load(release / "contents.jsonl"), stored_kafka.read() | stored_amqp.read())
     assert not wrong, "\n".join(wrong)
+
+
+def assert_preferred_members_lead():
+    shards = admin("shards")
+    assert all(shard["leader"] == shard["preferred"] for shard in shards), shards
 
 
 def assert_members_are_equal(shard):

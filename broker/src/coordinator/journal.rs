@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use model::{Epoch, Offset};
 
-use crate::partition::{Acks, Append, AppendError, Handle, Limit, Origin, Progress, Read};
+use crate::partition::{Acks, Append, AppendError, Handle, Limit, Origin, Progress, Read, Role};
 
 /// Bytes read at a time while loading.
 const READ_BYTES: usize = 1 << 20;
@@ -106,10 +106,16 @@ impl Journal for OfPartition {
 
     fn committed(&self, end: Offset) -> BoxFuture<'static, bool> {
         let mut progress = self.handle.progress();
-        let epoch = self.epoch;
+        let (handle, epoch) = (self.handle.clone(), self.epoch);
         Box::pin(async move {
-            let settled =
-                |p: &Progress| !p.leading || p.leader_epoch != epoch || p.high_watermark >= end;
+            let settled = |p: &Progress| {
+                if p.leading && p.leader_epoch == epoch {
+                    return p.high_watermark >= end;
+                }
+                // The status is published first, so the progress may not show this leadership yet.
+                let status = handle.status();
+                status.role != Role::Leader || status.leader_epoch != epoch
+            };
             match progress.wait_for(settled).await {
                 Ok(p) => p.leading && p.leader_epoch == epoch,
                 Err(_closed) => false,
