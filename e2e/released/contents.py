@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import zlib
 from collections.abc import Iterator
 from typing import Any
@@ -44,5 +45,10 @@ def _differences(place: str, stored: Any, found: Any) -> Iterator[str]:
     elif isinstance(stored, list) and isinstance(found, list) and len(stored) == len(found):
         for index, (before, now) in enumerate(zip(stored, found, strict=True)):
             yield from _differences(f"{place}[{index}]", before, now)
-    elif stored != found:
+    elif stored != found and not _is_resent(place, stored, found):
         yield f"{place}: stored {stored!r}, found {found!r}"
+
+
+def _is_resent(place: str, stored: Any, found: Any) -> bool:
+    """A quorum queue marks the first deliveries after a change of its leader as redelivered. It never removes the mark."""
+    return (stored, found) == (False, True) and re.fullmatch(r"\w+ (quorum[\w-]*|later) \d+\.redelivered", place) is not None

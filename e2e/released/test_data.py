@@ -8,7 +8,7 @@ from local_cluster import KAFKA, admin, eventually, running, unpack
 
 
 def assert_everything_is_found(release):
-    # A change of leader marks the deliveries under way as redelivered.
+    # No leader is to change while the queues are read.
     eventually(assert_preferred_members_lead)
     for shard in admin("shards"):
         eventually(lambda shard=shard: assert_members_are_equal(shard))
