@@ -9,7 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use broker_admin as admin;
+use broker_metadata::{self as metadata, Registration};
+use broker_peer::{self as peer, Mesh};
+use broker_raft::Groups;
+use broker_runtime::telemetry::Telemetry;
 use commitlog::{DataDir, Shutdown};
+use futures::future::BoxFuture;
 use machine::metadata::image::Listener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Mutex, watch};
@@ -18,11 +24,6 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::Config;
-use crate::admin;
-use crate::metadata::{self, Registration};
-use crate::peer::{self, Mesh};
-use crate::raft::Groups;
-use crate::telemetry::Telemetry;
 use identity::Identity;
 use serving::Serving;
 pub use sockets::Sockets;
@@ -64,25 +65,27 @@ pub struct Node {
 ///
 /// # Errors
 /// When it cannot start, its disk fails, or its id was taken by another process.
-pub async fn run(config: Config) -> anyhow::Result<()> {
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    config.log_warnings();
-    let sockets = Sockets::bind(&config).await?;
-    let mut node = tokio::select! {
-        node = Node::start(config, sockets) => node?,
-        // Nothing is written yet that would have to be closed.
-        _ = terminate.recv() => return Ok(()),
-        _ = interrupt.recv() => return Ok(()),
-    };
-    tokio::select! {
-        _ = terminate.recv() => {}
-        _ = interrupt.recv() => {}
-        failure = node.failed() => return Err(failure),
-    }
-    tracing::info!("broker stops");
-    node.drain().await;
-    node.stop().await
+pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        let mut terminate = signal(SignalKind::terminate())?;
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        config.log_warnings();
+        let sockets = Sockets::bind(&config).await?;
+        let mut node = tokio::select! {
+            node = Node::start(config, sockets) => node?,
+            // Nothing is written yet that would have to be closed.
+            _ = terminate.recv() => return Ok(()),
+            _ = interrupt.recv() => return Ok(()),
+        };
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+            failure = node.failed() => return Err(failure),
+        }
+        tracing::info!("broker stops");
+        node.drain().await;
+        node.stop().await
+    })
 }
 
 /// Reads the write-ahead log on a thread for it.

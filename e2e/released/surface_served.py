@@ -51,12 +51,13 @@ def candidates(tree: pathlib.Path) -> set[str]:
     def paths(*files: pathlib.Path) -> set[str]:
         return {path for file in files for path in re.findall(r'"(/[\w{}/-]*)"', file.read_text())}
 
-    source = tree / "broker/src"
-    literals = paths(source / "management.rs", *(source / "management").glob("*.rs"))
-    nested = {prefix + path for prefix in ("/policies", "/operator-policies") for path in paths(source / "management/policy.rs")}
-    checks = {f"/health/checks/{name}" for name in re.findall(r'at\("([^"]+)"\)', (source / "management/health.rs").read_text())}
+    api = tree / "broker/front/management/src"
+    literals = paths(*api.glob("*.rs"))
+    nested = {prefix + path for prefix in ("/policies", "/operator-policies") for path in paths(api / "policy.rs")}
+    checks = {f"/health/checks/{name}" for name in re.findall(r'at\("([^"]+)"\)', (api / "health.rs").read_text())}
     management = literals | {f"/api{path}".rstrip("/") for path in literals | nested | checks}
-    served = {"admin": paths(source / "admin.rs"), "management": management, "operator": paths(tree / "operator/src/telemetry.rs")}
+    served = {"admin": paths(tree / "broker/front/admin/src/lib.rs"), "management": management,
+              "operator": paths(tree / "operator/src/telemetry.rs")}
     return {f"route {server} {path}" for server, of_server in served.items() for path in of_server}
 
 

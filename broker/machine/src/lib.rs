@@ -5,7 +5,6 @@
 pub mod access;
 pub mod age;
 pub mod delivery;
-pub mod group;
 pub mod metadata;
 pub mod placement;
 pub mod policy;

@@ -6,9 +6,10 @@
 use std::path::Path;
 
 use api::config::{Scope, catalogue};
+use broker_config::available;
+use broker_runtime::disk::Disk;
 
-use super::{Config, Problem, available};
-use crate::disk::Disk;
+use super::{Config, Problem};
 
 /// Each key defaults to at most the memory limit divided by its number. With the two fifths of the queues they
 /// come to five sixths of the limit; the rest is for the process itself, its connections and replication.

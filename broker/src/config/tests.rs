@@ -146,7 +146,7 @@ fn a_key_of_kafka_without_effect_is_told_too() {
     assert_eq!(ignored, ["log.preallocate", "num.io.threads"]);
 }
 
-/// Every quoted text in the production code of this package that looks like a configuration key.
+/// Every quoted text in the production code of the broker's crates that looks like a configuration key.
 fn keys_in_the_code() -> BTreeSet<String> {
     fn visit(dir: &Path, found: &mut BTreeSet<String>) {
         for item in std::fs::read_dir(dir).expect("readable") {
@@ -162,10 +162,18 @@ fn keys_in_the_code() -> BTreeSet<String> {
         }
     }
     let mut found = BTreeSet::new();
-    visit(
-        &Path::new(env!("CARGO_MANIFEST_DIR")).join("src"),
-        &mut found,
-    );
+    let broker = Path::new(env!("CARGO_MANIFEST_DIR"));
+    visit(&broker.join("src"), &mut found);
+    for parent in [broker.to_owned(), broker.join("front")] {
+        for item in std::fs::read_dir(parent).expect("readable") {
+            let package = item.expect("readable").path();
+            let manifest = std::fs::read_to_string(package.join("Cargo.toml"));
+            // The other packages are the catalogue itself and the pure crates, which are given their values.
+            if manifest.is_ok_and(|manifest| manifest.contains("name = \"broker-")) {
+                visit(&package.join("src"), &mut found);
+            }
+        }
+    }
     found
 }
 

@@ -5,10 +5,10 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use broker_metadata::directory_text;
 use uuid::Uuid;
 
 use crate::Config;
-use crate::metadata::directory_text;
 
 const FILE: &str = "broker.properties";
 /// What Kafka's tools read of a directory: `kafka-metadata-quorum` looks up the directory id of a voter.

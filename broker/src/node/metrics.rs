@@ -1,14 +1,13 @@
 //! What this broker knows of its place in the cluster.
 
 use api::metric;
+use broker_metadata as metadata;
+use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::Image;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
-
-use crate::metadata;
-use crate::telemetry::Telemetry;
 
 pub(super) fn register(telemetry: &Telemetry, metadata: &metadata::Handle) {
     let place = Place(metadata.clone());

@@ -3,12 +3,14 @@
 
 use std::sync::Arc;
 
+use broker_kafka as kafka;
+use broker_partition as partition;
 use machine::metadata::image::{ConfigResource, Image};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::effective::as_changed;
-use crate::{Config, kafka, partition};
+use crate::Config;
+use broker_config::effective::as_changed;
 
 /// The parts that take changes.
 pub(super) struct Reconfigured {

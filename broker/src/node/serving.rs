@@ -5,6 +5,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_admin as admin;
+use broker_amqp as amqp;
+use broker_coordinator::{self as coordinator, Coordinators};
+use broker_kafka as kafka;
+use broker_management as management;
+use broker_metadata as metadata;
+use broker_partition::leaders::Leaders;
+use broker_partition::{self as partition, Partitions};
+use broker_peer::Mesh;
+use broker_queue::{self as queue, Queues};
+use broker_raft::Groups;
+use broker_runtime::telemetry::Telemetry;
 use commitlog::DataDir;
 use machine::metadata::image::Listener;
 use tokio::sync::watch;
@@ -13,14 +25,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{Sockets, reconfigure};
-use crate::coordinator::{self, Coordinators};
-use crate::leaders::Leaders;
-use crate::partition::{self, Partitions};
-use crate::peer::Mesh;
-use crate::queue::{self, Queues};
-use crate::raft::Groups;
-use crate::telemetry::Telemetry;
-use crate::{Config, admin, amqp, kafka, management, metadata};
+use crate::Config;
 
 /// How long connections may take to end what they are at.
 const FRONTS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -56,6 +61,8 @@ impl Serving {
             opening,
             stop,
         } = parts;
+        let base = Arc::new(config.base.clone());
+        let stream_defaults = config.stream_defaults();
         let partitions = partition::start(partition::Parts {
             config: partition::Config::of(&config),
             settings: config.settings.clone(),
@@ -91,7 +98,7 @@ impl Serving {
 
         let mut fronts = JoinSet::new();
         let kafka = kafka::Front::new(
-            Arc::clone(&config),
+            Arc::clone(&base),
             metadata.clone(),
             partitions.roster(),
             coordinators.clone(),
@@ -109,7 +116,8 @@ impl Serving {
         fronts.spawn(changes.follow(metadata.watch(), stop.clone()));
         let amqp = telemetry.register_named(|registry| {
             let (metadata, queues) = (metadata.clone(), queues.clone());
-            amqp::Front::new(&config, metadata, queues, mesh.clone(), registry)
+            let own = amqp::Config::from_broker(&config, stream_defaults);
+            amqp::Front::new(&config, own, metadata, queues, mesh.clone(), registry)
         })?;
         let amqp = Arc::new(amqp);
         fronts.spawn(amqp::serve(
@@ -138,7 +146,8 @@ impl Serving {
         ));
         let (_started, started) = watch::channel(true);
         let admin = admin::Parts {
-            config,
+            config: base,
+            stream_defaults,
             metadata,
             queues: queues.clone(),
             coordinators,

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use broker_net::{self as net, BindError};
 use machine::metadata::image::{Endpoint, Listener};
 use tokio::net::TcpListener;
 
 use crate::Config;
-use crate::net::{self, BindError};
 
 /// Bound and not yet accepting.
 #[derive(Debug, Default)]

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 use broker::Config;
-use broker::metadata::Handle;
 use broker::node::{Node, Sockets};
+use broker_metadata::Handle;
 use futures::future::select_all;
 use machine::metadata::feature::Levels;
 use machine::metadata::image::{Image, Listener};

@@ -1,6 +1,6 @@
 //! Brokers that come and go while the cluster runs: as carriers of partitions, and as voters.
 
-use broker::metadata::{VoterChange, VoterKey, VoterRefusal};
+use broker_metadata::{VoterChange, VoterKey, VoterRefusal};
 use kafka_wire::messages::unregister_broker;
 use machine::metadata::command::{Assignment, Command, Reassignment, Reply};
 use machine::metadata::image::{Image, Partition};

@@ -2,9 +2,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "../../src/amqp/tests/client.rs"]
-#[allow(dead_code, reason = "the unit tests use all of it")]
-mod amqp_client;
 mod amqp_rules;
 mod cluster;
 mod growth;
@@ -19,3 +16,5 @@ mod shortage;
 mod stranded;
 mod streams;
 mod topology;
+
+use broker_amqp::testing::client as amqp_client;

@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+mod log;
 mod manifests;
 mod output;
 mod runtime;

@@ -35,7 +35,7 @@ impl Files {
 pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Problem>> {
     let config = broker::Config::parse(&manifests.broker_properties(), &[]);
     let mut brokers = match (config, &manifests.cluster) {
-        (Ok(config), _) => DryRun::new(config, BROKERS),
+        (Ok(config), _) => DryRun::new(config.stream_defaults(), BROKERS),
         (Err(invalid), Some(Located { resource, document })) => {
             let keys = resource.spec.config.keys();
             return Ok(vec![about_entry(

@@ -4,7 +4,7 @@
 
 use libfuzzer_sys::fuzz_target;
 
-#[path = "../../../src/partition/inflate.rs"]
+#[path = "../../../partition/src/inflate.rs"]
 #[allow(dead_code)]
 mod inflate;
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use broker_config::file;
 use machine::metadata::image::Listener;
 
 use super::SMALL;
-use crate::config::{Config, file};
+use crate::Config;
 
 fn sample(name: &str, overrides: &[&str]) -> Result<Config, String> {
     let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/properties");
@@ -19,7 +20,7 @@ fn settings_of(bytes: &[u8]) -> BTreeMap<String, String> {
     let written = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&written, bytes).expect("written");
     let text = file::read(written.path()).expect("readable");
-    Config::parse(&text, &[]).expect(&text).settings
+    Config::parse(&text, &[]).expect(&text).base.settings
 }
 
 fn refusal(text: &str) -> String {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use broker::metadata::Handle;
+use broker_metadata::Handle;
 use kafka_wire::Str;
 use kafka_wire::messages::fetch::{FetchPartition, FetchTopic, Request};
 use machine::metadata::command::{Assignment, Command, Reassignment, Reply};

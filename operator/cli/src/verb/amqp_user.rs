@@ -29,6 +29,6 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         !password.is_empty(),
         "the password is empty; write it to standard input"
     );
-    let line = broker::amqp::users_file_line(&args.name, &password);
+    let line = broker::auth::users_file_line(&args.name, &password);
     output::print_verbatim(&format!("{line}\n"))
 }

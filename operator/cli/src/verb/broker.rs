@@ -32,15 +32,15 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
     if args.exit_with_parent {
         follow_parent()?;
     }
-    runtime::log("info,openraft=error");
+    crate::log::install("info,openraft=error");
     raise_descriptor_limit();
     if let Some(brokers) = &args.cluster_brokers {
         args.overrides
             .push(format!("millrace.cluster.brokers={brokers}"));
     }
     let mut config = broker::Config::load(&args.config, &args.overrides)?;
-    if let (None, Some(file)) = (&config.rack, &args.rack_file) {
-        config.rack = operator::await_rack::saved(file);
+    if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
+        config.base.rack = operator::await_rack::saved(file);
     }
     runtime::all_cores(broker::run(config))
 }

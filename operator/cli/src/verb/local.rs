@@ -27,7 +27,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: Args) -> Result<()> {
-    runtime::log("warn");
+    crate::log::install("warn");
     let manifests = manifest::read(&args.files.sources())?;
     manifest::refuse(refused_by_brokers(&manifests)?)?;
     let options = Options {

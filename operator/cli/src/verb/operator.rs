@@ -9,13 +9,13 @@ use operator::await_rack::{RACK_FILE, Source};
 use crate::{output, runtime};
 
 pub(crate) fn run(args: Args) -> Result<()> {
-    runtime::log("info");
+    crate::log::install("info");
     runtime::all_cores(operator::run(args))
 }
 
 /// Never fails: a broker without a rack is better than none.
 pub(crate) fn await_rack(file: &Path) -> Result<()> {
-    runtime::log("info");
+    crate::log::install("info");
     let rack_file = std::env::var_os(RACK_FILE).map(PathBuf::from);
     output::print(
         match operator::await_rack::await_rack(file, rack_file.as_deref()) {

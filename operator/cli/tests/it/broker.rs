@@ -9,6 +9,10 @@ const MILLRACE: &str = env!("CARGO_BIN_EXE_millrace");
 /// Runs a broker on a sample file and `more` lines until it has registered or ended. Returns whether it
 /// registered, and its output until then.
 fn start(sample: &str, more: &str) -> (bool, String) {
+    start_logging(sample, more, None)
+}
+
+fn start_logging(sample: &str, more: &str, filter: Option<&str>) -> (bool, String) {
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../broker/testdata/properties");
     let mut text = std::fs::read_to_string(samples.join(sample)).unwrap();
     for port in [":9092", ":9093", ":9644", ":7644"] {
@@ -21,6 +25,7 @@ fn start(sample: &str, more: &str) -> (bool, String) {
         .args(["--override", "millrace.wal.file.bytes=1048576"])
         .current_dir(&directory)
         .env_remove("RUST_LOG")
+        .envs(filter.map(|filter| ("RUST_LOG", filter)))
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
@@ -59,6 +64,24 @@ fn a_kraft_file_starts_a_broker_with_one_warning_for_each_key_without_effect() {
             warning.contains("WARN") && warning.contains(key),
             "{output}"
         );
+    }
+}
+
+#[test]
+fn filters_and_log_lines_name_loggers_as_modules_of_the_broker() {
+    let warning = "  WARN broker::config: unknown configuration key is ignored key=";
+    for (filter, is_shown) in [
+        ("broker::node=info", false),
+        ("broker::node=info,broker::config=warn", true),
+        ("broker::node=info,broker=warn", true),
+        ("broker::config=error,broker=info", false),
+        ("broker::node=info,broker::config=warn,broker=error", true),
+    ] {
+        let (registered, output) =
+            start_logging("bom.properties", "\nnum.partition=3\n", Some(filter));
+        assert!(registered, "{filter}: {output}");
+        assert_eq!(output.contains(warning), is_shown, "{filter}: {output}");
+        assert!(!output.contains(" broker_"), "{filter}: {output}");
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 13] = [
+const ARROWS: [(&str, &[&str]); 29] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -18,24 +18,168 @@ const ARROWS: [(&str, &[&str]); 13] = [
     ("machine", &["model"]),
     ("replica", &["model", "commitlog", "machine"]),
     ("simulation", &["model", "commitlog", "machine", "replica"]),
+    ("broker-runtime", &[]),
+    ("broker-net", &[]),
+    ("broker-peer", &["model"]),
+    ("broker-raft", &["broker-peer", "broker-runtime", "model"]),
+    ("broker-config", &["api", "machine", "model"]),
+    ("broker-auth", &["broker-config", "machine"]),
+    (
+        "broker-metadata",
+        &[
+            "broker-config",
+            "broker-peer",
+            "broker-raft",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-partition",
+        &[
+            "api",
+            "broker-config",
+            "broker-metadata",
+            "broker-peer",
+            "broker-runtime",
+            "commitlog",
+            "machine",
+            "model",
+            "replica",
+        ],
+    ),
+    ("broker-coordinator-machine", &["model"]),
+    (
+        "broker-coordinator",
+        &[
+            "api",
+            "broker-config",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-runtime",
+            "kafka-wire",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-queue-store",
+        &["amqp-wire", "commitlog", "machine", "model"],
+    ),
+    (
+        "broker-queue",
+        &[
+            "amqp-wire",
+            "api",
+            "broker-config",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-queue-store",
+            "broker-raft",
+            "broker-runtime",
+            "commitlog",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-kafka",
+        &[
+            "api",
+            "broker-config",
+            "broker-coordinator",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-net",
+            "broker-partition",
+            "broker-runtime",
+            "kafka-wire",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-amqp",
+        &[
+            "amqp-wire",
+            "broker-auth",
+            "broker-config",
+            "broker-metadata",
+            "broker-net",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-raft",
+            "broker-runtime",
+            "commitlog",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-management",
+        &[
+            "amqp-wire",
+            "broker-amqp",
+            "broker-auth",
+            "broker-config",
+            "broker-metadata",
+            "broker-net",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-admin",
+        &[
+            "api",
+            "broker-config",
+            "broker-coordinator",
+            "broker-metadata",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
     (
         "broker",
         &[
-            "model",
-            "kafka-wire",
-            "amqp-wire",
+            "api",
+            "broker-admin",
+            "broker-amqp",
+            "broker-auth",
+            "broker-config",
+            "broker-coordinator",
+            "broker-kafka",
+            "broker-management",
+            "broker-metadata",
+            "broker-net",
+            "broker-partition",
+            "broker-peer",
+            "broker-queue",
+            "broker-raft",
+            "broker-runtime",
             "commitlog",
             "machine",
-            "replica",
-            "api",
         ],
     ),
     ("operator", &["crds", "api"]),
     ("millrace", &["broker", "operator", "api"]),
 ];
 
-/// Crates of others that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 10] = [
+/// Crates that a crate of ours must not reach, directly or through anything else.
+const ABSENT: [(&str, &[&str]); 19] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
@@ -46,6 +190,31 @@ const ABSENT: [(&str, &[&str]); 10] = [
     ("crds", &["openraft"]),
     ("broker", &["kube", "k8s-openapi"]),
     ("operator", &["openraft"]),
+    ("broker-coordinator-machine", &["tokio", "kube", "openraft"]),
+    // An edit of a state machine or of a config key must not recompile openraft.
+    ("broker-runtime", &["machine", "broker-config"]),
+    ("broker-net", &["machine", "broker-config"]),
+    ("broker-peer", &["machine", "broker-config"]),
+    ("broker-raft", &["machine", "broker-config"]),
+    // Only the management API uses another front.
+    (
+        "broker-kafka",
+        &[
+            "broker-queue",
+            "broker-amqp",
+            "broker-management",
+            "broker-admin",
+        ],
+    ),
+    (
+        "broker-amqp",
+        &["broker-kafka", "broker-management", "broker-admin"],
+    ),
+    ("broker-management", &["broker-kafka", "broker-admin"]),
+    (
+        "broker-admin",
+        &["broker-kafka", "broker-amqp", "broker-management"],
+    ),
 ];
 
 /// Normal dependencies by package name: direct ones of our crates, and of every resolved package.
@@ -128,4 +297,43 @@ fn pure_crates_reach_no_runtime_and_the_broker_no_kubernetes() {
             assert!(!reached.contains(*name), "{from} reaches {name}");
         }
     }
+}
+
+#[test]
+fn only_the_raft_crate_imports_openraft() {
+    let Graph { ours, edges } = graph();
+    let users = ours.iter().filter(|name| edges[*name].contains("openraft"));
+    assert_eq!(Vec::from_iter(users), ["broker-raft"]);
+}
+
+#[test]
+fn the_release_binary_has_no_test_hooks() {
+    let features = |edges: &str| {
+        let output = Command::new(env!("CARGO"))
+            .args([
+                "tree",
+                "--locked",
+                "--prefix",
+                "none",
+                "--format",
+                "{p} [{f}]",
+            ])
+            .args(["--edges", edges])
+            .args(if edges == "normal" {
+                &["-p", "millrace"][..]
+            } else {
+                &["--workspace"]
+            })
+            .current_dir(env!("CARGO_MANIFEST_DIR"))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    assert!(features("normal,dev").contains("[testing]"));
+    let release = features("normal");
+    assert!(
+        release.contains("broker-raft") && !release.contains("testing]"),
+        "{release}"
+    );
 }

@@ -1,0 +1,225 @@
+//! What one broker is told at start: a `key=value` file with Kafka's property names, read once,
+//! checked once, then shared frozen.
+//!
+//! Owns the few keys that shape the process (identity, listeners, quorum, directories). Every key
+//! is kept in [`Config::settings`] too, where the config catalogue looks up the rest.
+#![deny(unsafe_code)]
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use api::config::{Scope, Unknown, catalogue};
+use machine::metadata::image::{Endpoint, Listener};
+use model::BrokerId;
+
+pub mod available;
+pub mod effective;
+pub mod file;
+mod invalid;
+mod properties;
+
+pub use invalid::{Invalid, Problem};
+pub use properties::Settings;
+
+/// Several times the size of the catalogue. Each unknown key costs a search for a similar one.
+const KEYS_MAX: usize = 2_000;
+
+/// A broker's static configuration. Immutable after start; dynamic values live in the metadata image.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// `node.id`.
+    pub node_id: BrokerId,
+    /// `cluster.id`: brokers of another cluster are refused.
+    pub cluster_id: String,
+    /// `broker.rack`: the failure domain of this broker.
+    pub rack: Option<String>,
+    /// `listeners`: where to listen. Port 0 lets the system choose.
+    pub listeners: Vec<Endpoint>,
+    /// `advertised.listeners`: what clients and brokers are told; port 0 stands for the bound one.
+    pub advertised: Vec<Endpoint>,
+    /// `log.dirs`, one directory.
+    pub log_dir: PathBuf,
+    /// `controller.quorum.voters`: who carries the metadata group, with the address of their PEER listener.
+    pub voters: Vec<Voter>,
+    /// `millrace.cluster.brokers`: every broker with the address of its PEER listener; empty when not given.
+    pub brokers: Vec<Voter>,
+    /// Every key as it was given, the above included, and the defaults that were scaled down to fit this broker.
+    pub settings: BTreeMap<String, String>,
+    /// Keys among them that nothing reads.
+    pub unknown: Vec<Unknown>,
+}
+
+/// Reads the keys of components that this crate does not know. It may add problems, or stop at one.
+pub type Extend<T> = fn(Config, &mut Vec<Problem>) -> Result<T, Problem>;
+
+/// One member of the metadata quorum.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Voter {
+    pub id: BrokerId,
+    pub host: String,
+    pub port: u16,
+}
+
+impl Config {
+    /// Reads the text of a properties file, lays `overrides` (`key=value` each) over it, and checks the result.
+    ///
+    /// A text that is a valid configuration as plain `key=value` lines is read that way, with its backslashes kept:
+    /// the operator and local mode write values unescaped, and so did every file of version 0.1.0. Any other text is
+    /// read as Java reads properties.
+    pub fn parse(text: &str, overrides: &[String]) -> Result<Self, Invalid> {
+        Self::parse_with(text, overrides, |config, _| Ok(config))
+    }
+
+    /// As [`Config::parse`]. The problems that `extend` finds are reported together with all others.
+    pub fn parse_with<T>(
+        text: &str,
+        overrides: &[String],
+        extend: Extend<T>,
+    ) -> Result<T, Invalid> {
+        let complete = |(mut settings, mut problems): file::Parsed| {
+            for line in overrides {
+                let (mut overridden, unreadable) = file::parse_plain(line);
+                settings.append(&mut overridden);
+                problems.extend(unreadable);
+            }
+            Self::from_settings(settings, problems, extend)
+        };
+        let java = complete(file::parse_java(text));
+        // The plain reading would take `sasl.jaas.config: Module user=x` for an unknown key.
+        if java.as_ref().is_err_and(Invalid::asks_for_protection) {
+            return java;
+        }
+        complete(file::parse_plain(text)).or(java)
+    }
+
+    /// Logs one warning for each key that does not do what its author may expect.
+    pub fn log_warnings(&self) {
+        self.unknown.iter().for_each(warn_of_ignored);
+        for (key, value) in &self.settings {
+            if value.contains('\\') && !self.unknown.iter().any(|unknown| unknown.key == *key) {
+                tracing::warn!(
+                    key,
+                    "configuration value has a backslash, which is kept as text"
+                );
+            }
+        }
+    }
+
+    /// `problems` are those found so far; the error has them and all others.
+    pub fn from_settings<T>(
+        mut settings: BTreeMap<String, String>,
+        mut problems: Vec<Problem>,
+        extend: Extend<T>,
+    ) -> Result<T, Invalid> {
+        if settings.len() > KEYS_MAX {
+            return Err(Problem::TooManyKeys(settings.len()).into());
+        }
+        properties::resolve_aliases(&mut settings);
+        match extend(Self::build(&settings, &mut problems), &mut problems) {
+            Ok(config) if problems.is_empty() => return Ok(config),
+            Ok(_) => {}
+            Err(problem) => problems.push(problem),
+        }
+        Err(Invalid::of(problems))
+    }
+
+    /// Goes on with a placeholder after a problem, so the result is usable only if `problems` stays empty.
+    fn build(settings: &BTreeMap<String, String>, problems: &mut Vec<Problem>) -> Self {
+        let unknown = check_keys(settings, problems);
+        let given = Settings(settings);
+        let node_id = noting(problems, given.node_id()).unwrap_or(BrokerId(0));
+        let listeners = noting(problems, given.listeners()).unwrap_or_default();
+        let advertised = noting(problems, given.advertised()).unwrap_or_default();
+        let advertised = complete(&listeners, advertised);
+        let voters = given.voters(&sole_voter(node_id, &advertised));
+        Self {
+            node_id,
+            cluster_id: noting(problems, given.cluster_id()).unwrap_or_default(),
+            rack: given.optional("broker.rack").map(str::to_owned),
+            advertised,
+            listeners,
+            log_dir: noting(problems, given.log_dir()).unwrap_or_default(),
+            voters: noting(problems, voters).unwrap_or_default(),
+            brokers: noting(problems, given.brokers()).unwrap_or_default(),
+            settings: settings.clone(),
+            unknown,
+        }
+    }
+
+    /// Where this broker listens for `listener`.
+    pub fn listener(&self, listener: Listener) -> Option<&Endpoint> {
+        self.listeners.iter().find(|e| e.listener == listener)
+    }
+
+    /// The value of a key as given, if it was.
+    pub fn setting(&self, key: &str) -> Option<&str> {
+        self.settings.get(key).map(String::as_str)
+    }
+
+    /// Whether a key of type boolean is given and true.
+    pub fn is_set(&self, key: &str) -> bool {
+        self.setting(key)
+            .is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
+    }
+
+    /// A whole number given for `key`, else `default`. Text that is no number was refused at start.
+    pub fn setting_or<T: std::str::FromStr>(&self, key: &str, default: T) -> T {
+        self.setting(key)
+            .and_then(|text| text.trim().parse().ok())
+            .unwrap_or(default)
+    }
+
+    /// A duration given in milliseconds for `key`, else `default`.
+    pub fn millis_or(&self, key: &str, default: Duration) -> Duration {
+        self.setting(key)
+            .and_then(|text| text.trim().parse().ok())
+            .map_or(default, Duration::from_millis)
+    }
+}
+
+/// Logs the warning for a key without effect.
+pub fn warn_of_ignored(unknown: &Unknown) {
+    let key = invalid::excerpt(&unknown.key);
+    if catalogue(Scope::Broker).get(&unknown.key).is_some() {
+        tracing::warn!(key, "Kafka configuration key has no effect here");
+    } else {
+        let meant = unknown.nearest.unwrap_or("no key of that kind");
+        tracing::warn!(key, meant, "unknown configuration key is ignored");
+    }
+}
+
+/// Checks every key against the catalogue and returns those without effect.
+fn check_keys(settings: &BTreeMap<String, String>, problems: &mut Vec<Problem>) -> Vec<Unknown> {
+    let catalogue = catalogue(Scope::Broker);
+    let checked = settings
+        .iter()
+        .map(|(key, value)| catalogue.check_given(key, value).map_err(Problem::from));
+    checked
+        .filter_map(|checked| noting(problems, checked).flatten())
+        .collect()
+}
+
+fn noting<T>(problems: &mut Vec<Problem>, read: Result<T, Problem>) -> Option<T> {
+    read.map_err(|problem| problems.push(problem)).ok()
+}
+
+/// `controller.quorum.voters` of a cluster of this broker alone, as an example.
+fn sole_voter(id: BrokerId, advertised: &[Endpoint]) -> String {
+    let peer = advertised.iter().find(|e| e.listener == Listener::Peer);
+    let host = peer
+        .map(|e| e.host.as_str())
+        .filter(|host| !host.is_empty());
+    let port = peer.map_or(api::port::PEER, |e| e.port);
+    format!("{id}@{}:{port}", host.unwrap_or("localhost"))
+}
+
+/// A listener that is bound but not advertised is advertised as bound.
+fn complete(listeners: &[Endpoint], mut advertised: Vec<Endpoint>) -> Vec<Endpoint> {
+    for bound in listeners {
+        if !advertised.iter().any(|e| e.listener == bound.listener) {
+            advertised.push(bound.clone());
+        }
+    }
+    advertised
+}

@@ -1,0 +1,298 @@
+//! How far groups are behind: in records, and in seconds since the first record that they have not
+//! committed was written.
+//!
+//! Measured every interval for the groups coordinated here. The ends of the logs and the times of
+//! records come from the partitions' leaders, one question per broker. A partition that a group never
+//! committed on, or whose leader does not answer, has no lag rather than a lag of zero.
+
+mod membership;
+mod position;
+mod progress;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::sync::{Arc, Weak};
+
+use api::admin::{Group, GroupPartition, GroupSummary};
+use broker_coordinator_machine::{Description, GroupId, State};
+use machine::metadata::image::Image;
+use model::{BrokerId, Offset, TopicId, TopicPartition};
+
+use super::clock::wall_ms;
+use super::{Inner, ask, remote};
+use progress::{Progress, is_overtaken};
+
+pub(super) use position::{
+    Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions,
+};
+
+/// Standing of the groups coordinated here at one moment.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Report {
+    pub groups: Vec<Group>,
+}
+
+/// A group as its shard knows it.
+#[derive(Clone, Debug)]
+struct Standing {
+    id: GroupId,
+    description: Description,
+    offsets: Vec<Committed>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Committed {
+    topic: Arc<str>,
+    topic_id: TopicId,
+    partition: i32,
+    offset: i64,
+}
+
+/// What is remembered of each group on each partition that it has committed on.
+type Memory = HashMap<(GroupId, TopicPartition), Progress>;
+
+/// One round of measuring.
+struct Measurement<'a> {
+    image: &'a Image,
+    positions: HashMap<Ask, Position>,
+    /// The commits that still stood after the leaders had answered. Empty unless a group looked overtaken.
+    confirmed: HashSet<(GroupId, Ask)>,
+    this: BrokerId,
+    now_ms: i64,
+}
+
+/// Measures until the coordinators are dropped.
+pub(super) async fn monitor(coordinators: Weak<Inner>) {
+    let Some(inner) = coordinators.upgrade() else {
+        return;
+    };
+    let mut ticks = tokio::time::interval(inner.config.lag_every);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    drop(inner);
+    let mut memory = Memory::new();
+    loop {
+        ticks.tick().await;
+        let Some(inner) = coordinators.upgrade() else {
+            return;
+        };
+        let report = measure(&inner, &mut memory).await;
+        inner.report.send_replace(Arc::new(report));
+    }
+}
+
+async fn measure(inner: &Inner, memory: &mut Memory) -> Report {
+    let standings = standings(inner).await;
+    let image = inner.metadata.image();
+    let asks = by_leader(&standings, &image);
+    let answers = asks.into_iter().map(|(leader, asks)| async move {
+        let positions = remote::positions(&inner.mesh, leader, &asks).await;
+        asks.into_iter().zip(positions.unwrap_or_default())
+    });
+    let positions: HashMap<Ask, Position> = futures::future::join_all(answers)
+        .await
+        .into_iter()
+        .flatten()
+        .filter_map(|(ask, position)| Some((ask, position?)))
+        .collect();
+    let confirmed = confirm_commits(inner, &image, &positions).await;
+    let measurement = Measurement {
+        image: &image,
+        positions,
+        confirmed,
+        this: inner.metadata.this_broker(),
+        now_ms: wall_ms(),
+    };
+    let before = std::mem::take(memory);
+    let groups = standings
+        .into_iter()
+        .map(|standing| assess(standing, &measurement, &before, memory))
+        .collect();
+    Report { groups }
+}
+
+/// Reads the commits again if a group looks overtaken. A client that commits and then deletes what it has read, as
+/// Kafka Streams does, may have done both while the leaders were asked.
+async fn confirm_commits(
+    inner: &Inner,
+    image: &Image,
+    positions: &HashMap<Ask, Position>,
+) -> HashSet<(GroupId, Ask)> {
+    let mut confirmed = HashSet::new();
+    if (positions.iter()).any(|(ask, position)| is_overtaken(ask.offset.0, *position)) {
+        for standing in standings(inner).await {
+            let asks = standing.offsets.iter().filter_map(|c| question(c, image));
+            confirmed.extend(asks.map(|ask| (standing.id.clone(), ask)));
+        }
+    }
+    confirmed
+}
+
+async fn standings(inner: &Inner) -> Vec<Standing> {
+    let mailboxes: Vec<_> = inner
+        .shards
+        .read()
+        .values()
+        .filter_map(|slot| slot.mailbox().ok())
+        .collect();
+    let mut standings = Vec::new();
+    for mailbox in mailboxes {
+        // A shard that ends now is measured by its successor.
+        if let Ok(mut found) = ask(&mailbox, look).await {
+            standings.append(&mut found);
+        }
+    }
+    standings
+}
+
+fn look(state: &State) -> Vec<Standing> {
+    let offsets = |group: &GroupId| {
+        state
+            .offsets(group)
+            .map(|(topic, partition, committed)| Committed {
+                topic: Arc::clone(topic),
+                topic_id: committed.topic_id,
+                partition,
+                offset: committed.offset,
+            })
+            .collect()
+    };
+    state
+        .groups()
+        .filter_map(|id| {
+            Some(Standing {
+                id: id.clone(),
+                description: state.describe(id)?,
+                offsets: offsets(id),
+            })
+        })
+        .collect()
+}
+
+/// One question for each offset that somebody committed, for the broker that can answer it.
+fn by_leader(standings: &[Standing], image: &Image) -> BTreeMap<BrokerId, Vec<Ask>> {
+    let mut asks: BTreeMap<BrokerId, BTreeSet<Ask>> = BTreeMap::new();
+    for committed in standings.iter().flat_map(|s| &s.offsets) {
+        if let Some(ask) = question(committed, image)
+            && let Some(leader) = leader(ask.place, image)
+        {
+            asks.entry(leader).or_default().insert(ask);
+        }
+    }
+    asks.into_iter()
+        .map(|(leader, asks)| (leader, asks.into_iter().collect()))
+        .collect()
+}
+
+fn question(committed: &Committed, image: &Image) -> Option<Ask> {
+    let topic = *image.topic_names.get(&committed.topic)?;
+    let of_an_earlier_topic =
+        committed.topic_id != TopicId::default() && committed.topic_id != topic;
+    if of_an_earlier_topic {
+        return None;
+    }
+    Some(Ask {
+        place: TopicPartition {
+            topic,
+            partition: committed.partition,
+        },
+        offset: Offset(committed.offset),
+    })
+}
+
+fn leader(place: TopicPartition, image: &Image) -> Option<BrokerId> {
+    let topic = image.topics.get(&place.topic)?;
+    let index = usize::try_from(place.partition).ok()?;
+    topic.partitions.get(index)?.leader
+}
+
+fn assess(
+    standing: Standing,
+    measurement: &Measurement<'_>,
+    before: &Memory,
+    memory: &mut Memory,
+) -> Group {
+    let now_ms = measurement.now_ms;
+    let partitions: Vec<GroupPartition> = standing
+        .offsets
+        .iter()
+        .filter_map(|committed| {
+            let ask = question(committed, measurement.image)?;
+            let key = (standing.id.clone(), ask.place);
+            let mut progress = before.get(&key).copied().unwrap_or_default();
+            let position = measurement.position(&standing.id, ask).map(|position| {
+                progress.observe(committed.offset, position, now_ms);
+                Position {
+                    written_ms: progress.behind_since_ms,
+                    ..position
+                }
+            });
+            memory.insert(key, progress);
+            Some(partition(committed, position, progress.lost, now_ms))
+        })
+        .collect();
+    let description = standing.description;
+    let lag_seconds = partitions
+        .iter()
+        .filter_map(|p| p.lag_seconds)
+        .reduce(f64::max);
+    Group {
+        summary: GroupSummary {
+            id: standing.id.to_string(),
+            state: description.condition.name().to_owned(),
+            protocol_type: description.protocol_type.to_string(),
+            members: description.members.len(),
+            lag_records: partitions.iter().filter_map(|p| p.lag_records).sum(),
+            lag_seconds,
+            lost_records: partitions.iter().map(|p| p.lost_records).sum(),
+        },
+        coordinator: measurement.this.0,
+        protocol: description.protocol.to_string(),
+        membership: membership::of(&description),
+        partitions,
+    }
+}
+
+impl Measurement<'_> {
+    /// The leader's answer. Its log start is left out where it would prove a loss against an outdated commit.
+    fn position(&self, group: &GroupId, ask: Ask) -> Option<Position> {
+        let mut position = *self.positions.get(&ask)?;
+        if is_overtaken(ask.offset.0, position) && !self.confirmed.contains(&(group.clone(), ask)) {
+            position.start = None;
+        }
+        Some(position)
+    }
+}
+
+fn partition(
+    committed: &Committed,
+    position: Option<Position>,
+    lost_records: i64,
+    now_ms: i64,
+) -> GroupPartition {
+    GroupPartition {
+        topic: committed.topic.to_string(),
+        partition: committed.partition,
+        committed: committed.offset,
+        start: position.and_then(|p| p.start).map(|start| start.0),
+        end: position.map(|p| p.end.0),
+        lag_records: position.map(|p| records_behind(committed.offset, p)),
+        lag_seconds: position.and_then(|p| seconds_behind(committed.offset, p, now_ms)),
+        lost_records,
+    }
+}
+
+/// A commit beyond the end (after an unclean election, or by hand) is not a negative lag.
+fn records_behind(committed: i64, position: Position) -> i64 {
+    position.end.0.saturating_sub(committed).max(0)
+}
+
+/// `None` when the first record that is behind has no time of its own.
+fn seconds_behind(committed: i64, position: Position, now_ms: i64) -> Option<f64> {
+    if records_behind(committed, position) == 0 {
+        return Some(0.0);
+    }
+    let age_ms = now_ms.saturating_sub(position.written_ms?).max(0);
+    #[allow(clippy::cast_precision_loss, reason = "ages are far below 2^52 ms")]
+    Some(age_ms as f64 / 1000.0)
+}

@@ -1,0 +1,110 @@
+//! Declarations of the admin API, carried out on a metadata image in memory. `millrace check` learns here what
+//! brokers would refuse: the same code checks the requests, and the same state machine applies them.
+
+use api::admin::{Binding, ErrorBody, ExchangeSpec, QueueSpec, TopicSpec};
+use broker_queue::stream::Defaults;
+use machine::metadata::NEW_PARTITIONS_MAX;
+use machine::metadata::command::{Assignment, Command, Reply};
+use machine::metadata::feature::{Level, Levels};
+use machine::metadata::image::Image;
+use model::{BrokerId, TopicId};
+use uuid::Uuid;
+
+use super::error::Failure;
+use super::{exchange, queue, topic};
+
+/// A new, empty cluster at the newest level. Each declaration fails with the answer of the admin API.
+pub struct DryRun {
+    stream_defaults: Defaults,
+    image: Image,
+}
+
+impl DryRun {
+    #[must_use]
+    pub fn new(stream_defaults: Defaults, brokers: u16) -> Self {
+        let mut image = Image::genesis();
+        image.level = Level(Levels::BUILD.max);
+        for id in (0..brokers).map(|id| BrokerId(id.into())) {
+            let register = Command::RegisterBroker {
+                id,
+                incarnation: Uuid::new_v4(),
+                rack: None,
+                endpoints: Vec::new(),
+                previous_epoch: None,
+                levels: Levels::BUILD,
+            };
+            if let Reply::Registered { epoch } = apply(&mut image, register) {
+                apply(&mut image, Command::UnfenceBroker { id, epoch });
+            }
+        }
+        Self {
+            stream_defaults,
+            image,
+        }
+    }
+
+    pub fn topic(&mut self, name: &str, spec: TopicSpec) -> Result<(), ErrorBody> {
+        topic::check_configs(&spec)?;
+        // One partition stands for any allowed number, so that memory grows with the topics only.
+        let allowed = |n| usize::try_from(n).is_ok_and(|n| (1..=NEW_PARTITIONS_MAX).contains(&n));
+        let configs = spec.configs.into_iter();
+        self.submit(Command::CreateTopic {
+            name: name.to_owned(),
+            id: TopicId(Uuid::new_v4()),
+            assignment: Assignment::Spread {
+                partitions: spec.partitions.filter(|n| !allowed(*n)).unwrap_or(1),
+                replication_factor: spec.replication_factor.unwrap_or(1),
+            },
+            configs: configs.filter_map(|(k, v)| Some((k, v?))).collect(),
+        })
+    }
+
+    pub fn queue(&mut self, vhost: &str, name: &str, spec: &QueueSpec) -> Result<(), ErrorBody> {
+        self.vhost(vhost)?;
+        self.submit(queue::declaration(
+            BrokerId(0),
+            self.stream_defaults,
+            &self.image,
+            vhost,
+            name,
+            spec,
+        )?)
+    }
+
+    pub fn exchange(
+        &mut self,
+        vhost: &str,
+        name: &str,
+        spec: &ExchangeSpec,
+    ) -> Result<(), ErrorBody> {
+        self.vhost(vhost)?;
+        self.submit(exchange::declaration(&self.image, vhost, name, spec)?)
+    }
+
+    pub fn bind(&mut self, vhost: &str, source: &str, binding: Binding) -> Result<(), ErrorBody> {
+        self.submit(exchange::binding(vhost, source, binding)?)
+    }
+
+    fn vhost(&mut self, name: &str) -> Result<(), ErrorBody> {
+        let name = name.to_owned();
+        self.submit(Command::CreateVhost { name })
+    }
+
+    fn submit(&mut self, command: Command) -> Result<(), ErrorBody> {
+        match apply(&mut self.image, command) {
+            Reply::Refused(refusal) => Err(Failure::from(refusal).into()),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn apply(image: &mut Image, command: Command) -> Reply {
+    let index = image.index + 1;
+    image.apply(command, 0, index)
+}
+
+impl From<Failure> for ErrorBody {
+    fn from(failure: Failure) -> Self {
+        failure.0
+    }
+}

@@ -1,0 +1,239 @@
+//! Who has logged in, and what it may do. Users come from the metadata and from this broker's users file: those
+//! of the metadata may do what their permissions say, those of the file everything unless a permission says
+//! less.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use broker_auth::{Login, identify};
+use machine::access::{Action, Rights};
+use machine::metadata::image::{Exchange, ExchangeKind, Vhost};
+use machine::metadata::user::Granted;
+use parking_lot::Mutex;
+
+use super::Front;
+use super::topology::Client;
+use crate::tracking::Which;
+
+/// Tag of users who may publish in the name of others.
+const IMPERSONATOR: &str = "impersonator";
+/// The virtual host whose permissions hold for topics that belong to no other.
+const TOPICS_OF: &str = "/";
+
+/// An action that is refused, in RabbitMQ's words.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{action} access to {what} in vhost '{vhost}' refused for user '{user}'")]
+pub(super) struct Denied {
+    action: Action,
+    what: String,
+    vhost: Arc<str>,
+    user: String,
+}
+
+/// What somebody wants to use.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Resource<'a> {
+    Queue(&'a str),
+    Exchange(&'a str),
+}
+
+/// The rights of one connection, looked up again when the virtual host has changed.
+pub(super) struct Access {
+    login: Login,
+    known: Mutex<Option<Known>>,
+}
+
+struct Known {
+    vhost: Arc<Vhost>,
+    granted: Granted,
+    rights: Rights,
+}
+
+impl Front {
+    /// [`Self::log_in_by`] AMQP.
+    pub async fn log_in(&self, user: &str, password: &[u8], from: IpAddr) -> Option<Login> {
+        self.log_in_by("amqp091", user, password, from).await
+    }
+
+    /// Whose password that is. The attempt is counted under `protocol`, which is RabbitMQ's name for it.
+    pub async fn log_in_by(
+        &self,
+        protocol: &'static str,
+        user: &str,
+        password: &[u8],
+        from: IpAddr,
+    ) -> Option<Login> {
+        let users = self.logins.users().await;
+        let login = identify(&users, &self.metadata.image(), user, password, from);
+        self.metrics.attempts.count(protocol, login.is_some());
+        login
+    }
+
+    /// The virtual host that a connection opens.
+    ///
+    /// # Errors
+    /// Why it may not: the text of RabbitMQ's 530.
+    pub(super) async fn admit(&self, login: &Login, vhost: &str) -> Result<Arc<str>, String> {
+        let image = self.metadata.image();
+        let Some((name, found)) = image.vhosts.get_key_value(vhost) else {
+            return Err(format!("vhost {vhost} not found"));
+        };
+        let user = &login.name;
+        if let Some(limit) = found.limit("max-connections")
+            && self.tracking.count(Which::InVhost(vhost.to_owned())).await as u64 >= limit
+        {
+            return Err(format!(
+                "access to vhost '{vhost}' refused for user '{user}': connection limit ({limit}) is reached"
+            ));
+        }
+        if let Some(limit) = self.user_limit(user, "max-connections")
+            && self.tracking.count(Which::OfUser(user.clone())).await as u64 >= limit
+        {
+            return Err(format!(
+                "connection refused for user '{user}': user connection limit ({limit}) is reached"
+            ));
+        }
+        if !login.enters(&image, vhost) {
+            return Err(format!(
+                "access to vhost '{vhost}' refused for user '{user}'"
+            ));
+        }
+        Ok(name.clone())
+    }
+
+    /// `None` where it is not set, or negative.
+    pub(super) fn user_limit(&self, user: &str, name: &str) -> Option<u64> {
+        let image = self.metadata.image();
+        u64::try_from(*image.users.get(user)?.limits.get(name)?).ok()
+    }
+}
+
+// === impl Access ===
+
+impl Access {
+    pub(super) fn new(login: Login) -> Self {
+        Self {
+            login,
+            known: Mutex::new(None),
+        }
+    }
+
+    pub(super) fn may_impersonate(&self) -> bool {
+        self.login.tags.iter().any(|tag| **tag == *IMPERSONATOR)
+    }
+
+    /// Asks the rights that hold in `vhost` as it is now.
+    fn ask(&self, name: &str, vhost: &Arc<Vhost>, ask: impl FnOnce(&mut Rights) -> bool) -> bool {
+        let mut known = self.known.lock();
+        let is_newest = known
+            .as_ref()
+            .is_some_and(|known| Arc::ptr_eq(&known.vhost, vhost));
+        if !is_newest {
+            let granted = vhost.granted(&self.login.name);
+            match &mut *known {
+                Some(known) if known.granted == granted => known.vhost = Arc::clone(vhost),
+                known => {
+                    let (user, trusted) = (&self.login.name, self.login.is_trusted());
+                    *known = Some(Known {
+                        vhost: Arc::clone(vhost),
+                        rights: Rights::new(user, name, &granted, trusted),
+                        granted,
+                    });
+                }
+            }
+        }
+        known.as_mut().is_some_and(|known| ask(&mut known.rights))
+    }
+}
+
+impl Client {
+    /// # Errors
+    /// [`Denied`] when the user's permissions do not cover it.
+    pub(super) fn may(&self, action: Action, what: Resource<'_>) -> Result<(), Denied> {
+        self.may_in(&self.vhost(), action, what)
+    }
+
+    /// Whether the user may learn that something is there: any one permission will do (RabbitMQ 4.3.1).
+    ///
+    /// # Errors
+    /// [`Denied`], in the words of a declare that is not passive.
+    pub(super) fn may_see(&self, what: Resource<'_>) -> Result<(), Denied> {
+        self.may(Action::Read, what)
+            .or_else(|_| self.may(Action::Write, what))
+            .or_else(|_| self.may(Action::Configure, what))
+    }
+
+    /// As [`Self::may`], in the virtual host as it is now.
+    pub(super) fn may_in(
+        &self,
+        vhost: &Arc<Vhost>,
+        action: Action,
+        what: Resource<'_>,
+    ) -> Result<(), Denied> {
+        let name = match what {
+            Resource::Exchange("") => "amq.default",
+            Resource::Queue(name) | Resource::Exchange(name) => name,
+        };
+        let ask = |rights: &mut Rights| rights.allow(action, name);
+        if self.access.ask(&self.vhost, vhost, ask) {
+            return Ok(());
+        }
+        let kind = match what {
+            Resource::Queue(_) => "queue",
+            Resource::Exchange(_) => "exchange",
+        };
+        Err(self.denied(action, format!("{kind} '{name}'")))
+    }
+
+    /// Whether a queue of this virtual host may show, or be fed from, one of Kafka's topics. Those whose names begin
+    /// with its own belong to it, and all to `/`: for another one the permissions there count.
+    pub(super) fn may_topic(&self, action: Action, topic: &str) -> Result<(), Denied> {
+        let prefix = topic.strip_prefix(&*self.vhost);
+        let is_own = *self.vhost == *TOPICS_OF || prefix.is_some_and(|rest| rest.starts_with('.'));
+        let allowed = if is_own {
+            let ask = |rights: &mut Rights| rights.allow(action, topic);
+            self.access.ask(&self.vhost, &self.vhost(), ask)
+        } else {
+            let image = self.front.metadata.image();
+            let login = &self.access.login;
+            image.vhosts.get(TOPICS_OF).is_some_and(|vhost| {
+                let granted = vhost.granted(&login.name);
+                let mut rights = Rights::new(&login.name, TOPICS_OF, &granted, login.is_trusted());
+                rights.allow(action, topic)
+            })
+        };
+        if allowed {
+            return Ok(());
+        }
+        Err(self.denied(action, format!("topic '{topic}'")))
+    }
+
+    /// Whether the user may publish or bind to an exchange by this routing key: asked of topic exchanges only.
+    pub(super) fn may_by_topic(
+        &self,
+        vhost: &Arc<Vhost>,
+        action: Action,
+        exchange: &Exchange,
+        routing_key: &str,
+    ) -> Result<(), Denied> {
+        if exchange.kind != ExchangeKind::Topic {
+            return Ok(());
+        }
+        let name = &exchange.name;
+        let ask = |rights: &mut Rights| rights.allow_topic(action, name, routing_key);
+        if self.access.ask(&self.vhost, vhost, ask) {
+            return Ok(());
+        }
+        let what = format!("topic '{routing_key}' in exchange '{name}'");
+        Err(self.denied(action, what))
+    }
+
+    fn denied(&self, action: Action, what: String) -> Denied {
+        Denied {
+            action,
+            what,
+            vhost: self.vhost.clone(),
+            user: self.user.clone(),
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! The AMQP 0-9-1 front: unmodified RabbitMQ clients in, queues and exchanges of the cluster behind.
+//!
+//! Owns connections, channels, confirms, consumers' tags and the translation of every inner error to a
+//! reply code ([`reply_code`], nowhere else). What the protocol says of any broker is in
+//! [`amqp_wire::session`]; what a queue does is in [`broker_queue`]; which queues a key reaches is in
+//! `machine::routing`; what exists is in the metadata image.
+//!
+//! ```text
+//! socket -> connection -> publish | consume | topology -> queue::Session => hosts => queue::Events
+//!        <- one write per wake-up <----------------------------------------------'
+//! ```
+#![deny(unsafe_code)]
+
+mod access;
+mod channel;
+mod config;
+mod confirms;
+mod connection;
+mod consume;
+mod direct;
+mod direct_reply;
+mod metrics;
+mod outage;
+mod publish;
+mod reply_code;
+mod stream;
+mod topology;
+pub mod tracking;
+mod transaction;
+mod unacked;
+
+use std::sync::Arc;
+
+use broker_auth::{Logins, UsersError};
+use broker_metadata as metadata;
+use broker_net::{self as net, Bounds, Connections, Room};
+use broker_peer::Mesh;
+use broker_queue::Queues;
+use futures::future::BoxFuture;
+use prometheus_client::registry::Registry;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+pub use config::Config;
+pub use direct::{Direct, Got, NewExchange};
+pub use direct_reply::Replies;
+pub use metrics::Metrics;
+pub use tracking::Tracking;
+
+/// What all connections share.
+pub struct Front {
+    pub config: Config,
+    pub metadata: metadata::Handle,
+    pub queues: Queues,
+    pub logins: Logins,
+    pub metrics: Metrics,
+    pub replies: Replies,
+    pub tracking: Tracking,
+    /// For what clients have begun to send.
+    pub contents: Arc<Room>,
+    /// `cluster_name` of the server properties.
+    pub cluster_name: String,
+}
+
+impl Front {
+    /// The front of one broker, by its configuration. Its metrics go into `registry`.
+    ///
+    /// # Errors
+    /// [`UsersError`] when the users file cannot be used.
+    pub fn new(
+        broker: &broker_config::Config,
+        config: Config,
+        metadata: metadata::Handle,
+        queues: Queues,
+        mesh: Mesh,
+        registry: &mut Registry,
+    ) -> Result<Self, UsersError> {
+        let metrics = Metrics::default();
+        metrics.register(registry);
+        Ok(Self {
+            contents: Room::new(config.contents_bytes_max),
+            config,
+            metadata,
+            queues,
+            logins: Logins::open(broker)?,
+            tracking: Tracking::start(mesh.clone()),
+            replies: Replies::start(mesh, metrics.clone()),
+            metrics,
+            cluster_name: broker.cluster_id.clone(),
+        })
+    }
+}
+
+/// Accepts until `stop`, then closes every connection with 320 and returns when all are gone. Limits
+/// count over all `listeners`.
+pub fn serve(
+    listeners: Vec<TcpListener>,
+    front: Arc<Front>,
+    stop: CancellationToken,
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let config = &front.config;
+        let connections = Connections::new(Bounds {
+            total_max: config.connections_max,
+            per_address_max: config.connections_per_address_max,
+            ..Bounds::default()
+        });
+        let accepting = listeners.into_iter().map(|listener| {
+            let (front, stop) = (front.clone(), stop.clone());
+            net::accept(
+                listener,
+                connections.clone(),
+                stop.clone(),
+                move |stream, peer| connection::run(stream, peer, front.clone(), stop.clone()),
+            )
+        });
+        futures::future::join_all(accepting).await;
+    })
+}
+
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,18 @@
+//! The front over real sockets and real classic queues, with metadata in memory.
+
+mod bursts;
+mod channels;
+mod closing;
+mod consumers;
+mod errors;
+mod exchanges;
+mod limits;
+mod messages;
+mod pressure;
+mod replies;
+mod requeues;
+mod slow;
+
+use crate::Config;
+use crate::testing::Fixture;
+use crate::testing::client::{self, Client};

@@ -1,0 +1,188 @@
+//! `/api/health/checks` and `/api/aliveness-test`: 200 when all is well, 503 and the reason when it is not.
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use axum::{Json, Router};
+use broker_queue::Outcome;
+use machine::metadata::image::QueueKind;
+use machine::value::Table;
+use serde_json::{Value, json};
+
+use super::{Api, Failure, Visitor, listener, node};
+
+/// RabbitMQ's name, too.
+const ALIVENESS_QUEUE: &str = "aliveness-test";
+
+pub(super) fn routes() -> Router<Api> {
+    let checks = "/health/checks";
+    let at = |check: &str| format!("{checks}/{check}");
+    Router::new()
+        .route(&at("alarms"), get(alarms))
+        .route(&at("local-alarms"), get(local_alarms))
+        .route(&at("node-is-quorum-critical"), get(quorum_critical))
+        .route(&at("port-listener/{port}"), get(port_listener))
+        .route(&at("protocol-listener/{name}"), get(protocol_listener))
+        // Nothing here can fail in those ways: no mirrors, no certificates, no process per virtual host.
+        .route(&at("virtual-hosts"), get(well))
+        .route(&at("node-is-mirror-sync-critical"), get(well))
+        .route(&at("certificate-expiration/{within}/{unit}"), get(well))
+        .route(&at("ready-to-serve-clients"), get(ready))
+        .route(&at("is-in-service"), get(ready))
+        .route("/healthchecks/node", get(local_alarms))
+        .route("/aliveness-test/{vhost}", get(aliveness))
+}
+
+fn ok() -> Response {
+    Json(json!({ "status": "ok" })).into_response()
+}
+
+fn failed(reason: &str, mut details: Value) -> Response {
+    if let Some(details) = details.as_object_mut() {
+        details.insert("status".to_owned(), json!("failed"));
+        details.insert("reason".to_owned(), json!(reason));
+    }
+    (StatusCode::SERVICE_UNAVAILABLE, Json(details)).into_response()
+}
+
+async fn well(_visitor: Visitor) -> Response {
+    ok()
+}
+
+async fn ready(_visitor: Visitor, State(api): State<Api>) -> Response {
+    let this = api.metadata().this_broker();
+    if api.image().is_active(this) {
+        return ok();
+    }
+    failed("this broker is fenced or being drained", json!({}))
+}
+
+async fn alarms(_visitor: Visitor, State(api): State<Api>) -> Response {
+    let image = api.image();
+    let nodes = api.survey.nodes().await;
+    let alarms = nodes.iter().flat_map(|(broker, stats)| {
+        let node = node::name(&image, *broker);
+        let alarms = stats.short_of();
+        alarms.map(move |resource| json!({ "node": node, "resource": resource }))
+    });
+    calm(alarms, "There are alarms in effect in the cluster")
+}
+
+async fn local_alarms(_visitor: Visitor, State(api): State<Api>) -> Response {
+    let node = node::name(&api.image(), api.metadata().this_broker());
+    let stats = api.survey.node().await;
+    let alarms = stats.short_of();
+    let alarms = alarms.map(|resource| json!({ "node": node, "resource": resource }));
+    calm(alarms, "There are alarms in effect on the node")
+}
+
+/// All is well when there are no alarms.
+fn calm(alarms: impl Iterator<Item = Value>, otherwise: &str) -> Response {
+    let alarms: Vec<Value> = alarms.collect();
+    if alarms.is_empty() {
+        return ok();
+    }
+    failed(otherwise, json!({ "alarms": alarms }))
+}
+
+/// Would quorum queues lose their majority with this broker?
+async fn quorum_critical(_visitor: Visitor, State(api): State<Api>) -> Response {
+    let image = api.image();
+    if image.brokers.len() < 2 {
+        let alone = json!({ "status": "ok", "reason": "single node cluster" });
+        return Json(alone).into_response();
+    }
+    let this = api.metadata().this_broker();
+    let shards = image.shards.values();
+    let critical = shards.filter(|shard| {
+        let left = shard.members.iter();
+        let left = left.filter(|id| **id != this && node::is_up(&api, **id));
+        shard.members.contains(&this) && left.count() * 2 <= shard.members.len()
+    });
+    let critical: Vec<_> = critical.map(|shard| shard.id).collect();
+    let queues = image
+        .vhosts
+        .values()
+        .flat_map(|vhost| vhost.queues.values());
+    let endangered = queues.filter(|queue| match queue.kind {
+        QueueKind::Quorum { shard } => critical.contains(&shard),
+        QueueKind::Classic { .. } | QueueKind::Stream { .. } => false,
+    });
+    let endangered = endangered.map(|queue| {
+        json!({
+            "name": queue.name,
+            "readable_name": format!("queue '{}' in vhost '{}'", queue.name, queue.vhost),
+            "virtual_host": queue.vhost,
+            "type": "rabbit_quorum_queue",
+        })
+    });
+    let endangered: Vec<Value> = endangered.collect();
+    if endangered.is_empty() {
+        return ok();
+    }
+    let reason =
+        "There are quorum queues that would lose their quorum if the target node is shut down";
+    failed(reason, json!({ "queues": endangered }))
+}
+
+async fn port_listener(
+    _visitor: Visitor,
+    State(api): State<Api>,
+    Path(port): Path<String>,
+) -> Result<Response, Failure> {
+    let wrong = |_| Failure::bad_request("Invalid port");
+    let port: u16 = port.parse().map_err(wrong)?;
+    let image = api.image();
+    let ports = listener::own(&api, &image).iter().map(|of| of.port);
+    let ports: Vec<u16> = ports.chain(api.ports.iter().copied()).collect();
+    if ports.contains(&port) {
+        return Ok(Json(json!({ "status": "ok", "port": port })).into_response());
+    }
+    let details = json!({ "missing": port, "ports": ports });
+    Ok(failed("No active listener", details))
+}
+
+async fn protocol_listener(
+    _visitor: Visitor,
+    State(api): State<Api>,
+    Path(name): Path<String>,
+) -> Response {
+    let image = api.image();
+    let listeners = listener::own(&api, &image).iter();
+    let mut protocols: Vec<&str> = listeners
+        .map(|of| listener::protocol(of.listener))
+        .collect();
+    // Where this was asked.
+    protocols.push("http");
+    // Names that RabbitMQ takes for the same.
+    let asked = match name.as_str() {
+        "amqp091" | "amqp0.9.1" | "amqp0-9-1" => "amqp",
+        "management" => "http",
+        name => name,
+    };
+    if protocols.contains(&asked) {
+        return Json(json!({ "status": "ok", "protocol": name })).into_response();
+    }
+    let details = json!({ "missing": name, "protocols": protocols });
+    failed("No active listener", details)
+}
+
+/// Declares a queue, and sends a message through it.
+async fn aliveness(
+    visitor: Visitor,
+    State(api): State<Api>,
+    Path(vhost): Path<String>,
+) -> Result<Response, Failure> {
+    let mut direct = api.direct(&visitor, &vhost)?;
+    let properties = amqp_wire::Properties::default();
+    let body = bytes::Bytes::from_static(b"test_message");
+    direct
+        .declare_queue(ALIVENESS_QUEUE, false, false, &Table::new())
+        .await?;
+    direct
+        .publish("", ALIVENESS_QUEUE, &properties, body)
+        .await?;
+    direct.get(ALIVENESS_QUEUE, 1, Outcome::Ack).await?;
+    Ok(ok())
+}

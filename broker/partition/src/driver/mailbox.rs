@@ -1,0 +1,180 @@
+//! What reaches a driver, from any thread and in the order in which it came.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::{Arc, atomic::AtomicBool},
+    time::{Duration, Instant},
+};
+
+use machine::replica::{Membership, Position, producers::ActiveProducer};
+use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
+use parking_lot::{Condvar, Mutex};
+use replica::Answer;
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
+
+use crate::{
+    append::{Acks, AppendError, Appended, Origin},
+    handle::{DeleteError, Handle},
+    settings::Settings,
+};
+
+/// What a driver is asked to do.
+#[derive(Debug)]
+pub(crate) enum Job {
+    /// Open the replica if it is not, and take over what the cluster agreed on.
+    Assign {
+        partition: TopicPartition,
+        topic: Arc<str>,
+        membership: Membership,
+        settings: Arc<Settings>,
+    },
+    /// The replica is not to be here any more: close it and remove its files.
+    Remove { partition: TopicPartition },
+    Append {
+        partition: TopicPartition,
+        batch: Batch,
+        acks: Acks,
+        timeout: Duration,
+        log_append_time: Option<i64>,
+        origin: Origin,
+        answer: oneshot::Sender<Result<Appended, AppendError>>,
+        permit: OwnedSemaphorePermit,
+    },
+    DeleteRecords {
+        partition: TopicPartition,
+        before: Offset,
+        answer: oneshot::Sender<Result<Offset, DeleteError>>,
+    },
+    DescribeProducers {
+        partition: TopicPartition,
+        answer: oneshot::Sender<Vec<ActiveProducer>>,
+    },
+    /// A follower says how far it has come.
+    FollowerAt {
+        partition: TopicPartition,
+        from: BrokerId,
+        /// Leader epoch that it follows.
+        epoch: Epoch,
+        /// Partition epoch that it knows, or -1.
+        partition_epoch: i32,
+        position: Position,
+    },
+    /// Brokers that this one heard and hears no more: all of them.
+    Lost { unheard: Arc<BTreeSet<BrokerId>> },
+    /// Tell the leader anew where this follower stands.
+    Report { partition: TopicPartition },
+    /// A leader's answer to this follower.
+    Fetched {
+        partition: TopicPartition,
+        epoch: Epoch,
+        answer: Answer,
+        /// False when it could not be used.
+        done: oneshot::Sender<bool>,
+    },
+    Compacted {
+        partition: TopicPartition,
+        /// Of the compaction that has ended.
+        stop: Arc<AtomicBool>,
+        /// `None` when it was stopped.
+        outcome: Result<Option<commitlog::Compacted>, commitlog::Error>,
+    },
+    /// A log was read again.
+    Scrubbed {
+        partition: TopicPartition,
+        /// Of the scrub that has ended.
+        stop: Arc<AtomicBool>,
+        outcome: Result<Vec<commitlog::Hole>, commitlog::Error>,
+    },
+    /// What another replica has where the log is damaged.
+    Refetched {
+        partition: TopicPartition,
+        hole: commitlog::Hole,
+        /// `None` when nobody has it.
+        batches: Option<bytes::Bytes>,
+    },
+    /// A reader found the log damaged there.
+    Suspected {
+        partition: TopicPartition,
+        offset: Offset,
+    },
+    Synced {
+        /// By then another one of the same partition may be here.
+        replica: Handle,
+        outcome: Result<Offset, commitlog::Error>,
+    },
+    ProposalRefused {
+        partition: TopicPartition,
+        /// The version that it was made for.
+        partition_epoch: i32,
+    },
+    ResignationRefused {
+        partition: TopicPartition,
+        /// The version that it was made for.
+        partition_epoch: i32,
+    },
+    /// Close every replica. True when all is on disk; false when a log was not closed cleanly or could
+    /// never be opened.
+    Stop { done: oneshot::Sender<bool> },
+}
+
+/// Where jobs for one driver go. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Mailbox(Arc<Queue>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    state: Mutex<State>,
+    filled: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// Appends are bounded by the bytes that may wait for all drivers; of the rest there are a few for each partition.
+    jobs: VecDeque<Job>,
+    /// The driver is gone: jobs are dropped, and with them the answers they wait for.
+    closed: bool,
+}
+
+impl Mailbox {
+    pub(crate) fn send(&self, job: Job) {
+        let mut state = self.0.state.lock();
+        if state.closed {
+            drop(state);
+            drop(job);
+            return;
+        }
+        state.jobs.push_back(job);
+        // The driver looks again before it sleeps: only the first job has to wake it.
+        let first = state.jobs.len() == 1;
+        // It is not to wake for a lock that is taken.
+        drop(state);
+        if first {
+            self.0.filled.notify_one();
+        }
+    }
+
+    /// All that waits; waits itself until there is something or `until` has come.
+    pub(super) fn take(&self, until: Instant) -> VecDeque<Job> {
+        let mut state = self.0.state.lock();
+        while state.jobs.is_empty() {
+            if self.0.filled.wait_until(&mut state, until).timed_out() {
+                break;
+            }
+        }
+        std::mem::take(&mut state.jobs)
+    }
+
+    /// The driver is gone.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.0.state.lock().closed
+    }
+
+    pub(super) fn close(&self) {
+        let left = {
+            let mut state = self.0.state.lock();
+            state.closed = true;
+            std::mem::take(&mut state.jobs)
+        };
+        drop(left);
+    }
+}

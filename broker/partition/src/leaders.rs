@@ -1,0 +1,256 @@
+//! The leaders of partitions, from any broker: whoever is no client of Kafka's appends and reads here.
+//!
+//! A Kafka client goes to the leader by itself. Queues are asked on whatever broker their client is connected
+//! to, so this asks the leader for them, over the mesh where that is another broker, until one answers: what
+//! an election or a restart takes nobody sees. Only what consumers may read is read.
+//!
+//! ```text
+//! queues -> Leaders::append, read -> here: partition::Handle
+//!                                 => mesh => there: the same
+//! Leaders::moved: waits on the partition's progress, there too; a message tells of it
+//! ```
+
+mod frame;
+mod run;
+mod serving;
+#[cfg(test)]
+mod tests;
+mod waits;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_metadata::{self as metadata, ProducerIds};
+use broker_peer::{Mesh, Service};
+use bytes::Bytes;
+use machine::metadata::image::Image;
+use model::{BrokerId, Offset, TopicPartition};
+use tokio::time::{sleep, timeout};
+
+use self::frame::{Answer, Notice, Question};
+use self::serving::Server;
+use self::waits::Waits;
+use crate::Roster;
+
+pub use run::Run;
+
+/// Between two tries while nobody leads, doubled up to the longest.
+const AGAIN: Duration = Duration::from_millis(20);
+const AGAIN_MAX: Duration = Duration::from_millis(500);
+
+/// After so long the leader is told again that somebody waits here: a message may have been lost. It forgets
+/// who waits a little later.
+const RENEW: Duration = Duration::from_secs(20);
+
+/// The topic is deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the topic does not exist any more")]
+pub struct Gone;
+
+/// Why a batch was not taken, and never will be.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refused {
+    #[error(transparent)]
+    Gone(#[from] Gone),
+    /// The log goes on with another sequence, or has a later epoch: the producer has to begin anew.
+    #[error("the sequence of the producer is broken")]
+    Sequence,
+    #[error("{0}")]
+    Batch(String),
+}
+
+/// Where the records of a partition begin that can be read, and where the next one will be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ends {
+    pub start: Offset,
+    pub end: Offset,
+}
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct Leaders(Arc<Inner>);
+
+struct Inner {
+    metadata: metadata::Handle,
+    mesh: Mesh,
+    server: Server,
+    waits: Arc<Waits>,
+    producer_ids: ProducerIds,
+}
+
+impl Leaders {
+    /// Serves other brokers from now on. Must be called inside a runtime.
+    pub fn start(metadata: metadata::Handle, roster: Roster, mesh: Mesh) -> Self {
+        let waits = Arc::new(Waits::default());
+        let server = Server::new(roster, metadata.clone(), mesh.clone(), waits.clone());
+        mesh.serve(Service::Leader, Arc::new(server.clone()));
+        tokio::spawn(waits::follow(
+            Arc::downgrade(&waits),
+            metadata.watch(),
+            mesh.alive(),
+        ));
+        Self(Arc::new(Inner {
+            metadata,
+            mesh,
+            server,
+            waits,
+            producer_ids: ProducerIds::default(),
+        }))
+    }
+
+    /// Appends a batch of an idempotent producer and waits until every in-sync replica has it. Goes on trying
+    /// through elections, and while too few replicas are in sync: the producer's sequence has it taken once.
+    ///
+    /// # Errors
+    /// [`Refused`]; nothing was written then.
+    pub async fn append(&self, partition: TopicPartition, batch: Bytes) -> Result<(), Refused> {
+        match self.ask(partition, Question::Append(batch)).await? {
+            Answer::Broken => Err(Refused::Sequence),
+            Answer::Refused(why) => Err(Refused::Batch(why)),
+            _ => Ok(()),
+        }
+    }
+
+    /// An id for the producer of such batches, which no log knows.
+    pub async fn producer_id(&self) -> i64 {
+        loop {
+            if let Some(id) = self.0.producer_ids.next(&self.0.metadata).await {
+                return id;
+            }
+            sleep(AGAIN_MAX).await;
+        }
+    }
+
+    /// Reads on from `from`, at most `bytes_max` but for a first batch that is larger; nothing at the end. Where
+    /// the log begins behind `from`, or ends before it as after an unclean election, it reads on from there.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn read(
+        &self,
+        partition: TopicPartition,
+        from: Offset,
+        bytes_max: usize,
+    ) -> Result<Run, Gone> {
+        let mut from = from;
+        loop {
+            let question = Question::Read { from, bytes_max };
+            match self.ask(partition, question).await? {
+                Answer::Read(batches) => {
+                    let readers = self.0.server.roster.readers();
+                    return Ok(Run::open(from, batches, readers).await);
+                }
+                Answer::Ends(ends) => from = from.min(ends.end).max(ends.start),
+                _ => return Ok(Run::empty(from)),
+            }
+        }
+    }
+
+    /// Where the partition begins and ends for readers.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn ends(&self, partition: TopicPartition) -> Result<Ends, Gone> {
+        loop {
+            if let Answer::Ends(ends) = self.ask(partition, Question::Ends).await? {
+                return Ok(ends);
+            }
+        }
+    }
+
+    /// The first record of that time (milliseconds since 1970) or later, or the end.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn offset_for_time(
+        &self,
+        partition: TopicPartition,
+        timestamp: i64,
+    ) -> Result<Offset, Gone> {
+        match self.ask(partition, Question::Time(timestamp)).await? {
+            Answer::Found(offset) => Ok(offset),
+            _ => Ok(self.ends(partition).await?.end),
+        }
+    }
+
+    /// Waits until there may be something to read at `offset`, which is where the partition ended. Ends also when
+    /// it has another leader: reading tells.
+    pub async fn moved(&self, partition: TopicPartition, offset: Offset) {
+        let this = self.0.metadata.this_broker();
+        loop {
+            let leader = leader(&self.0.metadata.image(), partition);
+            let Some(leader) = leader.ok().flatten() else {
+                return;
+            };
+            if leader == this {
+                let Some(replica) = self.0.server.roster.get(partition) else {
+                    return;
+                };
+                let mut progress = replica.progress();
+                // Or it is closed.
+                drop(
+                    progress
+                        .wait_for(|now| !now.leading || now.readable_end > offset)
+                        .await,
+                );
+                return;
+            }
+            let waiting = self.0.waits.join(partition, leader, offset);
+            if let Some(beyond) = waiting.to_tell {
+                let notice = Notice::Waiting { partition, beyond }.encode();
+                if self.0.mesh.send(leader, Service::Leader, notice).is_err() {
+                    sleep(AGAIN_MAX).await;
+                    return;
+                }
+            }
+            if timeout(RENEW, waiting.moved).await.is_ok() {
+                return;
+            }
+        }
+    }
+
+    /// Asks until a leader answers.
+    async fn ask(&self, partition: TopicPartition, question: Question) -> Result<Answer, Gone> {
+        let mut pause = AGAIN;
+        let mut images = self.0.metadata.watch();
+        loop {
+            let known = leader(&images.borrow_and_update(), partition)?;
+            if let Some(known) = known {
+                let answer = self.ask_one(known, partition, question.clone()).await;
+                if !matches!(answer, Answer::Again) {
+                    return Ok(answer);
+                }
+            }
+            let elsewhere = images.wait_for(|image| leader(image, partition) != Ok(known));
+            // One that leads now is asked at once.
+            let _elected = timeout(pause, elsewhere).await.is_ok();
+            pause = (pause * 2).min(AGAIN_MAX);
+        }
+    }
+
+    async fn ask_one(
+        &self,
+        leader: BrokerId,
+        partition: TopicPartition,
+        question: Question,
+    ) -> Answer {
+        if leader == self.0.metadata.this_broker() {
+            return self.0.server.answer(partition, question).await;
+        }
+        let request = question.encode(partition);
+        let answer = self.0.mesh.call(leader, Service::Leader, request).await;
+        let answer = answer.ok().and_then(|answer| Answer::decode(answer).ok());
+        answer.unwrap_or(Answer::Again)
+    }
+
+    /// Who leads, as far as this broker knows.
+    pub fn leader(&self, partition: TopicPartition) -> Option<BrokerId> {
+        leader(&self.0.metadata.image(), partition).ok().flatten()
+    }
+}
+
+fn leader(image: &Image, partition: TopicPartition) -> Result<Option<BrokerId>, Gone> {
+    let topic = image.topics.get(&partition.topic).ok_or(Gone)?;
+    let number = usize::try_from(partition.partition).map_err(|_| Gone)?;
+    Ok(topic.partitions.get(number).ok_or(Gone)?.leader)
+}

@@ -1,0 +1,200 @@
+//! The leader's side: answers from its replicas, to this broker and to others.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_metadata as metadata;
+use broker_peer::{Handler, Mesh, Service};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use model::{BrokerId, Offset, TopicPartition};
+use tokio::time::timeout;
+
+use super::frame::{Answer, Notice, Question};
+use super::waits::Waits;
+use super::{Ends, RENEW};
+use crate::{Acks, Append, AppendError, Handle, Limit, Origin, Read, ReadError, Role, Roster};
+
+/// How long an append waits for the in-sync replicas before it is tried again. Shorter than calls wait.
+const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Who waits is told for so long; it renews that before.
+const TOLD_FOR: Duration = RENEW.saturating_add(Duration::from_secs(5));
+
+/// Largest answer to one read, but for a first batch that is larger.
+const READ_BYTES_MAX: usize = 4 << 20;
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub(super) struct Server {
+    pub(super) roster: Roster,
+    metadata: metadata::Handle,
+    mesh: Mesh,
+    waits: Arc<Waits>,
+}
+
+impl Server {
+    pub(super) fn new(
+        roster: Roster,
+        metadata: metadata::Handle,
+        mesh: Mesh,
+        waits: Arc<Waits>,
+    ) -> Self {
+        Self {
+            roster,
+            metadata,
+            mesh,
+            waits,
+        }
+    }
+
+    pub(super) async fn answer(&self, partition: TopicPartition, question: Question) -> Answer {
+        let Some(replica) = self.roster.get(partition) else {
+            return Answer::Again;
+        };
+        match question {
+            Question::Append(batch) => append(&replica, batch).await,
+            Question::Read { from, bytes_max } => self.read(replica, from, bytes_max).await,
+            Question::Ends => match ends(&replica) {
+                Some(ends) => Answer::Ends(ends),
+                None => Answer::Again,
+            },
+            Question::Time(timestamp) => {
+                let found = self
+                    .roster
+                    .readers()
+                    .run(move || time(&replica, timestamp))
+                    .await;
+                found.unwrap_or(Answer::Again)
+            }
+        }
+    }
+
+    async fn read(&self, replica: Handle, from: Offset, bytes_max: usize) -> Answer {
+        let partition = replica.partition();
+        if replica.check_serves(false, None).is_err() {
+            return Answer::Again;
+        }
+        let read = Read {
+            offset: from,
+            max_bytes: bytes_max.min(READ_BYTES_MAX),
+            limit: Limit::HighWatermark,
+            leader_epoch: None,
+            last_fetched_epoch: None,
+        };
+        let cached = replica.read_cached(read).transpose();
+        let data = match cached {
+            Some(data) => data,
+            None => {
+                let reading = self.roster.readers().run(move || replica.read(read));
+                match reading.await {
+                    Some(data) => data,
+                    None => return Answer::Again,
+                }
+            }
+        };
+        match data {
+            Ok(data) => Answer::Read(data.batches),
+            Err(ReadError::OffsetOutOfRange { start, end }) => Answer::Ends(Ends { start, end }),
+            Err(ReadError::Beyond { epoch, start, end }) => {
+                match self.metadata.leadership().await.covers(partition, epoch) {
+                    true => Answer::Ends(Ends { start, end }),
+                    false => Answer::Again,
+                }
+            }
+            Err(error) => {
+                tracing::debug!(%error, "a partition cannot be read now; it is tried again");
+                Answer::Again
+            }
+        }
+    }
+
+    /// Tells who waits, unless it takes longer than that one waits.
+    async fn tell(self, to: BrokerId, partition: TopicPartition, beyond: Offset) {
+        if let Some(replica) = self.roster.get(partition) {
+            let mut progress = replica.progress();
+            let moved = progress.wait_for(|now| !now.leading || now.readable_end > beyond);
+            if timeout(TOLD_FOR, moved).await.is_err() {
+                return;
+            }
+        }
+        let notice = Notice::Moved { partition }.encode();
+        if let Err(error) = self.mesh.send(to, Service::Leader, notice) {
+            tracing::debug!(%to, %error, "a reader on another broker was not told; it asks again");
+        }
+    }
+}
+
+impl Handler for Server {
+    fn call(&self, _: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        let server = self.clone();
+        Box::pin(async move {
+            let answer = match Question::decode(request) {
+                Ok((partition, question)) => server.answer(partition, question).await,
+                Err(error) => {
+                    tracing::error!(%error, "a question was not understood");
+                    Answer::Again
+                }
+            };
+            answer.encode()
+        })
+    }
+
+    fn message(&self, from: BrokerId, message: Bytes) {
+        match Notice::decode(message) {
+            Ok(Notice::Waiting { partition, beyond }) => {
+                tokio::spawn(self.clone().tell(from, partition, beyond));
+            }
+            Ok(Notice::Moved { partition }) => self.waits.moved(partition),
+            Err(error) => tracing::error!(%from, %error, "a message was not understood"),
+        }
+    }
+}
+
+async fn append(replica: &Handle, batch: Bytes) -> Answer {
+    let append = Append {
+        batches: batch,
+        acks: Acks::All,
+        timeout: APPEND_TIMEOUT,
+        origin: Origin::Client,
+    };
+    match replica.append(append).await {
+        Ok(_) => Answer::Appended,
+        Err(
+            AppendError::NotLeader { .. }
+            | AppendError::NotEnoughReplicas { .. }
+            | AppendError::Timeout
+            | AppendError::CutOff
+            | AppendError::Storage(_)
+            | AppendError::Stopping,
+        ) => Answer::Again,
+        Err(AppendError::OutOfOrderSequence { .. } | AppendError::InvalidProducerEpoch { .. }) => {
+            Answer::Broken
+        }
+        Err(error) => Answer::Refused(error.to_string()),
+    }
+}
+
+/// `None` while this replica cannot say where the partition ends.
+fn ends(replica: &Handle) -> Option<Ends> {
+    let status = replica.status();
+    let knows = status.role == Role::Leader && status.watermark_settled && !replica.is_cut_off();
+    knows.then_some(Ends {
+        start: status.log_start,
+        end: status.readable_end,
+    })
+}
+
+fn time(replica: &Handle, timestamp: i64) -> Answer {
+    let Some(ends) = ends(replica) else {
+        return Answer::Again;
+    };
+    match replica.offset_for_time(timestamp) {
+        Ok(Some(found)) => Answer::Found(found.offset.min(ends.end)),
+        Ok(None) => Answer::Found(ends.end),
+        Err(error) => {
+            tracing::debug!(%error, "a partition cannot be searched now; it is tried again");
+            Answer::Again
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! What the machine has decided is carried out, in order, and waits where it cannot be.
+
+use machine::queue::{Effect, Outcome};
+
+use super::Hosted;
+use super::letters::Letters;
+use crate::classic::Context;
+use crate::dead_letter::NO_EXCHANGE;
+use crate::host;
+use crate::outbox::Outbox;
+use crate::protocol::{Delivered, Response};
+
+impl Hosted {
+    /// Carries out what the machine has decided, as far as it can be.
+    pub(in crate::classic) fn settle_effects(
+        &mut self,
+        now_ms: i64,
+        context: &Context,
+        outbox: &mut Outbox,
+    ) {
+        loop {
+            if self.pending.is_empty() {
+                // Neither is copied.
+                let spare = Vec::from(std::mem::take(&mut self.pending));
+                self.pending = std::mem::replace(&mut self.effects, spare).into();
+            }
+            let Some(effect) = self.pending.pop_front() else {
+                return;
+            };
+            match effect {
+                Effect::Deliver {
+                    consumer,
+                    position,
+                    redelivered,
+                    delivery_count,
+                    acquired_count,
+                } => match self.store.get(position) {
+                    Ok(Some(message)) => {
+                        self.store.delivered(position);
+                        self.counts.delivered(redelivered);
+                        let delivered = Delivered {
+                            position,
+                            redelivered,
+                            delivery_count,
+                            acquired_count,
+                            message,
+                        };
+                        outbox.deliver(consumer, delivered);
+                    }
+                    Ok(None) => {
+                        self.report_lost(position);
+                        let (machine, effects) = (&mut self.machine, &mut self.effects);
+                        machine.settle(now_ms, consumer, &[position], Outcome::Ack, effects);
+                    }
+                    Err(error) => {
+                        self.pending.push_front(effect);
+                        self.pending.extend(self.effects.drain(..));
+                        return self.fail(&error, now_ms);
+                    }
+                },
+                Effect::Settled {
+                    position,
+                    enqueued_ms,
+                } => {
+                    self.spent
+                        .get_or_insert_default()
+                        .count(enqueued_ms, now_ms);
+                    self.store.settle(position);
+                }
+                Effect::Purged { positions } => {
+                    for position in positions {
+                        self.store.settle(position);
+                    }
+                }
+                Effect::Died { position, reason } => {
+                    if self.machine.config().passes_on(reason) {
+                        let new = || Box::new(Letters::new(context.links.budget()));
+                        self.letters
+                            .get_or_insert_with(new)
+                            .add(position, reason, now_ms);
+                    } else {
+                        context.metrics.dropped(&self.labels, reason, NO_EXCHANGE);
+                        self.store.settle(position);
+                    }
+                }
+                Effect::Cancelled { consumer } => outbox.push(
+                    host::session_of(consumer),
+                    Response::Cancelled {
+                        consumer: consumer.number,
+                        by_client: true,
+                    },
+                ),
+                Effect::TimedOut { consumer, after_ms } => outbox.push(
+                    host::session_of(consumer),
+                    host::timed_out(consumer, after_ms),
+                ),
+                Effect::Unused => context.links.delete_unused(&self.queue),
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Messages that the queue has given up: kept until they are safe where they go, and handed over no faster
+//! than that takes.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use machine::queue::Reason;
+
+use super::Hosted;
+use crate::budget::Budget;
+use crate::dead_letter::{Dead, Publisher};
+use crate::inflight::Inflight;
+
+/// Bytes of dead letters of one queue that are under way.
+const UNDER_WAY_BYTES_MAX: usize = 4 << 20;
+
+/// Dead letters of one queue.
+pub(super) struct Letters {
+    /// In the order in which they died.
+    waiting: VecDeque<Died>,
+    sent: BTreeSet<u64>,
+    under_way: Arc<Inflight>,
+}
+
+#[derive(Clone, Copy)]
+struct Died {
+    position: u64,
+    reason: Reason,
+    at_ms: i64,
+}
+
+impl Letters {
+    pub(super) fn new(budget: &Arc<Budget>) -> Self {
+        Self {
+            waiting: VecDeque::new(),
+            sent: BTreeSet::new(),
+            under_way: Arc::new(Inflight::new(UNDER_WAY_BYTES_MAX, budget.clone())),
+        }
+    }
+
+    pub(super) fn add(&mut self, position: u64, reason: Reason, at_ms: i64) {
+        self.waiting.push_back(Died {
+            position,
+            reason,
+            at_ms,
+        });
+    }
+
+    /// Whose bodies are still needed.
+    pub(super) fn positions(&self) -> impl Iterator<Item = u64> + '_ {
+        let waiting = self.waiting.iter().map(|died| died.position);
+        waiting.chain(self.sent.iter().copied())
+    }
+
+    /// The one that goes next, which needs its body for that.
+    pub(super) fn next(&self) -> Option<u64> {
+        self.waiting.front().map(|died| died.position)
+    }
+
+    /// Bytes of memory beside the bodies.
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.waiting.capacity() * size_of::<Died>()
+    }
+}
+
+impl Hosted {
+    /// Hands over what has died, as far as there is room among what is under way.
+    pub(in crate::classic) fn send_letters(&mut self, now_ms: i64, publisher: &Publisher) {
+        while let Some(letters) = &mut self.letters
+            && letters.under_way.is_below_bound()
+            && let Some(died) = letters.waiting.front().copied()
+        {
+            let message = match self.store.get(died.position) {
+                Ok(message) => message,
+                Err(error) => return self.fail(&error, now_ms),
+            };
+            letters.waiting.pop_front();
+            if letters.waiting.is_empty() {
+                // Whatever has expired at once gives its room back.
+                letters.waiting = VecDeque::new();
+            }
+            let Some(message) = message else {
+                self.report_lost(died.position);
+                self.store.settle(died.position);
+                continue;
+            };
+            let message = message.unpack();
+            let permit = letters.under_way.take(message.memory_bytes());
+            let mut dead = Dead::new(
+                &self.queue,
+                self.machine.config(),
+                message,
+                died.reason,
+                died.at_ms,
+                died.position,
+            );
+            dead.permit = Some(permit);
+            publisher.publish(dead);
+            letters.sent.insert(died.position);
+        }
+    }
+
+    /// A dead letter is safe where it went.
+    pub(in crate::classic) fn buried(&mut self, position: u64) {
+        let letters = self.letters.as_mut();
+        if letters.is_some_and(|letters| letters.sent.remove(&position)) {
+            self.store.settle(position);
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! What sessions ask, as bytes.
+
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+
+use crate::codec::{
+    Malformed, byte, count, message, positions, put_positions, put_uint, uint, uint32,
+};
+use crate::pack::Packer;
+use crate::protocol::{Op, Outcome, QueueId, Request, Resume};
+
+const PUBLISH: u8 = 1;
+
+/// Bytes of a publish beside its message, at most.
+const PUBLISH_BYTES: usize = 21;
+
+/// Each message of a pack is a request of its own here.
+pub(crate) fn put_requests(out: &mut BytesMut, requests: &[Request]) {
+    let (mut count, mut bytes) = (0, 0);
+    for request in requests {
+        if let Op::Publish { messages, .. } = &request.op {
+            count += messages.len();
+            bytes += messages.encoded_len() + messages.len() * PUBLISH_BYTES;
+        } else {
+            count += 1;
+        }
+    }
+    out.reserve(bytes);
+    put_uint(out, count as u64);
+    for request in requests {
+        put_request(out, request);
+    }
+}
+
+fn put_request(out: &mut BytesMut, Request { queue, op }: &Request) {
+    put_uint(out, *queue);
+    match op {
+        Op::Publish {
+            first, messages, ..
+        } => {
+            for (publish, message) in messages.numbers(*first).zip(messages.encoded()) {
+                if publish != *first {
+                    put_uint(out, *queue);
+                }
+                out.put_u8(PUBLISH);
+                put_uint(out, publish);
+                out.put_slice(message);
+            }
+        }
+        Op::Consume(attach, call) => {
+            out.put_u8(2);
+            put_resume(out, attach);
+            put_uint(out, *call);
+        }
+        Op::Resume(attach, held) => {
+            out.put_u8(3);
+            put_resume(out, attach);
+            put_positions(out, held);
+        }
+        Op::Cancel { consumer } => {
+            out.put_u8(4);
+            put_uint(out, u64::from(*consumer));
+        }
+        Op::Leave { consumer } => {
+            out.put_u8(5);
+            put_uint(out, u64::from(*consumer));
+        }
+        Op::Settle {
+            consumer,
+            positions,
+            outcome,
+        } => {
+            out.put_u8(6);
+            put_uint(out, u64::from(*consumer));
+            out.put_u8(match outcome {
+                Outcome::Ack => 0,
+                Outcome::Requeue => 1,
+                Outcome::Reject => 2,
+                Outcome::Fail => 3,
+            });
+            put_positions(out, positions);
+        }
+        Op::Written { consumer, count } => {
+            out.put_u8(7);
+            put_uint(out, u64::from(*consumer));
+            put_uint(out, u64::from(*count));
+        }
+        Op::Get {
+            consumer,
+            call,
+            no_ack,
+        } => {
+            out.put_u8(8);
+            put_uint(out, u64::from(*consumer));
+            put_uint(out, *call);
+            out.put_u8(u8::from(*no_ack));
+        }
+        Op::Browse { call, skip, count } => {
+            out.put_u8(12);
+            put_uint(out, *call);
+            put_uint(out, u64::from(*skip));
+            put_uint(out, u64::from(*count));
+        }
+        Op::Purge { call } => {
+            out.put_u8(9);
+            put_uint(out, *call);
+        }
+        Op::Stats { call } => {
+            out.put_u8(10);
+            put_uint(out, *call);
+        }
+        Op::Declared { call } => {
+            out.put_u8(11);
+            put_uint(out, *call);
+        }
+    }
+}
+
+fn put_resume(out: &mut BytesMut, attach: &Resume) {
+    put_uint(out, u64::from(attach.consumer));
+    out.put_u8(
+        u8::from(attach.no_ack)
+            | (u8::from(attach.exclusive) << 1)
+            | (u8::from(attach.holding) << 2)
+            | (u8::from(attach.token > 0) << 3)
+            | (u8::from(attach.timeout_ms.is_some()) << 4),
+    );
+    put_uint(out, u64::from(attach.prefetch));
+    out.put_i32(attach.priority);
+    if attach.token > 0 {
+        put_uint(out, u64::from(attach.token));
+    }
+    if let Some(timeout_ms) = attach.timeout_ms {
+        put_uint(out, timeout_ms);
+    }
+}
+
+// === reading ===
+
+/// Publishes that follow each other to one queue are packed together.
+pub(crate) fn requests(input: &mut Bytes) -> Result<Vec<Request>, Malformed> {
+    let mut read = Decoded::default();
+    for _ in 0..count(input)? {
+        let queue = uint(input)?;
+        match byte(input)? {
+            PUBLISH => {
+                // None is numbered so: there would be no number behind it.
+                let publish = Some(uint(input)?).filter(|publish| *publish < u64::MAX);
+                let publish = publish.ok_or(Malformed)?;
+                message::pass(input, |envelope, body| {
+                    read.publish(queue, publish, envelope, body);
+                })?;
+            }
+            kind => {
+                read.seal();
+                let op = op(kind, input)?;
+                read.requests.push(Request { queue, op });
+            }
+        }
+    }
+    read.seal();
+    Ok(read.requests)
+}
+
+/// Requests so far, and the publishes behind them.
+#[derive(Default)]
+struct Decoded {
+    requests: Vec<Request>,
+    packer: Packer,
+    queue: QueueId,
+    first: u64,
+}
+
+impl Decoded {
+    fn publish(&mut self, queue: QueueId, publish: u64, envelope: &[u8], body: &[u8]) {
+        let follows = queue == self.queue && publish == self.first + self.packer.len() as u64;
+        if !follows || !self.packer.has_room(envelope.len() + body.len()) {
+            self.seal();
+            (self.queue, self.first) = (queue, publish);
+        }
+        self.packer.push_encoded(envelope, body);
+    }
+
+    fn seal(&mut self) {
+        let (queue, first) = (self.queue, self.first);
+        if let Some(messages) = self.packer.seal() {
+            self.first += messages.len() as u64;
+            let op = Op::Publish {
+                first,
+                messages,
+                copies: None,
+            };
+            self.requests.push(Request { queue, op });
+        }
+    }
+}
+
+fn op(kind: u8, input: &mut Bytes) -> Result<Op, Malformed> {
+    Ok(match kind {
+        2 => Op::Consume(resume(input)?, uint(input)?),
+        3 => Op::Resume(resume(input)?, positions(input)?),
+        4 => Op::Cancel {
+            consumer: uint32(input)?,
+        },
+        5 => Op::Leave {
+            consumer: uint32(input)?,
+        },
+        6 => Op::Settle {
+            consumer: uint32(input)?,
+            outcome: match byte(input)? {
+                0 => Outcome::Ack,
+                1 => Outcome::Requeue,
+                2 => Outcome::Reject,
+                3 => Outcome::Fail,
+                _ => return Err(Malformed),
+            },
+            positions: positions(input)?,
+        },
+        7 => Op::Written {
+            consumer: uint32(input)?,
+            count: uint32(input)?,
+        },
+        8 => Op::Get {
+            consumer: uint32(input)?,
+            call: uint(input)?,
+            no_ack: byte(input)? != 0,
+        },
+        9 => Op::Purge { call: uint(input)? },
+        10 => Op::Stats { call: uint(input)? },
+        11 => Op::Declared { call: uint(input)? },
+        12 => Op::Browse {
+            call: uint(input)?,
+            skip: uint32(input)?,
+            count: uint32(input)?,
+        },
+        _ => return Err(Malformed),
+    })
+}
+
+fn resume(input: &mut Bytes) -> Result<Resume, Malformed> {
+    let consumer = uint32(input)?;
+    let flags = byte(input)?;
+    Ok(Resume {
+        consumer,
+        no_ack: flags & 1 != 0,
+        exclusive: flags & 2 != 0,
+        holding: flags & 4 != 0,
+        prefetch: uint32(input)?,
+        priority: input.try_get_i32().map_err(|_| Malformed)?,
+        token: match flags & 8 {
+            0 => 0,
+            _ => uint32(input)?,
+        },
+        timeout_ms: match flags & 16 {
+            0 => None,
+            _ => Some(uint(input)?),
+        },
+    })
+}

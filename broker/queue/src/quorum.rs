@@ -1,0 +1,349 @@
+//! Quorum queues: one [`Shard`] per Raft group, many queues each, the same on every member.
+//!
+//! A shard applies committed commands to the machines of its queues. Everything that can be seen from
+//! outside (deliveries, dead letters, gauges) is done by the leader alone. A batch of requests comes from
+//! one broker at a time and is answered with the reply to its command; the shard remembers the last
+//! reply per broker, so a batch that is sent again after a lost answer has its effect once.
+//!
+//! Bodies are in memory, on every member, until a snapshot brings them to the member's `body_log`; after that
+//! they may leave it. What is in memory counts in each member's `budget`.
+//!
+//! A shard carries out what its *level* holds: that of the metadata, which its leader tells it by a command, so
+//! that all members change their ways at the same entry.
+
+mod ahead;
+mod batch;
+mod bodies;
+mod body_log;
+pub(crate) mod command;
+mod effects;
+pub(crate) mod feeder;
+pub(crate) mod keeper;
+mod leaving;
+mod letters;
+pub(crate) mod membership;
+pub(crate) mod parking;
+mod queues;
+pub(crate) mod relief;
+mod resends;
+mod retainer;
+pub(crate) mod retention;
+mod room;
+mod snapshot;
+pub(crate) mod source;
+mod source_lag;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read, Write};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use broker_raft::{Completion, Entry, Snapshot, StateMachine, Stuck};
+use bytes::Bytes;
+use machine::metadata::image::Queue;
+use machine::queue::{Kind, Machine, NEVER};
+use model::{BrokerId, ShardId};
+
+use self::ahead::Ahead;
+use self::bodies::Bodies;
+use self::body_log::{BodyLog, Shelving};
+use self::command::Command;
+use self::keeper::Outlook;
+use self::letters::Letters;
+use self::retainer::Retainer;
+use self::retention::Retention;
+use self::source::Source;
+use super::budget::Share;
+use super::dead_letter::Publisher;
+use super::host;
+use super::links::Links;
+use super::metrics::{Labels, Metrics};
+use super::outbox::Outbox;
+use super::protocol::QueueId;
+use super::time_in_queue::TimeInQueue;
+use super::traffic::Counts;
+
+/// From this level on a shard keeps dead letters until they are confirmed, and its queues delay what is tried
+/// again, take back what consumers keep for too long, and tell failed deliveries from others.
+const LEVEL_4: i16 = 4;
+
+/// Bytes of bodies that a shard keeps in memory though its log has them.
+const CACHED_BYTES_MAX: usize = 32 << 20;
+/// Bytes of bodies that go to the log at once when the state comes from elsewhere.
+const RESTORED_BYTES: usize = 16 << 20;
+
+pub(crate) struct Shard {
+    id: ShardId,
+    state: State,
+    leading: bool,
+    links: Arc<Links>,
+    metrics: Metrics,
+    letters: Publisher,
+    /// On the leader, from the first message on that is to be retained.
+    retainer: Option<Retainer>,
+    outlook: Arc<Outlook>,
+    outbox: Outbox,
+    touched: BTreeSet<QueueId>,
+    /// Of messages that were acknowledged since the last entry.
+    spent: TimeInQueue,
+    memory: Share,
+    log: Arc<BodyLog>,
+    ahead: Ahead,
+    /// What its log did not give back: nothing more may be answered.
+    lost: Option<io::Error>,
+}
+
+/// What is replicated.
+#[derive(Default)]
+struct State {
+    queues: BTreeMap<QueueId, Hosted>,
+    bodies: Bodies,
+    next: u64,
+    /// Of those that are fed from a topic.
+    sources: BTreeMap<QueueId, Source>,
+    origins: BTreeMap<BrokerId, Last>,
+    /// The newest queues that were here and were deleted, as many as [`queues`] says.
+    removed: BTreeSet<QueueId>,
+    /// What its members do alike, see `machine::metadata::feature`; 0 before the shard is told.
+    level: i16,
+    letters: Letters,
+    retention: Retention,
+}
+
+/// The newest batch of one broker.
+#[derive(Clone)]
+struct Last {
+    boot: u64,
+    seq: u64,
+    reply: Bytes,
+}
+
+#[derive(Clone)]
+struct Hosted {
+    queue: Arc<Queue>,
+    labels: Labels,
+    machine: Machine,
+    /// What went through since this member leads; not replicated.
+    counts: Counts,
+}
+
+impl Hosted {
+    fn observe(&self, metrics: &Metrics, now_ms: i64) {
+        let stats = host::stats(&self.machine, now_ms);
+        let oldest = super::skew::oldest(&self.machine, now_ms);
+        metrics.observe(&self.labels, &stats, oldest, &self.counts);
+    }
+}
+
+impl Shard {
+    pub(crate) fn new(
+        id: ShardId,
+        links: Arc<Links>,
+        metrics: Metrics,
+        outlook: Arc<Outlook>,
+        dir: PathBuf,
+    ) -> Self {
+        Self {
+            id,
+            log: Arc::new(BodyLog::new(dir)),
+            ahead: Ahead::default(),
+            lost: None,
+            retainer: None,
+            state: State::default(),
+            leading: false,
+            memory: Share::of(links.budget()),
+            letters: {
+                let (outlook, keeper) = (outlook.clone(), outlook.clone());
+                let resend = Box::new(move |letters| keeper.resend(letters));
+                let settled = Box::new(move |letters: Vec<(QueueId, u64)>| {
+                    outlook.settled(letters.into_iter().map(|(_, position)| position));
+                });
+                Publisher::start(&links, metrics.clone(), settled, Some(resend))
+            },
+            links,
+            metrics,
+            outlook,
+            outbox: Outbox::default(),
+            touched: BTreeSet::new(),
+            spent: TimeInQueue::default(),
+        }
+    }
+
+    fn carry_out(&mut self, command: Bytes, entry: &Entry) -> Result<Bytes, Stuck> {
+        let now_ms = entry.now_ms;
+        let command =
+            Command::decode(command).map_err(|error| Stuck::UnknownCommand(error.to_string()))?;
+        match command {
+            Command::Batch(origin, batches) => return Ok(self.batch(origin, batches, now_ms)),
+            Command::Declare {
+                queue,
+                vhost,
+                name,
+                arguments,
+            } => self.declare(queue, &vhost, &name, arguments, now_ms),
+            Command::Remove { queue } => self.remove(queue),
+            Command::Feed(feed) => return Ok(self.feed(feed, now_ms)),
+            Command::Rewind(sources) => return Ok(self.rewind(sources, now_ms)),
+            Command::Recall(recall) => return Ok(self.recall(recall)),
+            Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
+            Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
+            Command::Digest => return Ok(self.digest(entry.index)),
+            Command::Tick => self.tick(now_ms),
+            Command::Gone { broker } => self.gone(broker, false, now_ms),
+            Command::Adopt { level } => self.adopt(level, now_ms),
+            Command::Configure { queue, arguments } => self.go_by(queue, Some(arguments), now_ms),
+            Command::Buried { positions } => self.bury(positions),
+        }
+        Ok(Bytes::new())
+    }
+
+    /// Takes down a digest of the state at this entry; the reply is its index.
+    fn digest(&self, index: u64) -> Bytes {
+        let digest = snapshot::digest(&self.state).ok();
+        *self.outlook.digest.lock() = digest.map(|digest| (index, digest));
+        Bytes::copy_from_slice(&index.to_be_bytes())
+    }
+
+    /// After an entry: what the keeper has to know, and what sessions hear.
+    fn publish_outlook(&mut self, now_ms: i64) {
+        let touched = std::mem::take(&mut self.touched);
+        let kept = if self.links.budget().is_tight() {
+            0
+        } else {
+            CACHED_BYTES_MAX
+        };
+        self.state.bodies.leave(self.log.reach(), kept);
+        let has_unlogged = self.state.level >= LEVEL_4 && self.state.bodies.has_unlogged();
+        self.outlook
+            .has_unlogged
+            .store(has_unlogged, Ordering::Relaxed);
+        self.tell_feeders(&touched);
+        self.count_memory();
+        if self.leading {
+            for id in touched {
+                if let Some(hosted) = self.state.queues.get(&id) {
+                    hosted.observe(&self.metrics, now_ms);
+                }
+            }
+            self.metrics.spent(Kind::Quorum, &mut self.spent);
+            self.links.answer(&mut self.outbox);
+        }
+        let deadlines = self.state.queues.values();
+        let deadlines = deadlines.filter_map(|hosted| hosted.machine.next_deadline_ms());
+        self.outlook.set_deadline(deadlines.min().unwrap_or(NEVER));
+    }
+
+    /// Bodies that were read ahead are the first to go when memory is tight.
+    fn count_memory(&mut self) {
+        let bodies = self.state.bodies.bytes();
+        self.memory.set(bodies + self.ahead.bytes());
+        if self.links.budget().is_tight() {
+            self.ahead.clear();
+            self.memory.set(bodies);
+        }
+    }
+
+    /// From a snapshot of another broker: more than memory holds goes to the log.
+    fn take_bodies(&mut self, mut bodies: snapshot::Here<'_>) -> io::Result<()> {
+        self.log.reset()?;
+        loop {
+            let next = bodies.next()?;
+            let is_last = next.is_none();
+            if let Some((position, message)) = next {
+                self.state.bodies.insert(position, &(&message).into());
+            }
+            if self.state.level >= LEVEL_4 && self.state.bodies.bytes() > RESTORED_BYTES {
+                let bodies = self.state.bodies.unlogged();
+                let reach = bodies.last().map_or(0, |(position, _)| position + 1);
+                self.log.append(&Shelving {
+                    generation: self.log.generation(),
+                    bodies,
+                    reach,
+                })?;
+                self.state.bodies.leave(reach, 0);
+            }
+            if is_last {
+                return Ok(());
+            }
+        }
+    }
+}
+
+impl StateMachine for Shard {
+    fn apply(&mut self, entry: &Entry) -> Result<Vec<Bytes>, Stuck> {
+        self.leading = entry.leading;
+        let commands = entry.commands.iter().cloned();
+        let replies = commands
+            .map(|command| self.carry_out(command, entry))
+            .collect::<Result<_, _>>()?;
+        self.send_acknowledged();
+        self.resend();
+        if let Some(error) = self.lost.take() {
+            return Err(Stuck::Disk(error.to_string()));
+        }
+        self.publish_outlook(entry.now_ms);
+        Ok(replies)
+    }
+
+    fn leadership(&mut self, leading: bool, term: u64) {
+        tracing::info!(shard = %self.id, leading, term, "leadership of a shard");
+        self.leading = leading;
+        if leading {
+            self.send_again();
+        } else {
+            self.letters.forget();
+            self.ahead.clear();
+        }
+        for hosted in self.state.queues.values_mut() {
+            hosted.counts = Counts::default();
+            if leading {
+                hosted.observe(&self.metrics, host::now_ms());
+            } else {
+                self.metrics.forget(&hosted.labels);
+            }
+        }
+        self.outlook.set_leading(leading);
+        self.retainer = None;
+        self.send_acknowledged();
+        self.count_memory();
+    }
+
+    fn snapshot(&self) -> Snapshot {
+        let captured = snapshot::Captured::of(&self.state, &self.log);
+        Box::new(move |out: &mut dyn Write| captured.write(out))
+    }
+
+    fn completion(&self) -> Option<Completion> {
+        let (shard, log) = (self.id, self.log.clone());
+        Some(Completion(Arc::new(move |from, to| {
+            snapshot::complete(shard, &log, from, to)
+        })))
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let (state, bodies) = snapshot::read(self.id, from)?;
+        for (id, hosted) in &self.state.queues {
+            if !state.queues.contains_key(id) {
+                self.metrics.forget_deaths(&hosted.labels);
+            }
+        }
+        self.state = state;
+        self.ahead.clear();
+        self.retainer = None;
+        match bodies {
+            snapshot::Bodies::Beside { reach } => {
+                self.log.open(reach)?;
+                self.state.bodies = Bodies::logged(reach);
+            }
+            snapshot::Bodies::Here(here) => self.take_bodies(here)?,
+        }
+        let queues = self.state.queues.values().map(|hosted| &hosted.queue);
+        self.outlook.restored(self.state.level, queues);
+        self.touched.extend(self.state.queues.keys());
+        self.publish_outlook(host::now_ms());
+        Ok(())
+    }
+}

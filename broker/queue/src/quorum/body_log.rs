@@ -1,0 +1,229 @@
+//! Bodies of a shard's messages on this broker's disk, from where they are read once they have left memory.
+//!
+//! The log of entries has every body, but only up to the next snapshot. So a snapshot first brings here what is
+//! still needed and not here yet, each body once, and holds no bodies itself. A position is an offset. Files go
+//! from the head when no message there is needed any more.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use commitlog::{Log, Reader, Shutdown};
+use parking_lot::{Mutex, RwLock};
+
+use crate::cache::Cache;
+use crate::pack::Packed;
+use crate::store::read_ahead::Extent;
+use crate::store::record::{self, Batches, Unwritten};
+use crate::store::{offset, position};
+
+const SEGMENT_BYTES: u64 = 64 << 20;
+/// Bytes of an offset index: one entry per 4 KiB of log.
+const INDEX_BYTES_MAX: usize = 256 << 10;
+/// Bytes of bodies that are written at once.
+const APPEND_BYTES: usize = 4 << 20;
+
+pub(super) struct BodyLog {
+    dir: PathBuf,
+    written: Mutex<Written>,
+    reader: RwLock<Option<Reader>>,
+    /// Everything below that was needed at the last snapshot is here.
+    reach: AtomicU64,
+    /// Raised when the shard had its state from elsewhere: whoever began to write before is too late. Changes
+    /// while `written` is held.
+    generation: AtomicU64,
+    /// Held while somebody reads all of it.
+    whole: RwLock<()>,
+}
+
+#[derive(Default)]
+struct Written {
+    log: Option<Log>,
+    /// First position that the last snapshot needs.
+    needed_from: u64,
+}
+
+/// What a snapshot brings here.
+pub(super) struct Shelving {
+    pub(super) generation: u64,
+    pub(super) bodies: Vec<(u64, Packed)>,
+    /// Behind the last position that the shard has given.
+    pub(super) reach: u64,
+}
+
+impl BodyLog {
+    /// Makes no file before there is something to be written.
+    pub(super) fn new(dir: PathBuf) -> Self {
+        Self {
+            dir,
+            written: Mutex::default(),
+            reader: RwLock::default(),
+            reach: AtomicU64::new(0),
+            generation: AtomicU64::new(0),
+            whole: RwLock::default(),
+        }
+    }
+
+    pub(super) fn reach(&self) -> u64 {
+        self.reach.load(Ordering::Acquire)
+    }
+
+    pub(super) fn generation(&self) -> u64 {
+        self.generation.load(Ordering::Acquire)
+    }
+
+    /// Takes over what an earlier life left, as its last snapshot knew it: up to `reach`.
+    pub(super) fn open(&self, reach: u64) -> io::Result<()> {
+        let mut written = self.written.lock();
+        self.generation.fetch_add(1, Ordering::AcqRel);
+        written.needed_from = 0;
+        self.reach.store(reach, Ordering::Release);
+        if self.dir.exists() {
+            self.open_log(&mut written)?;
+        }
+        Ok(())
+    }
+
+    /// Forgets everything.
+    pub(super) fn reset(&self) -> io::Result<()> {
+        let mut written = self.written.lock();
+        *self.reader.write() = None;
+        *written = Written::default();
+        self.generation.fetch_add(1, Ordering::AcqRel);
+        self.reach.store(0, Ordering::Release);
+        match std::fs::remove_dir_all(&self.dir) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Writes and syncs. What a try before this one has written is not written again.
+    pub(super) fn append(&self, shelving: &Shelving) -> io::Result<()> {
+        let mut written = self.written.lock();
+        if self.generation() != shelving.generation {
+            return Ok(());
+        }
+        self.trim(&mut written);
+        if shelving.bodies.is_empty() {
+            self.reach.store(shelving.reach, Ordering::Release);
+            return Ok(());
+        }
+        if written.log.as_ref().is_none_or(Log::is_poisoned) {
+            self.open_log(&mut written)?;
+        }
+        let Some(log) = &mut written.log else {
+            return Err(io::Error::other("the log of bodies is not open"));
+        };
+        let end = position(log.end_offset());
+        let mut missing = shelving
+            .bodies
+            .iter()
+            .filter(|(at, _)| *at >= end)
+            .peekable();
+        while missing.peek().is_some() {
+            let (mut batches, mut bytes) = (Batches::default(), 0);
+            while let Some((at, message)) = missing.next_if(|_| bytes < APPEND_BYTES) {
+                bytes += message.encoded().len();
+                let unwritten = Unwritten {
+                    at: *at,
+                    time_ms: 0,
+                    message: message.clone(),
+                    reference: None,
+                };
+                batches.message(&unwritten, missing.size_hint().1.unwrap_or(0));
+            }
+            log.append(&batches.build()).map_err(failed)?;
+        }
+        log.sync().map_err(failed)?;
+        self.reach.store(shelving.reach, Ordering::Release);
+        Ok(())
+    }
+
+    /// The snapshot that needs nothing below `position` is written.
+    pub(super) fn needs_from(&self, generation: u64, position: u64) {
+        let mut written = self.written.lock();
+        if self.generation() == generation {
+            written.needed_from = position;
+        }
+    }
+
+    /// Messages from `from` on, as far as one read brings them.
+    pub(super) fn read(&self, from: u64, extent: Extent) -> io::Result<Cache> {
+        let reader = self.reader.read().clone();
+        let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
+        let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
+        let mut messages = Cache::default();
+        record::messages(runs, extent, |at| at >= from, &self.dir, &mut messages)
+            .map_err(io::Error::other)?;
+        Ok(messages)
+    }
+
+    /// Gives every message at `positions`, which ascend, to `each`. No file goes meanwhile.
+    pub(super) fn read_all(
+        &self,
+        positions: &[u64],
+        mut each: impl FnMut(u64, &Packed) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let _whole = self.whole.read();
+        let mut run = Cache::default();
+        for position in positions {
+            if !run.has(*position) {
+                run = self.read(*position, Extent::MAX)?;
+            }
+            let message = run.get(*position).ok_or_else(|| no_body_at(*position))?;
+            each(*position, &message)?;
+        }
+        Ok(())
+    }
+
+    fn open_log(&self, written: &mut Written) -> io::Result<()> {
+        written.log = None;
+        let config = commitlog::Config {
+            segment_bytes: SEGMENT_BYTES,
+            segment_ms: i64::MAX,
+            index_bytes_max: INDEX_BYTES_MAX,
+            retention_ms: None,
+            retention_bytes: None,
+            delete_delay_ms: 0,
+            tail_bytes_max: 0,
+            // It is never closed in order: its end is that of the last snapshot.
+            opened_after: Shutdown::Unclean,
+            ..commitlog::Config::default()
+        };
+        let (mut log, _) = Log::open(&self.dir, config).map_err(failed)?;
+        log.truncate_to(offset(self.reach())).map_err(failed)?;
+        *self.reader.write() = Some(log.reader());
+        written.log = Some(log);
+        Ok(())
+    }
+
+    /// Removes files that the snapshot before this one does not need.
+    fn trim(&self, written: &mut Written) {
+        let Some(_nobody_reads) = self.whole.try_write() else {
+            return;
+        };
+        let needed_from = offset(written.needed_from);
+        if let Some(log) = &mut written.log {
+            let upto = needed_from.min(log.end_offset());
+            let trimmed = log.delete_before(upto);
+            if let Err(error) = trimmed.and_then(|()| log.remove_retired(i64::MAX)) {
+                // Tried again at the next snapshot.
+                tracing::warn!(dir = %self.dir.display(), %error, "old bodies remain on the disk");
+            }
+        }
+    }
+}
+
+pub(super) fn no_body_at(position: u64) -> io::Error {
+    let what = format!("no body is at {position}");
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+/// Says so where only room was missing: whoever writes waits for it then.
+fn failed(error: commitlog::Error) -> io::Error {
+    if error.is_out_of_space() {
+        io::Error::new(io::ErrorKind::StorageFull, error)
+    } else {
+        io::Error::other(error)
+    }
+}

@@ -1,0 +1,375 @@
+//! Feeds queues from their topics, on the leader of their shard: reads on where each queue has come to, and
+//! proposes what it has room for. Records that a queue's filter keeps out only move its cursor.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_partition::leaders::{Gone, Leaders};
+use broker_raft::{Group, ProposeError, WORTH_BYTES};
+use futures::FutureExt;
+use futures::future::{join, try_join_all};
+use machine::metadata::image::{Image, Queue};
+use machine::metadata::topology::retention;
+use machine::routing::filter::Filter;
+use model::{Offset, TopicId, TopicPartition};
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+
+use super::command::Command;
+use super::keeper::Outlook;
+use super::room::Room;
+use super::source::{Fed, Feed, Fill, Part, topic_of};
+use super::source_lag;
+use crate::links::Links;
+use crate::message::Message;
+use crate::metrics::Metrics;
+use crate::protocol::QueueId;
+use crate::stream::{Reader, Start, first, message};
+
+/// The argument that says where in the topic a queue begins, as consumers of streams say it.
+pub(crate) const SOURCE_OFFSET: &str = "x-source-offset";
+
+/// Before it is tried again, where something was in the way.
+const AGAIN: Duration = Duration::from_millis(100);
+
+/// Where a queue begins whose topic is not there. The real one then counts as made anew: all of it is new, also what is written
+/// before a feeder sees it.
+const NO_TOPIC: TopicId = TopicId(uuid::Uuid::nil());
+
+/// A feeder, for as long as it is held.
+struct Feeding(JoinHandle<()>);
+
+impl Drop for Feeding {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+/// Feeds the queues of a shard while this broker leads it, until the broker goes down.
+pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, metrics: Metrics) {
+    let mut fills = outlook.fed.subscribe();
+    let mut feeding: BTreeMap<QueueId, Feeding> = BTreeMap::new();
+    loop {
+        {
+            let now = fills.borrow_and_update();
+            feeding.retain(|queue, _| now.leading && now.queues.contains_key(queue));
+            for queue in now.queues.keys().filter(|_| now.leading) {
+                feeding.entry(*queue).or_insert_with(|| {
+                    let feeder = Feeder {
+                        id: *queue,
+                        fills: outlook.fed.subscribe(),
+                        group: group.clone(),
+                        links: links.clone(),
+                    };
+                    let fills = outlook.fed.subscribe();
+                    let lag = source_lag::watch(*queue, fills, links.clone(), metrics.clone());
+                    Feeding(tokio::spawn(join(feeder.run(), lag).map(drop)))
+                });
+            }
+        }
+        if fills.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+struct Feeder {
+    id: QueueId,
+    fills: watch::Receiver<Fed>,
+    group: Group,
+    links: Arc<Links>,
+}
+
+/// A record that was read, as a message.
+struct Read {
+    partition: i32,
+    offset: i64,
+    message: Message,
+}
+
+/// What is fed now is not what was, or the shard has another leader.
+struct Changed;
+
+impl From<Gone> for Changed {
+    fn from(_: Gone) -> Self {
+        Self
+    }
+}
+
+impl Feeder {
+    async fn run(mut self) {
+        loop {
+            let Err(Changed) = self.feed().await;
+            sleep(AGAIN).await;
+        }
+    }
+
+    /// Feeds from where the queue has come to.
+    async fn feed(&mut self) -> Result<Infallible, Changed> {
+        let fill = self.fill()?;
+        let streams = self.links.streams().ok_or(Changed)?;
+        let leaders = streams.leaders().clone();
+        let (topic, partitions) = self.topic(&fill).await?;
+        let begins = self.begin(&leaders, &fill, topic, partitions).await?;
+        let offsets: Vec<Offset> = begins.iter().map(|begin| Offset(*begin)).collect();
+        let mut cursors = begins;
+        let budget = self.links.budget();
+        let mut reader = Reader::new(leaders, budget, topic, &offsets);
+        let mut images = self.links.images().ok_or(Changed)?;
+        // It was checked when the queue was declared.
+        let filter = Filter::of(&fill.queue.arguments).unwrap_or_default();
+        // What found no room, and comes first when there is some.
+        let mut next: Option<Read> = None;
+        loop {
+            let room = self.room().await?;
+            let parts = gather(&mut reader, &filter, &mut next, &mut cursors, room);
+            if !parts.is_empty() {
+                let is_small = bytes_of(&parts) < WORTH_BYTES;
+                self.propose(topic, parts).await?;
+                if is_small {
+                    // Records that come one by one would each have an entry of their own.
+                    sleep(self.links.config().linger).await;
+                }
+                continue;
+            }
+            let (id, queue) = (self.id, &fill.queue);
+            let is_elsewhere = |fed: &Fed| {
+                let now = fed.queues.get(&id).map(|fill| &fill.source);
+                now.is_none_or(|now| now.topic != topic || !now.cursors.values().eq(&cursors))
+            };
+            let fits = |fed: &Fed| {
+                fed.queues
+                    .get(&id)?
+                    .room?
+                    .after(next.as_ref()?.message.size())
+            };
+            tokio::select! {
+                more = reader.more(), if next.is_none() => more?,
+                fed = self.fills.wait_for(|fed| is_elsewhere(fed) || fits(fed).is_some()) => {
+                    // It is rewound.
+                    if is_elsewhere(&*fed.map_err(|_| Changed)?) {
+                        return Err(Changed);
+                    }
+                }
+                _ = images.wait_for(|image| source(image, queue) != Some((topic, partitions))) => {
+                    return Err(Changed);
+                }
+            }
+        }
+    }
+
+    fn fill(&self) -> Result<Fill, Changed> {
+        let fills = self.fills.borrow();
+        fills.queues.get(&self.id).cloned().ok_or(Changed)
+    }
+
+    /// The topic, once it is there.
+    async fn topic(&self, fill: &Fill) -> Result<(TopicId, i32), Changed> {
+        let (mut images, queue) = (self.links.images().ok_or(Changed)?, &fill.queue);
+        let declared = images.wait_for(|image| image.has_declared(self.id)).await;
+        let is_missing = source(&declared.map_err(|_| Changed)?.clone(), queue).is_none();
+        if is_missing && fill.source.cursors.is_empty() && begins_at_the_end(queue) {
+            self.propose(NO_TOPIC, vec![Part::default()]).await?;
+            // `fill` is not as it was.
+            return Err(Changed);
+        }
+        let there = images.wait_for(|image| source(image, queue).is_some());
+        let image = there.await.map_err(|_| Changed)?.clone();
+        source(&image, queue).ok_or(Changed)
+    }
+
+    /// Where to go on in each partition. What the queue has not begun with begins now, which is written down
+    /// before anything is read: another leader begins at the same place.
+    async fn begin(
+        &self,
+        leaders: &Leaders,
+        fill: &Fill,
+        topic: TopicId,
+        partitions: i32,
+    ) -> Result<Vec<i64>, Changed> {
+        let source = &fill.source;
+        let is_first = source.cursors.is_empty();
+        let start = if is_first {
+            let now_ms = broker_runtime::clock::wall_ms();
+            Start::of(&fill.queue.arguments, SOURCE_OFFSET, now_ms).unwrap_or_default()
+        } else {
+            // A partition that was added, or a topic that was made anew: all of it is new.
+            Start::First
+        };
+        let known = |partition: i32| {
+            let cursor = source.cursors.get(&partition).copied();
+            cursor.filter(|_| source.topic == topic)
+        };
+        let begins = (0..partitions).map(|partition| async move {
+            match known(partition) {
+                Some(cursor) => Ok(cursor),
+                None => {
+                    let place = TopicPartition { topic, partition };
+                    Ok::<i64, Gone>(first(leaders, place, start).await?.0)
+                }
+            }
+        });
+        let begins = try_join_all(begins).await?;
+        let new = (0..).zip(&begins).filter(|(n, _)| known(*n).is_none());
+        let parts: Vec<Part> = new
+            .map(|(partition, begin)| Part {
+                partition,
+                to: *begin,
+                ..Part::default()
+            })
+            .collect();
+        if !parts.is_empty() {
+            self.propose(topic, parts).await?;
+        }
+        Ok(begins)
+    }
+
+    /// Waits until the queue has become short of messages.
+    async fn room(&mut self) -> Result<Room, Changed> {
+        let id = self.id;
+        let low = |fed: &Fed| fed.queues.get(&id).is_none_or(|fill| fill.room.is_some());
+        let fed = self.fills.wait_for(low).await.map_err(|_| Changed)?;
+        let fill = fed.queues.get(&id).ok_or(Changed)?;
+        fill.room.ok_or(Changed)
+    }
+
+    async fn propose(&self, topic: TopicId, parts: Vec<Part>) -> Result<(), Changed> {
+        let mut feed = Feed {
+            queue: self.id,
+            topic,
+            parts,
+        };
+        loop {
+            let command = Command::Feed(feed.clone()).encode();
+            match self.group.propose(command).await {
+                Ok(reply) if *reply == [1] => return Ok(()),
+                Err(ProposeError::TooLarge { .. }) if leave_out_largest(&mut feed) => {}
+                // Somebody else leads, or has fed meanwhile.
+                _ => return Err(Changed),
+            }
+        }
+    }
+}
+
+pub(crate) fn is_fed(queue: &Queue) -> bool {
+    topic_of(queue).is_some()
+}
+
+/// Whether it is fed from where its topic ends when the queue is made.
+fn begins_at_the_end(queue: &Queue) -> bool {
+    let start = || Start::of(&queue.arguments, SOURCE_OFFSET, 0);
+    is_fed(queue) && matches!(start(), Ok(Start::Next | Start::Last))
+}
+
+/// Whether the queue's start offsets depend on when its feeder looks them up.
+pub(crate) fn start_depends_on_time(image: &Image, queue: &Queue) -> bool {
+    match Start::of(&queue.arguments, SOURCE_OFFSET, 0) {
+        // An age counts back from the look-up, and an offset beyond the end means the end.
+        Ok(Start::Time(_) | Start::Offset(1..)) => is_fed(queue) && source(image, queue).is_some(),
+        _ => begins_at_the_end(queue),
+    }
+}
+
+/// What a queue is fed from: the topic and how many partitions it has.
+pub(crate) fn source(image: &Image, queue: &Queue) -> Option<(TopicId, i32)> {
+    if let Some(retained) = retention::topic_of(image, queue) {
+        return Some((retained, 1));
+    }
+    let topic = image.topic_names.get(topic_of(queue)?)?;
+    let topic = image.topics.get(topic).filter(|topic| !topic.internal)?;
+    let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
+    Some((topic.id, partitions))
+}
+
+fn read(reader: &mut Reader) -> Option<Read> {
+    let (partition, record) = reader.next()?;
+    let place = reader.place(partition, &record);
+    Some(Read {
+        partition,
+        offset: record.offset.0,
+        message: message(record, place),
+    })
+}
+
+/// What is read and has room, by partition. Begins with `next`, and leaves there the first that has none.
+/// A part may be without messages: then all that was read is kept out or a marker, and no later leader has to read it again.
+fn gather(
+    reader: &mut Reader,
+    filter: &Filter,
+    next: &mut Option<Read>,
+    cursors: &mut [i64],
+    mut room: Room,
+) -> Vec<Part> {
+    let mut parts: BTreeMap<i32, Part> = BTreeMap::new();
+    while let Some(read) = next.take().or_else(|| read(reader)) {
+        let is_admitted = filter.admits(&read.message.routing_key, || read.message.headers());
+        if is_admitted {
+            let Some(left) = room.after(read.message.size()) else {
+                *next = Some(read);
+                break;
+            };
+            room = left;
+        }
+        let part = advance(&mut parts, cursors, read.partition, read.offset + 1);
+        if let Some(part) = part.filter(|_| is_admitted) {
+            part.messages.push((read.offset, read.message));
+        }
+    }
+    for (partition, to) in reader.take_passed() {
+        let cursor = usize::try_from(partition)
+            .ok()
+            .and_then(|at| cursors.get(at));
+        if cursor.is_some_and(|cursor| *cursor < to.0) {
+            advance(&mut parts, cursors, partition, to.0);
+        }
+    }
+    parts.into_values().collect()
+}
+
+fn bytes_of(parts: &[Part]) -> usize {
+    let messages = parts.iter().flat_map(|part| &part.messages);
+    messages.map(|(_, message)| message.size()).sum()
+}
+
+/// Moves the cursor of a partition, and its part with it.
+fn advance<'a>(
+    parts: &'a mut BTreeMap<i32, Part>,
+    cursors: &mut [i64],
+    partition: i32,
+    to: i64,
+) -> Option<&'a mut Part> {
+    let cursor = cursors.get_mut(usize::try_from(partition).ok()?)?;
+    let part = parts.entry(partition).or_insert_with(|| Part {
+        partition,
+        from: Some(*cursor),
+        ..Part::default()
+    });
+    (part.to, *cursor) = (to, to);
+    Some(part)
+}
+
+/// Takes out a message that no shard can carry. False when there is none.
+fn leave_out_largest(feed: &mut Feed) -> bool {
+    let messages = feed.parts.iter_mut().flat_map(|part| {
+        let sizes = part.messages.iter().enumerate();
+        let largest = sizes.max_by_key(|(_, (_, message))| message.size());
+        let at = largest.map(|(at, (_, message))| (at, message.size()));
+        at.map(|(at, size)| (size, at, part))
+    });
+    let Some((size, at, part)) = messages.max_by_key(|(size, ..)| *size) else {
+        return false;
+    };
+    let (offset, _) = part.messages.remove(at);
+    let (partition, queue) = (part.partition, feed.queue);
+    tracing::warn!(
+        queue,
+        partition,
+        offset,
+        size,
+        "a record is left out that is too large for a shard's log; raise millrace.wal.file.bytes"
+    );
+    true
+}

@@ -1,0 +1,338 @@
+//! What a shard's leader proposes by itself: queues that the metadata added or removed, time passing,
+//! brokers that are gone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use broker_peer::Alive;
+use broker_raft::Group;
+use broker_runtime::clock::{now, sleep, sleep_until};
+use bytes::Bytes;
+use imbl::OrdMap;
+use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
+use machine::queue::NEVER;
+use model::{BrokerId, ShardId};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+
+use super::LEVEL_4;
+use super::command::Command;
+use super::resends::Resends;
+use super::source::Fed;
+use crate::links::Links;
+use crate::policies::Policies;
+use crate::protocol::QueueId;
+
+#[cfg(test)]
+mod tests;
+
+/// A broker that does not answer for this long has lost its consumers; a shorter silence is a hiccup
+/// of the network, after which they go on.
+const GONE_AFTER: Duration = Duration::from_secs(10);
+/// Until what the shard did not carry out is tried again, if nothing happens before.
+const AGAIN: Duration = Duration::from_millis(200);
+/// Dead letters of one command.
+const BURIED_MAX: usize = 8_192;
+
+type Vhosts = OrdMap<Arc<str>, Arc<Vhost>>;
+
+/// What the shard tells its keeper after each entry.
+#[derive(Default)]
+pub(crate) struct Outlook {
+    known: Mutex<Known>,
+    changed: Notify,
+    /// A snapshot would let some bodies leave memory.
+    pub(super) has_unlogged: AtomicBool,
+    /// Queues that are fed from a topic.
+    pub(super) fed: watch::Sender<Fed>,
+    pub(super) resends: Mutex<Resends>,
+    /// The last digest of the state that was asked for, behind the index at which it was taken.
+    pub(crate) digest: Mutex<Option<(u64, Bytes)>>,
+}
+
+#[derive(Default)]
+struct Known {
+    leading: bool,
+    level: i16,
+    next_deadline_ms: Option<i64>,
+    /// With what they go by.
+    declared: BTreeMap<QueueId, Arc<Queue>>,
+    /// Whether those have changed since the keeper compared them with the metadata.
+    unseen: bool,
+    /// Dead letters and acknowledged messages that are safe elsewhere.
+    settled: Vec<u64>,
+}
+
+impl Outlook {
+    pub(super) fn set_deadline(&self, next_deadline_ms: i64) {
+        let mut known = self.known.lock();
+        let deadline = (next_deadline_ms != NEVER).then_some(next_deadline_ms);
+        let changed = known.next_deadline_ms != deadline;
+        known.next_deadline_ms = deadline;
+        drop(known);
+        if changed {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(super) fn set_leading(&self, leading: bool) {
+        let mut known = self.known.lock();
+        known.leading = leading;
+        known.unseen = true;
+        known.settled.clear();
+        drop(known);
+        self.fed.send_modify(|fed| fed.leading = leading);
+        self.changed.notify_one();
+    }
+
+    pub(super) fn set_level(&self, level: i16) {
+        self.known.lock().level = level;
+    }
+
+    /// The shard has a queue, or goes by other arguments of it.
+    pub(super) fn declared(&self, queue: &Arc<Queue>) {
+        let mut known = self.known.lock();
+        known.declared.insert(queue.id, queue.clone());
+        known.unseen = true;
+    }
+
+    pub(super) fn removed(&self, queue: QueueId) {
+        self.known.lock().declared.remove(&queue);
+    }
+
+    /// The shard has its state from elsewhere.
+    pub(super) fn restored<'a>(&self, level: i16, queues: impl Iterator<Item = &'a Arc<Queue>>) {
+        self.fed.send_modify(|fed| fed.queues.clear());
+        let mut known = self.known.lock();
+        known.level = level;
+        known.declared = queues.map(|queue| (queue.id, queue.clone())).collect();
+        known.unseen = true;
+    }
+
+    /// Those dead letters or acknowledged messages need not be kept any more.
+    pub(super) fn settled(&self, positions: impl IntoIterator<Item = u64>) {
+        self.known.lock().settled.extend(positions);
+        self.changed.notify_one();
+    }
+
+    /// The leader has to publish these dead letters again.
+    pub(super) fn resend(&self, letters: Vec<(QueueId, u64)>) {
+        self.resends.lock().extend(letters);
+        self.changed.notify_one();
+    }
+
+    fn due(&self) -> Due {
+        let mut known = self.known.lock();
+        Due {
+            leading: known.leading,
+            level: known.level,
+            deadline_ms: known.next_deadline_ms,
+            unseen: std::mem::take(&mut known.unseen),
+            settled: std::mem::take(&mut known.settled),
+        }
+    }
+
+    /// Waits until a queue knows where it begins in its topic.
+    pub(crate) async fn begun(&self, queue: QueueId) {
+        let has_begun = |fed: &Fed| {
+            fed.queues
+                .get(&queue)
+                .is_some_and(|fill| !fill.source.cursors.is_empty())
+        };
+        // The sender is a part of this.
+        drop(self.fed.subscribe().wait_for(has_begun).await);
+    }
+
+    /// Whether every one of these is declared in the shard.
+    pub(crate) fn declares(&self, queues: impl IntoIterator<Item = QueueId>) -> bool {
+        let known = self.known.lock();
+        queues
+            .into_iter()
+            .all(|queue| known.declared.contains_key(&queue))
+    }
+}
+
+/// What the keeper needs to be told what to do.
+pub(crate) struct Keeper {
+    pub(crate) shard: ShardId,
+    pub(crate) outlook: Arc<Outlook>,
+    pub(crate) group: Group,
+    pub(crate) links: Arc<Links>,
+}
+
+/// What is to be done now, as far as the shard has told.
+struct Due {
+    leading: bool,
+    level: i16,
+    deadline_ms: Option<i64>,
+    unseen: bool,
+    settled: Vec<u64>,
+}
+
+// === impl Keeper ===
+
+impl Keeper {
+    /// Runs until the group's broker goes down.
+    pub(crate) async fn run(
+        self,
+        mut images: watch::Receiver<Arc<Image>>,
+        mut alive: watch::Receiver<Alive>,
+    ) {
+        let mut silent: BTreeMap<BrokerId, Instant> = BTreeMap::new();
+        // Virtual hosts whose queues the shard has.
+        let mut compared = None;
+        loop {
+            let due = self.outlook.due();
+            let mut carried_out = true;
+            if due.leading {
+                let image = images.borrow_and_update().clone();
+                if due.level < image.level.0 && image.level.0 >= LEVEL_4 {
+                    let level = image.level.0;
+                    carried_out &= self.propose(&Command::Adopt { level }).await;
+                }
+                let same = |vhosts: &Vhosts| vhosts.ptr_eq(&image.vhosts);
+                if due.unseen || !compared.as_ref().is_some_and(same) {
+                    for command in changes(self.shard, &self.outlook, &image, self.links.policies())
+                    {
+                        carried_out &= self.propose(&command).await;
+                    }
+                    compared = carried_out.then(|| image.vhosts.clone());
+                }
+                let buries = !due.settled.is_empty();
+                carried_out &= self.bury(due.settled, due.level).await;
+                let is_due = due.deadline_ms.is_some_and(|at| at <= self.group.now_ms());
+                let is_due = is_due || self.outlook.resends.lock().is_ready();
+                let ticked = is_due && self.propose(&Command::Tick).await;
+                carried_out &= ticked || !is_due;
+                if buries || ticked {
+                    // Messages that die or expire one after another would each have an entry of their own.
+                    sleep(self.links.config().linger).await;
+                }
+                if ticked {
+                    continue;
+                }
+                let gone = gone(&mut silent, &alive.borrow_and_update());
+                for broker in gone {
+                    self.propose(&Command::Gone { broker }).await;
+                }
+            } else {
+                // Nobody looks at it any more, and what is due would stay so.
+                silent.clear();
+            }
+            let now = now();
+            let deadline = due.deadline_ms.filter(|_| due.leading && carried_out);
+            let deadline = deadline.map(|deadline| {
+                let wait = deadline.saturating_sub(self.group.now_ms()).max(1);
+                now + Duration::from_millis(wait.unsigned_abs())
+            });
+            let again = (!carried_out).then(|| now + AGAIN);
+            let next = silent.values().copied().chain(deadline).chain(again).min();
+            let next = next.unwrap_or(now + Duration::from_secs(3_600));
+            tokio::select! {
+                // Whichever it is, everything is looked at.
+                biased;
+                () = self.outlook.changed.notified() => {}
+                () = sleep_until(next) => {}
+                changed = images.changed() => if changed.is_err() { return },
+                changed = alive.changed() => if changed.is_err() { return },
+            }
+        }
+    }
+
+    /// Has the shard forget dead letters; it is told of those again that it does not hear of.
+    async fn bury(&self, settled: Vec<u64>, level: i16) -> bool {
+        if level < LEVEL_4 {
+            return true;
+        }
+        let mut buried = true;
+        for positions in settled.chunks(BURIED_MAX) {
+            let positions = positions.to_vec();
+            let command = Command::Buried { positions };
+            if !self.propose(&command).await
+                && let Command::Buried { positions } = command
+            {
+                buried = false;
+                self.outlook.known.lock().settled.extend(positions);
+            }
+        }
+        buried
+    }
+
+    /// Whether it was carried out. What was not is tried again, or left to the next leader.
+    async fn propose(&self, command: &Command) -> bool {
+        let proposed = self.group.propose(command.encode()).await;
+        if let Err(error) = &proposed {
+            tracing::debug!(shard = %self.shard, %error, "proposal of a shard's keeper failed");
+        }
+        proposed.is_ok()
+    }
+}
+
+/// What of the image the shard does not have yet, has no longer, or goes by otherwise.
+pub(super) fn changes(
+    shard: ShardId,
+    outlook: &Outlook,
+    image: &Image,
+    policies: &Policies,
+) -> Vec<Command> {
+    let known = outlook.known.lock();
+    let queues = image
+        .vhosts
+        .values()
+        .flat_map(|vhost| vhost.queues.values());
+    let mut wanted = BTreeSet::new();
+    let mut commands = Vec::new();
+    for queue in queues.filter(|queue| queue.kind == QueueKind::Quorum { shard }) {
+        wanted.insert(queue.id);
+        match known.declared.get(&queue.id) {
+            None => commands.push(declare(queue, image, policies)),
+            // Before that nobody could set policies.
+            Some(_) if known.level < LEVEL_4 => {}
+            Some(declared) => {
+                let arguments = policies.arguments_of(image, queue);
+                if *declared.arguments != arguments {
+                    let queue = queue.id;
+                    commands.push(Command::Configure { queue, arguments });
+                }
+            }
+        }
+    }
+    // An image that has not come to the queue's declaration yet says nothing about it.
+    let dropped = known.declared.keys();
+    let dropped = dropped.filter(|id| image.has_declared(**id) && !wanted.contains(id));
+    commands.extend(dropped.map(|id| Command::Remove { queue: *id }));
+    commands
+}
+
+pub(crate) fn declare(queue: &Queue, image: &Image, policies: &Policies) -> Command {
+    Command::Declare {
+        queue: queue.id,
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+        arguments: policies.arguments_of(image, queue),
+    }
+}
+
+/// Brokers whose silence has lasted; each is named once per silence.
+fn gone(silent: &mut BTreeMap<BrokerId, Instant>, alive: &Alive) -> Vec<BrokerId> {
+    let now = now();
+    silent.retain(|broker, _| !alive.is_alive(*broker));
+    for (broker, answers) in &alive.peers {
+        if !answers {
+            silent.entry(*broker).or_insert(now + GONE_AFTER);
+        }
+    }
+    let due: Vec<BrokerId> = silent
+        .iter()
+        .filter(|(_, due)| **due <= now)
+        .map(|(broker, _)| *broker)
+        .collect();
+    for broker in &due {
+        // Far away rather than removed: it stays silent, and is named again only much later.
+        silent.insert(*broker, now + Duration::from_secs(3_600));
+    }
+    due
+}

@@ -1,0 +1,93 @@
+#![allow(clippy::unwrap_used)]
+
+use std::path::PathBuf;
+
+use broker_raft::simulated::{Consensus, Member};
+use broker_raft::{self as raft, GroupId, Groups, Members};
+use broker_runtime::process;
+
+use super::*;
+use crate::quorum::Shard;
+use crate::{Config, Metrics};
+
+const THIS: BrokerId = BrokerId(1);
+
+/// Leaves it to the test what becomes of proposals.
+#[derive(Default)]
+struct Scripted(Mutex<Option<Member>>);
+
+impl Consensus for Scripted {
+    fn carry(&self, _broker: BrokerId, member: Member) {
+        *self.0.lock() = Some(member);
+    }
+}
+
+/// Of a shard that this broker leads.
+async fn keeper() -> (Keeper, Member) {
+    let shard = ShardId(0);
+    let links = Arc::new(Links::new(THIS, Config::default(), None));
+    let outlook = Arc::new(Outlook::default());
+    let machine = Shard::new(
+        shard,
+        links.clone(),
+        Metrics::default(),
+        outlook.clone(),
+        PathBuf::new(),
+    );
+    let consensus = Arc::new(Scripted::default());
+    let groups = Groups::agreeing_by(consensus.clone(), THIS, raft::Config::default());
+    let members = Members {
+        voters: vec![THIS],
+        preferred: THIS,
+        original: true,
+        joining: false,
+    };
+    let group = groups.start_group(GroupId::shard(shard), members, machine);
+    let group = group.await.unwrap();
+    outlook.set_leading(true);
+    let keeper = Keeper {
+        shard,
+        outlook,
+        group,
+        links,
+    };
+    (keeper, consensus.0.lock().take().unwrap())
+}
+
+#[test]
+fn what_is_due_again_and_again_has_an_entry_for_each_linger() {
+    let main = || async {
+        let (keeper, mut member) = keeper().await;
+        let (outlook, linger) = (keeper.outlook.clone(), keeper.links.config().linger);
+        let (_images, images) = watch::channel(Arc::default());
+        let (_alive, alive) = watch::channel(Alive {
+            peers: BTreeMap::new(),
+        });
+        outlook.set_deadline(0);
+        process::adopt(keeper.run(images, alive));
+        for round in 0..3 {
+            let (commands, proposers) = member.proposals.next(1).await.unwrap();
+            assert_eq!(commands, [Command::Tick.encode()]);
+            assert_eq!(process::elapsed(), linger * round);
+            proposers.answer(Ok(vec![Bytes::new()]));
+        }
+    };
+    process::simulate(|_| 0, main);
+}
+
+#[test]
+fn who_does_not_lead_any_more_waits_for_no_silent_broker() {
+    let main = || async {
+        let (keeper, _) = keeper().await;
+        let outlook = keeper.outlook.clone();
+        let (_images, images) = watch::channel(Arc::default());
+        let peers = BTreeMap::from([(BrokerId(2), false)]);
+        let (_alive, alive) = watch::channel(Alive { peers });
+        process::adopt(keeper.run(images, alive));
+        sleep(GONE_AFTER / 2).await;
+        outlook.set_leading(false);
+        // Never over if the keeper goes round in circles.
+        sleep(GONE_AFTER).await;
+    };
+    process::simulate(|_| 0, main);
+}

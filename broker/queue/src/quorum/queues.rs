@@ -1,0 +1,140 @@
+//! The queues of a shard: they come, go by other arguments and go, as the metadata say, and time passes for them.
+
+use std::sync::Arc;
+
+use machine::metadata::image::{Queue, QueueKind};
+use machine::queue::{Config, InvalidArgument, Kind, Machine};
+use machine::value::Table;
+
+use super::{Hosted, LEVEL_4, Shard};
+use crate::metrics::Labels;
+use crate::policies;
+use crate::protocol::QueueId;
+use crate::traffic::Counts;
+
+/// Deleted queues that a shard remembers: a publish that comes late to one of them is confirmed, to an
+/// older one refused.
+const REMOVED_MAX: usize = 4_096;
+
+impl Shard {
+    pub(super) fn declare(
+        &mut self,
+        id: QueueId,
+        vhost: &str,
+        name: &str,
+        arguments: Table,
+        now_ms: i64,
+    ) {
+        if self.state.queues.contains_key(&id) {
+            return;
+        }
+        let (config, unfit) = config(self.state.level, &arguments);
+        let queue = Arc::new(Queue {
+            vhost: vhost.into(),
+            name: name.into(),
+            id,
+            kind: QueueKind::Quorum { shard: self.id },
+            durable: true,
+            auto_delete: false,
+            exclusive: None,
+            arguments: arguments.into(),
+        });
+        let hosted = Hosted {
+            labels: Labels::of(&queue),
+            queue,
+            machine: Machine::new(config, now_ms),
+            counts: Counts::default(),
+        };
+        if self.leading {
+            policies::report(&hosted.queue, &unfit);
+        }
+        self.outlook.declared(&hosted.queue);
+        self.state.queues.insert(id, hosted);
+        self.touched.insert(id);
+    }
+
+    /// All members know that level.
+    pub(super) fn adopt(&mut self, level: i16, now_ms: i64) {
+        self.state.level = self.state.level.max(level);
+        self.outlook.set_level(self.state.level);
+        for id in self.state.queues.keys().copied().collect::<Vec<_>>() {
+            self.go_by(id, None, now_ms);
+        }
+    }
+
+    /// What a queue goes by has changed: by policies (`arguments`), or with the level.
+    pub(super) fn go_by(&mut self, id: QueueId, arguments: Option<Table>, now_ms: i64) {
+        let Some(hosted) = self.state.queues.get_mut(&id) else {
+            return;
+        };
+        if let Some(arguments) = arguments {
+            hosted.queue = Arc::new(Queue {
+                arguments: arguments.into(),
+                ..Queue::clone(&hosted.queue)
+            });
+            self.outlook.declared(&hosted.queue);
+        }
+        let mut effects = Vec::new();
+        let (config, unfit) = config(self.state.level, &hosted.queue.arguments);
+        if self.leading {
+            policies::report(&hosted.queue, &unfit);
+        }
+        hosted.machine.configure(now_ms, config, &mut effects);
+        self.carry_effects(id, effects, now_ms);
+    }
+
+    pub(super) fn remove(&mut self, id: QueueId) {
+        let Some(hosted) = self.state.queues.remove(&id) else {
+            return;
+        };
+        self.forget_source(id);
+        self.state.removed.insert(id);
+        if self.state.removed.len() > REMOVED_MAX {
+            self.state.removed.pop_first();
+        }
+        self.outlook.removed(id);
+        for position in hosted.machine.positions() {
+            self.release(position);
+        }
+        self.forget_letters(id);
+        self.forget_acknowledged(id);
+        for consumer in hosted.machine.consumers() {
+            self.push_cancelled(consumer, false);
+        }
+        self.metrics.deleted(&hosted.labels);
+        self.touched.remove(&id);
+    }
+
+    pub(super) fn tick(&mut self, now_ms: i64) {
+        let due: Vec<QueueId> = self
+            .state
+            .queues
+            .iter()
+            .filter(|(_, hosted)| {
+                let deadline = hosted.machine.next_deadline_ms();
+                deadline.is_some_and(|deadline| deadline <= now_ms)
+            })
+            .map(|(id, _)| *id)
+            .collect();
+        for id in due {
+            let mut effects = Vec::new();
+            if let Some(hosted) = self.state.queues.get_mut(&id) {
+                hosted.machine.tick(now_ms, &mut effects);
+            }
+            self.carry_effects(id, effects, now_ms);
+        }
+    }
+}
+
+/// What the arguments of a queue ask for, in a shard of that level, and what of that it cannot go by. Its own were
+/// checked when it was declared, so that is what policies have added, which are of level 4.
+pub(super) fn config(level: i16, arguments: &Table) -> (Config, Vec<InvalidArgument>) {
+    let (config, unfit) = Config::fitting(Kind::Quorum, arguments);
+    if level < LEVEL_4 {
+        (config.before_level_4(), unfit)
+    } else if level < 9 {
+        (config.before_level_9(), unfit)
+    } else {
+        (config, unfit)
+    }
+}

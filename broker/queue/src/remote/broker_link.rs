@@ -1,0 +1,163 @@
+//! The way to the classic queues of another broker. When it does not answer, calls are told so, and what was published
+//! is refused or in doubt ([`super::open`]).
+
+use std::sync::Arc;
+
+use broker_peer::{self as peer, Mesh, Service};
+use bytes::Bytes;
+use machine::metadata::image::QueueKind;
+use model::BrokerId;
+use tokio::sync::{Notify, mpsc};
+use tokio::time::{Instant, timeout};
+
+use super::doubts::Doubts;
+use super::frame::Frame;
+use super::gathered::{Gathered, Sent};
+use super::{MALFORMED, Remote};
+use crate::links::{Links, unavailable};
+use crate::protocol::{Op, Response, SessionKey};
+use crate::quorum::command::Batches;
+
+pub(super) async fn run(
+    remote: Remote,
+    broker: BrokerId,
+    mut waiting: mpsc::UnboundedReceiver<Sent>,
+    resume: Arc<Notify>,
+    doubts: Arc<Doubts>,
+) {
+    let links = remote.0.links.clone();
+    let mut alive = remote.0.mesh.alive();
+    loop {
+        let holds_some = doubts.open().holds_some();
+        let back = async { alive.wait_for(|alive| alive.is_alive(broker)).await.is_ok() };
+        let woken = tokio::select! {
+            biased;
+            () = resume.notified() => Woken::Resume,
+            true = back, if holds_some => Woken::Back,
+            batch = waiting.recv() => match batch {
+                Some(batch) => Woken::Batch(batch),
+                None => return,
+            },
+        };
+        let is_resume = matches!(woken, Woken::Resume);
+        let frame = match woken {
+            Woken::Resume => {
+                // Confirms may be among what was lost.
+                doubts.raise(&links);
+                Gathered {
+                    batches: resumes(&links, broker),
+                    ..Gathered::default()
+                }
+            }
+            Woken::Back => doubts.open().release().unwrap_or_default(),
+            Woken::Batch(first) => {
+                let mut frame = Gathered::default();
+                frame.add(first, &mut waiting);
+                doubts.open().add(&frame.batches);
+                // No publish to transient queues overtakes one that is held.
+                if holds_some || !alive.borrow().is_alive(broker) {
+                    doubts.hold(&links, &mut frame);
+                }
+                frame
+            }
+        };
+        let Err(error) = send(&remote, broker, frame).await else {
+            continue;
+        };
+        tracing::debug!(%broker, %error, "requests to a broker may be lost");
+        doubts.raise(&links);
+        // A peer that answers heartbeats goes on: it has to hear what it may have missed.
+        let goes_on = match error {
+            peer::Error::Timeout(_) => true,
+            // If it refuses even that, it would do so without end.
+            peer::Error::Refused(_) => !is_resume,
+            peer::Error::Unreachable(_) => false,
+        };
+        if goes_on {
+            resume.notify_one();
+        }
+    }
+}
+
+enum Woken {
+    /// Something may have been lost, in either direction.
+    Resume,
+    /// The broker for which publishes are held answers.
+    Back,
+    Batch(Sent),
+}
+
+/// Where it fails, all requests but the publishes are answered.
+async fn send(remote: &Remote, broker: BrokerId, gathered: Gathered) -> Result<(), peer::Error> {
+    if gathered.batches.is_empty() {
+        return Ok(());
+    }
+    let links = &remote.0.links;
+    let frame = Frame::Classic(gathered.batches);
+    let since = gathered.since.unwrap_or_else(Instant::now);
+    let sent = call(&remote.0.mesh, broker, frame.encode(), since).await;
+    if let (Err(_), Frame::Classic(batches)) = (&sent, frame) {
+        for (number, mut requests) in batches {
+            let key = SessionKey {
+                broker: links.broker(),
+                number,
+            };
+            requests.retain(|request| !matches!(request.op, Op::Publish { .. }));
+            links.respond(key, unavailable(requests));
+        }
+    }
+    drop(gathered.permits);
+    sent
+}
+
+/// Whether a frame has arrived whose oldest batch was sent at `since`: that may have waited behind other frames,
+/// and waits no longer than one call in all. What is late already is not sent.
+pub(super) async fn call(
+    mesh: &Mesh,
+    broker: BrokerId,
+    frame: Bytes,
+    since: Instant,
+) -> Result<(), peer::Error> {
+    let late = Err(peer::Error::Timeout(broker));
+    let left = mesh.call_timeout().saturating_sub(since.elapsed());
+    if left.is_zero() {
+        return late;
+    }
+    let answer = mesh.call(broker, Service::Queue, frame);
+    match timeout(left, answer).await {
+        Ok(Ok(answer)) if answer == MALFORMED => Err(peer::Error::Refused(broker)),
+        Ok(answer) => answer.map(drop),
+        Err(_elapsed) => late,
+    }
+}
+
+fn resumes(links: &Links, broker: BrokerId) -> Batches {
+    let home = QueueKind::Classic { home: broker };
+    let fenced = links.is_at_level_4();
+    let sessions = links.sessions();
+    let batches = sessions.iter().map(|session| {
+        let requests = session.resumes(fenced, |queue| queue.kind == home);
+        (session.key().number, requests)
+    });
+    batches
+        .filter(|(_, requests)| !requests.is_empty())
+        .collect()
+}
+
+/// The home broker is gone: consumers of its queues are cancelled, as RabbitMQ does.
+pub(super) fn lost(links: &Links, broker: BrokerId) {
+    let home = QueueKind::Classic { home: broker };
+    for session in links.sessions() {
+        for request in session.resumes(false, |queue| queue.kind == home) {
+            if let Op::Resume(attached, _) = request.op
+                && !attached.holding
+            {
+                let cancelled = Response::Cancelled {
+                    consumer: attached.consumer,
+                    by_client: false,
+                };
+                links.respond(session.key(), vec![cancelled]);
+            }
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Dead letters on their way back.
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+
+use machine::metadata::command::Command;
+use machine::value::Value;
+
+use super::*;
+use crate::testing::{Broker, message, text};
+
+async fn ready(broker: &Broker, queue: &Arc<Queue>) -> u64 {
+    broker.queues.stats(queue).await.unwrap().ready
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn letters_go_back_to_the_queue_that_gave_them_up_and_the_others_stay() {
+    let broker = Broker::new();
+    let dead = broker.declare_quorum("dead", &[]).await;
+    let to_dead = [
+        ("x-dead-letter-exchange", Value::String(String::new())),
+        (
+            "x-dead-letter-routing-key",
+            Value::String("dead".to_owned()),
+        ),
+    ];
+    let mut origins = Vec::new();
+    for name in ["orders", "payments"] {
+        let queue = broker.declare(name, true, &to_dead).await;
+        let mut client = broker.client();
+        for number in 0..3 {
+            client
+                .put(&queue, message(&format!("{name} {number}")))
+                .await;
+        }
+        client.consume(&queue, 0).await;
+        client.bodies(3).await;
+        client.settle_all(Outcome::Reject);
+        origins.push(queue);
+    }
+    while ready(&broker, &dead).await < 6 {}
+    let mut selection = Selection {
+        from: Some("orders".to_owned()),
+        limit: u64::MAX,
+        dry_run: true,
+        ..Selection::default()
+    };
+    let replay = broker.queues.replay(&dead, &selection);
+    let report = replay.await.unwrap();
+    assert_eq!(
+        (report.examined, report.replayed, report.refused),
+        (6, 3, 0)
+    );
+    assert_eq!(&*report.shown[0].routing_key, "key");
+    while ready(&broker, &dead).await < 6 {}
+    selection.dry_run = false;
+    let replay = broker.queues.replay(&dead, &selection);
+    let report = replay.await.unwrap();
+    assert_eq!(
+        (report.examined, report.replayed, report.refused),
+        (6, 3, 0)
+    );
+    let mut client = broker.client();
+    client.consume(&origins[0], 0).await;
+    assert_eq!(client.bodies(3).await, ["orders 0", "orders 1", "orders 2"]);
+    assert!(
+        client
+            .deliveries
+            .iter()
+            .all(|d| !d.message.open().0.has_died())
+    );
+    let mut client = broker.client();
+    client.consume(&dead, 0).await;
+    let left = client.bodies(3).await;
+    assert_eq!(left, ["payments 0", "payments 1", "payments 2"]);
+    assert_eq!(text(&client.deliveries[0].message), "payments 0");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_letter_stays_whose_queue_was_deleted_while_it_was_under_way() {
+    let broker = Broker::new();
+    for quorum in [false, true] {
+        let name = if quorum { "quorum" } else { "classic" };
+        let declare = async || {
+            if quorum {
+                broker.declare_quorum(name, &[]).await
+            } else {
+                broker.declare(name, true, &[]).await
+            }
+        };
+        let dead = broker.declare(&format!("{name} dead"), true, &[]).await;
+        broker.client().put(&dead, message("letter")).await;
+        let deleted = declare().await;
+        let delete = Command::DeleteQueue {
+            vhost: "/".to_owned(),
+            name: name.to_owned(),
+        };
+        broker.metadata.submit(delete).await.unwrap();
+        declare().await;
+        // Its host has heard of it.
+        while broker.queues.stats(&deleted).await.is_ok() {}
+
+        let mut replaying = Replaying::new(&broker.queues);
+        let got = replaying.session.get(replaying.channel, &dead, false);
+        let (delivery, _) = got.await.unwrap().unwrap();
+        let letter = delivery.message.unpack();
+        replaying.send(&deleted, letter, delivery.receipt);
+        replaying.hear(0).await.unwrap();
+        let report = &replaying.report;
+        assert_eq!((report.replayed, report.refused), (0, 1), "{name}");
+        assert_eq!(replaying.kept.len(), 1);
+    }
+}

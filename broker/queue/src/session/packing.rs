@@ -1,0 +1,73 @@
+//! Publishes that follow each other to the same queues become one pack, and one request to each.
+
+use std::sync::Arc;
+
+use machine::metadata::image::Queue;
+
+use super::Session;
+use crate::links::Host;
+use crate::pack::Packer;
+use crate::protocol::Op;
+use crate::shared_store::Copies;
+
+/// Publishes that are not among the gathered requests yet.
+#[derive(Default)]
+pub(super) struct Packing {
+    packer: Packer,
+    queues: Vec<Arc<Queue>>,
+    first: u64,
+}
+
+impl Packing {
+    #[inline]
+    fn goes_on_with(&self, publish: u64, queues: &[Arc<Queue>], bytes: usize) -> bool {
+        let mut pairs = self.queues.iter().zip(queues);
+        publish == self.first + self.packer.len() as u64
+            && self.packer.has_room(bytes)
+            && self.queues.len() == queues.len()
+            && pairs.all(|(known, queue)| Arc::ptr_eq(known, queue))
+    }
+}
+
+impl Session {
+    /// Where a publish of about so many bytes is to be pushed.
+    #[inline]
+    pub(super) fn packer(
+        &mut self,
+        publish: u64,
+        queues: &[Arc<Queue>],
+        bytes: usize,
+    ) -> &mut Packer {
+        if !self.packing.goes_on_with(publish, queues, bytes) {
+            self.seal();
+            self.packing.first = publish;
+            self.packing.queues.clear();
+            self.packing.queues.extend_from_slice(queues);
+        }
+        &mut self.packing.packer
+    }
+
+    /// Gathers what was published so far: before any other request, which must not overtake it.
+    pub(super) fn seal(&mut self) {
+        let Some(messages) = self.packing.packer.seal() else {
+            return;
+        };
+        let (first, queues) = (self.packing.first, std::mem::take(&mut self.packing.queues));
+        let is_here = |queue: &&Arc<Queue>| {
+            queue.durable && matches!(self.links.host(queue), Host::Driver(_))
+        };
+        let copies = Copies::among(queues.iter().filter(is_here).map(|queue| queue.id));
+        for queue in &queues {
+            let messages = messages.clone();
+            self.gather(
+                queue,
+                Op::Publish {
+                    first,
+                    messages,
+                    copies: copies.clone(),
+                },
+            );
+        }
+        self.packing.queues = queues;
+    }
+}

@@ -1,0 +1,185 @@
+//! What the sending and the hearing half of a session both know, and hosts reach it by.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use machine::metadata::image::Queue;
+use model::BrokerId;
+use parking_lot::Mutex;
+
+use super::attached::Attached;
+use super::publishes::Publishes;
+use super::{ChannelId, Consumer, Event, GETTER};
+use crate::inflight::Inflight;
+use crate::mailbox::Mailbox;
+use crate::protocol::{Op, Reply, Request, Response, SessionKey};
+
+/// State that both halves touch, each for one batch at a time.
+pub(crate) struct Shared {
+    pub(super) key: SessionKey,
+    pub(crate) mailbox: Mailbox,
+    /// Those that came first are resumed first.
+    pub(super) consumers: Mutex<BTreeMap<u32, Attached>>,
+    pub(super) publishes: Mutex<Publishes>,
+    pub(super) inflight: Arc<Inflight>,
+}
+
+/// What `Events` has to know of a consumer for one batch.
+pub(super) struct Served {
+    pub(super) channel: ChannelId,
+    pub(super) no_ack: bool,
+}
+
+impl Shared {
+    /// `None` when the consumer's channel is closed.
+    pub(super) fn served(&self, consumer: u32) -> Option<Served> {
+        let consumers = self.consumers.lock();
+        let attached = consumers.get(&consumer)?;
+        Some(Served {
+            channel: attached.channel,
+            no_ack: attached.resume.no_ack,
+        })
+    }
+
+    /// Counts settlements out and forgets a cancelled consumer with its last one.
+    pub(super) fn settled(&self, consumer: u32, positions: &[u64]) -> Option<Arc<Queue>> {
+        let mut consumers = self.consumers.lock();
+        let attached = consumers.get_mut(&consumer)?;
+        attached.settle(positions);
+        let queue = attached.queue.clone();
+        if attached.is_done() {
+            consumers.remove(&consumer);
+        }
+        Some(queue)
+    }
+
+    /// A consumer's last event, the first time; with it what its queue is told, see `Events::end`.
+    pub(super) fn cancelled(
+        &self,
+        consumer: u32,
+        by_client: bool,
+    ) -> Option<(Event, Arc<Queue>, Op)> {
+        let mut consumers = self.consumers.lock();
+        let attached = consumers.get_mut(&consumer)?;
+        if attached.cancelled || attached.resume.prefetch == GETTER {
+            return None;
+        }
+        attached.resume.holding = true;
+        attached.cancelled = true;
+        let event = Event::Cancelled {
+            channel: attached.channel,
+            consumer: Consumer(consumer),
+            by_client,
+        };
+        let (queue, held) = (attached.queue.clone(), attached.resume(false));
+        if attached.is_done() {
+            consumers.remove(&consumer);
+        }
+        Some((event, queue, held))
+    }
+
+    /// What to tell a host that may have lost what was under way. `fenced`: whatever it or another has said
+    /// before counts for nothing from now on, see [`Self::admit`].
+    pub(crate) fn resumes(&self, fenced: bool, is_hosted: impl Fn(&Queue) -> bool) -> Vec<Request> {
+        let mut consumers = self.consumers.lock();
+        let hosted = consumers.values_mut();
+        let hosted = hosted.filter(|c| c.is_known() && is_hosted(&c.queue));
+        let requests = hosted.map(|attached| Request {
+            queue: attached.queue.id,
+            op: attached.resume(fenced),
+        });
+        requests.collect()
+    }
+
+    /// Puts what a host says into the mailbox; `from` names one that says it by itself. True when that may have
+    /// begun to serve a consumer: it has to be told what that holds.
+    pub(crate) fn hear(&self, from: Option<BrokerId>, mut responses: Vec<Response>) -> bool {
+        let is_new = self.admit(from, &mut responses);
+        self.mailbox.put(responses);
+        is_new
+    }
+
+    /// Takes out deliveries of a host that served a consumer before it was resumed elsewhere: somebody else may
+    /// have them, and have acknowledged them, by now. All others are held from here on, not only once the front
+    /// looks: a host may have to be told before.
+    fn admit(&self, from: Option<BrokerId>, responses: &mut Vec<Response>) -> bool {
+        let concerns = |response: &Response| {
+            matches!(
+                response,
+                Response::Deliver { .. }
+                    | Response::Resumed { .. }
+                    | Response::Called { .. }
+                    | Response::Cancelled { .. }
+                    | Response::TimedOut { .. }
+            )
+        };
+        if !responses.iter().any(concerns) {
+            return false;
+        }
+        let mut is_new = false;
+        let mut consumers = self.consumers.lock();
+        responses.retain(|response| match response {
+            Response::Deliver {
+                consumer,
+                deliveries,
+            } => {
+                let Some(attached) = consumers.get_mut(consumer) else {
+                    return true;
+                };
+                is_new |= from.is_some_and(|from| attached.is_served_by_another(from));
+                let admitted = from.is_none_or(|from| attached.admits(from));
+                if admitted {
+                    attached.hold(deliveries.iter().map(|d| d.position));
+                }
+                admitted
+            }
+            Response::Resumed { consumer, token } => {
+                if let (Some(attached), Some(from)) = (consumers.get_mut(consumer), from) {
+                    attached.resumed(*token, from);
+                }
+                false
+            }
+            Response::Cancelled { consumer, .. } | Response::TimedOut { consumer, .. } => {
+                if let Some(attached) = consumers.get_mut(consumer) {
+                    attached.end();
+                }
+                true
+            }
+            Response::Called { call, reply } => {
+                if let Reply::Got(Some((delivered, _))) = reply
+                    && let Some(getter) = self.mailbox.getter(*call)
+                    && let Some(attached) = consumers.get_mut(&getter)
+                {
+                    attached.hold([delivered.position]);
+                }
+                true
+            }
+            _ => true,
+        });
+        is_new
+    }
+
+    /// These requests have come to their shard.
+    pub(crate) fn arrived(&self, requests: &[Request]) {
+        let mut consumers = self.consumers.lock();
+        for request in requests {
+            let (consumer, settled) = match &request.op {
+                Op::Consume(resume, _) => (resume.consumer, 0),
+                Op::Get { consumer, .. } => (*consumer, 0),
+                Op::Settle {
+                    consumer,
+                    positions,
+                    ..
+                } => (*consumer, positions.len()),
+                _ => continue,
+            };
+            if let Some(attached) = consumers.get_mut(&consumer) {
+                attached.arrived(settled);
+            }
+        }
+    }
+
+    pub(crate) fn key(&self) -> SessionKey {
+        self.key
+    }
+}

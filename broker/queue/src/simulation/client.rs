@@ -1,0 +1,311 @@
+//! A client's connection, as a front serves it: publishes with confirms, consumes, gets, and settles as it likes.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::sync::Arc;
+
+use broker_runtime::clock::sleep;
+use broker_runtime::process;
+use bytes::{BufMut, BytesMut};
+use machine::metadata::image::Queue;
+
+use super::ledger::{Client, Ledger, MessageId};
+use super::run::Run;
+use crate::links::Links;
+use crate::session;
+use crate::{
+    ChannelId, ConsumeRequest, Consumer, Delivery, Event, Events, Message, Outcome, Receipt,
+    Session,
+};
+
+/// Consumers that a connection has at a time.
+const CONSUMERS_MAX: usize = 2;
+
+pub(super) struct Connection {
+    run: Run,
+    ledger: Ledger,
+    client: Client,
+    queues: Rc<[Arc<Queue>]>,
+    session: Session,
+    events: Events,
+    channel: ChannelId,
+    /// With their queues; without those that were cancelled.
+    consumers: BTreeMap<Consumer, u64>,
+    cancelling: BTreeSet<Consumer>,
+    held: Vec<(Receipt, MessageId)>,
+    published: u64,
+    /// Publishes without an outcome, by sequence number.
+    open: BTreeMap<u64, MessageId>,
+    beside: Rc<RefCell<Beside>>,
+    /// Looks at the end that found nothing.
+    quiet: u64,
+}
+
+/// What has come of operations that go on beside the connection.
+#[derive(Default)]
+struct Beside {
+    got: Vec<(ChannelId, Delivery)>,
+    /// One was not answered: a front closes the channel then.
+    failed: bool,
+}
+
+impl Connection {
+    pub(super) fn open(
+        run: Run,
+        ledger: Ledger,
+        client: Client,
+        queues: Rc<[Arc<Queue>]>,
+        links: Arc<Links>,
+    ) -> Self {
+        let (mut session, events) = session::open(links);
+        run.note(|| format!("{client:?} connects"));
+        Self {
+            channel: session.open_channel(),
+            run,
+            ledger,
+            client,
+            queues,
+            session,
+            events,
+            consumers: BTreeMap::new(),
+            cancelling: BTreeSet::new(),
+            held: Vec::new(),
+            published: 0,
+            open: BTreeMap::new(),
+            beside: Rc::default(),
+            quiet: 0,
+        }
+    }
+
+    /// Uses the queues for some steps, `pace_ms` apart at most. Once nothing goes wrong any more it takes what still
+    /// comes, until there is nothing left.
+    pub(super) async fn live(mut self, pace_ms: u64) {
+        let steps = self.run.between(5, 60);
+        let waits = self.run.chance(500);
+        let mut step = 0;
+        while self.run.is_rough() && (step < steps || (waits && !self.open.is_empty())) {
+            sleep(self.run.ms(0, pace_ms)).await;
+            self.hear();
+            if step < steps {
+                self.act();
+            }
+            self.session.flush();
+            step += 1;
+        }
+        while !self.run.is_rough() && !self.run.is_over() {
+            self.take_all().await;
+        }
+    }
+
+    /// Asks for everything that the queues hold, until they are empty and all publishes are answered.
+    pub(super) async fn drain(mut self) {
+        for queue in 0..self.queues.len() {
+            self.consume(queue);
+        }
+        while !self.run.is_over() {
+            self.take_all().await;
+            let mut left = self.ledger.open();
+            for queue in self.queues.clone().iter() {
+                let stats = self.session.stats(queue).await;
+                self.run
+                    .note(|| format!("{stats:?}, {left} to be answered"));
+                left += stats.map_or(1, |stats| stats.messages());
+            }
+            if left == 0 {
+                self.run.end();
+            }
+        }
+    }
+
+    /// The longer nothing comes the rarer it looks.
+    async fn take_all(&mut self) {
+        sleep(self.run.ms(1, 10 + 20 * self.quiet.min(25))).await;
+        self.hear();
+        self.quiet = if self.held.is_empty() {
+            self.quiet + 1
+        } else {
+            0
+        };
+        self.settle(self.held.len(), Some(Outcome::Ack));
+        self.session.flush();
+    }
+
+    fn act(&mut self) {
+        match self.run.roll(100) {
+            0..42 => self.publish(),
+            42..58 if self.consumers.len() < CONSUMERS_MAX => {
+                self.consume(self.run.index(self.queues.len()));
+            }
+            42..84 => {
+                let some = self.run.index(self.held.len() + 1);
+                self.settle(some, None);
+            }
+            84..91 => self.get(),
+            91..94 => self.cancel(),
+            94..97 => self.close_channel(),
+            _ => {}
+        }
+    }
+
+    // === what it hears ===
+
+    fn hear(&mut self) {
+        for event in self.events.try_recv() {
+            match event {
+                Event::Confirmed { confirms, .. } => {
+                    for confirm in confirms {
+                        match self.open.remove(&confirm.seq) {
+                            Some(message) => self.ledger.answered(message, confirm.ack),
+                            None => self.wrong(format!("{confirm:?} comes again")),
+                        }
+                    }
+                }
+                Event::Delivered {
+                    consumer,
+                    deliveries,
+                    ..
+                } => {
+                    let queue = self.consumers.get(&consumer).copied();
+                    if queue.is_none() {
+                        self.wrong(format!("{consumer:?} is cancelled and gets more"));
+                    }
+                    for delivery in deliveries {
+                        self.take(Some(consumer), queue, &delivery);
+                    }
+                }
+                Event::Cancelled { consumer, .. } => {
+                    self.consumers.remove(&consumer);
+                    if !self.cancelling.remove(&consumer) {
+                        self.wrong(format!("{consumer:?} is cancelled by nobody"));
+                    }
+                }
+                late @ Event::TimedOut { .. } => self.wrong(format!("{late:?}")),
+            }
+        }
+        let Beside { got, failed } = self.beside.take();
+        for (channel, delivery) in got {
+            // With its channel it went back to the queue.
+            if channel == self.channel {
+                self.take(None, None, &delivery);
+            }
+        }
+        if failed {
+            self.close_channel();
+        }
+    }
+
+    fn take(&mut self, consumer: Option<Consumer>, queue: Option<u64>, delivery: &Delivery) {
+        let ledger = &self.ledger;
+        let message = ledger.delivered(self.client, consumer, queue, delivery);
+        self.held.push((delivery.receipt, message));
+    }
+
+    fn wrong(&self, how: String) {
+        let client = self.client;
+        self.run.broken(format!("[I11] {client:?}: {how}"));
+    }
+
+    // === what it does ===
+
+    fn publish(&mut self) {
+        let queue = self.queues[self.run.index(self.queues.len())].clone();
+        for _ in 0..self.run.between(1, 3) {
+            let message = self.ledger.published(self.client, queue.id);
+            let mut body = BytesMut::new();
+            body.put_u64(message);
+            body.put_bytes(b'x', self.run.index(200));
+            self.published += 1;
+            self.open.insert(self.published, message);
+            let message = Message {
+                exchange: "".into(),
+                routing_key: "key".into(),
+                body: body.freeze(),
+                persistent: true,
+                ..Message::default()
+            };
+            let (seq, to) = (Some(self.published), [queue.clone()]);
+            self.session.publish(self.channel, seq, &to, message);
+        }
+    }
+
+    fn consume(&mut self, queue: usize) {
+        let queue = self.queues[queue].clone();
+        let attaching = self.session.attach(ConsumeRequest {
+            channel: self.channel,
+            queue: queue.clone(),
+            no_ack: false,
+            exclusive: false,
+            prefetch: u16::try_from(self.run.between(1, 10)).unwrap(),
+            priority: 0,
+            timeout_ms: None,
+        });
+        self.consumers.insert(attaching.consumer, queue.id);
+        let beside = self.beside.clone();
+        process::adopt(async move {
+            if attaching.attached.await.is_err() {
+                beside.borrow_mut().failed = true;
+            }
+        });
+    }
+
+    fn get(&mut self) {
+        let queue = self.queues[self.run.index(self.queues.len())].clone();
+        let channel = self.channel;
+        let got = self.session.get(channel, &queue, false);
+        let beside = self.beside.clone();
+        process::adopt(async move {
+            match got.await {
+                Ok(Some((delivery, _))) => beside.borrow_mut().got.push((channel, delivery)),
+                Ok(None) => {}
+                Err(_) => beside.borrow_mut().failed = true,
+            }
+        });
+    }
+
+    /// As many as that, each in its own way unless it is said.
+    fn settle(&mut self, count: usize, outcome: Option<Outcome>) {
+        for _ in 0..count {
+            let (receipt, message) = self.held.remove(self.run.index(self.held.len()));
+            let outcome = outcome.unwrap_or_else(|| match self.run.roll(100) {
+                0..70 => Outcome::Ack,
+                70..80 => Outcome::Requeue,
+                80..92 => Outcome::Fail,
+                _ => Outcome::Reject,
+            });
+            self.ledger.settled(message, outcome);
+            self.session.settle([receipt], outcome);
+        }
+    }
+
+    fn cancel(&mut self) {
+        let consumers: Vec<Consumer> = self.consumers.keys().copied().collect();
+        if let Some(consumer) = self.run.one_of(&consumers)
+            && self.cancelling.insert(consumer)
+        {
+            self.session.cancel(consumer);
+        }
+    }
+
+    fn close_channel(&mut self) {
+        self.depart();
+        self.session.close_channel(self.channel);
+        self.channel = self.session.open_channel();
+        self.consumers.clear();
+        self.cancelling.clear();
+    }
+
+    fn depart(&mut self) {
+        let held = std::mem::take(&mut self.held);
+        let held = held.into_iter().map(|(_, message)| message);
+        // Nobody hears what becomes of them.
+        let open = std::mem::take(&mut self.open);
+        self.ledger.departed(self.client, held, open.len() as u64);
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.depart();
+    }
+}

@@ -1,0 +1,382 @@
+//! A group's machine as openraft sees it: applies committed entries, answers proposers, takes and
+//! installs snapshots, and tells the machine when it begins and ceases to lead.
+
+use std::io::{self, Read};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use broker_runtime::clock::{Steady, steady_ms};
+use futures::{Stream, StreamExt};
+use openraft::OptionalSend;
+use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine, Snapshot};
+use openraft::type_config::alias::SnapshotOf;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+use super::halt::Halt;
+use super::leading::Leading;
+use super::snapshot::{Preamble, Shelf, Stored};
+use super::types::{
+    EntryPayload, LogId, Replies, SnapshotMeta, StoredMembership, TypeConfig, node_id, term,
+};
+use super::wal::is_out_of_space;
+use super::wal::log::Log;
+use super::{Entry, GroupId, StateMachine, Stuck, codec};
+use model::BrokerId;
+
+#[cfg(test)]
+mod tests;
+
+/// Between two tries to write a snapshot to a full disk.
+const ROOM_AGAIN: Duration = Duration::from_secs(5);
+
+/// The machine with what openraft keeps beside it. Shared with the watcher of leadership.
+#[derive(Clone)]
+pub(super) struct Applier(Arc<Shared>);
+
+/// What an applier stands on.
+pub(super) struct Parts {
+    pub(super) group: GroupId,
+    pub(super) this: BrokerId,
+    pub(super) log: Arc<Mutex<Log>>,
+    pub(super) shelf: Arc<Shelf>,
+    /// Told why, when the machine cannot go on.
+    pub(super) halt: Halt,
+}
+
+struct Shared {
+    parts: Parts,
+    state: Mutex<State>,
+    /// Continues from the highest time that an entry carried. Apart from `state`, which is locked while a snapshot is
+    /// installed.
+    clock: Mutex<Steady>,
+    /// False only if the machine knows that it does not lead. Spares a follower the lock of `state`.
+    may_lead: AtomicBool,
+    applied: watch::Sender<u64>,
+    /// The group stops: no snapshot is tried again.
+    stopped: AtomicBool,
+    /// What the last one took on the disk.
+    snapshot_bytes: AtomicU64,
+}
+
+struct State {
+    machine: Box<dyn StateMachine>,
+    applied: Option<LogId>,
+    membership: StoredMembership,
+    /// Highest time that an entry carried.
+    clock_ms: i64,
+    leading: Leading,
+    /// Where the machine had its state from elsewhere: what was captured before is too old to be kept.
+    restored: Option<LogId>,
+}
+
+impl Applier {
+    /// Brings the machine to the group's snapshot, if there is one.
+    /// Reads files.
+    pub(super) fn open(parts: Parts, machine: Box<dyn StateMachine>) -> io::Result<Self> {
+        let mut state = State {
+            machine,
+            applied: None,
+            membership: StoredMembership::default(),
+            clock_ms: 0,
+            leading: Leading::default(),
+            restored: None,
+        };
+        if let Some(stored) = parts.shelf.get(parts.group)? {
+            let (preamble, mut reader) = stored.read()?;
+            state.restore(preamble, &mut reader)?;
+        }
+        let applied = state.applied.map_or(0, |id| id.index);
+        let snapshot_bytes = parts.shelf.size_bytes(parts.group);
+        let mut clock = Steady::new();
+        clock.advance(state.clock_ms, Instant::now());
+        Ok(Self(Arc::new(Shared {
+            clock: Mutex::new(clock),
+            may_lead: AtomicBool::new(false),
+            snapshot_bytes: AtomicU64::new(snapshot_bytes),
+            parts,
+            state: Mutex::new(state),
+            applied: watch::channel(applied).0,
+            stopped: AtomicBool::new(false),
+        })))
+    }
+
+    /// The group stops on this broker.
+    pub(super) fn stop(&self) {
+        self.0.stopped.store(true, Ordering::Relaxed);
+    }
+
+    /// Leadership of an earlier term is over.
+    pub(super) fn follow(&self) {
+        if !self.0.may_lead.load(Ordering::SeqCst) {
+            return;
+        }
+        let State {
+            leading, machine, ..
+        } = &mut *self.0.state.lock();
+        leading.follow(machine.as_mut());
+        self.0.may_lead.store(false, Ordering::SeqCst);
+    }
+
+    /// Index of the last entry applied here.
+    pub(super) fn applied(&self) -> watch::Receiver<u64> {
+        self.0.applied.subscribe()
+    }
+
+    /// Bytes of the group's last snapshot.
+    pub(super) fn snapshot_bytes(&self) -> u64 {
+        self.0.snapshot_bytes.load(Ordering::Relaxed)
+    }
+
+    /// See [`super::Group::now_ms`].
+    pub(super) fn now_ms(&self) -> i64 {
+        self.0.advance_clock(steady_ms())
+    }
+
+    fn leads_in(&self, entry_term: u64) -> bool {
+        let Parts { log, this, .. } = &self.0.parts;
+        log.lock().vote().is_some_and(|vote| {
+            vote.committed
+                && vote.leader_id.term == entry_term
+                && vote.leader_id.voted_for == node_id(*this)
+        })
+    }
+
+    fn apply_one(&self, entry: super::types::Entry) -> io::Result<Replies> {
+        let entry_term = term(&entry.log_id);
+        let leads = self.leads_in(entry_term);
+        let state = &mut *self.0.state.lock();
+        if leads {
+            self.0.may_lead.store(true, Ordering::SeqCst);
+        }
+        let machine = state.machine.as_mut();
+        state.leading.reach(entry_term, leads, machine);
+        let replies = match entry.payload {
+            EntryPayload::Blank => Replies::default(),
+            EntryPayload::Membership(membership) => {
+                state.membership = StoredMembership::new(Some(entry.log_id), membership);
+                Replies::default()
+            }
+            EntryPayload::Normal(payload) => {
+                let (now_ms, commands) = codec::decode_commands(&payload).map_err(|malformed| {
+                    let unknown = Stuck::UnknownCommand(malformed.to_string());
+                    self.halt(entry.log_id.index, &unknown)
+                })?;
+                state.clock_ms = state.clock_ms.max(now_ms);
+                self.0.advance_clock(now_ms);
+                let entry = Entry {
+                    index: entry.log_id.index,
+                    term: entry_term,
+                    now_ms: state.clock_ms,
+                    commands,
+                    leading: state.leading.is_leading(),
+                };
+                let applied = state.machine.apply(&entry);
+                let replies = applied.map_err(|stuck| self.halt(entry.index, &stuck))?;
+                debug_assert_eq!(replies.len(), entry.commands.len(), "one reply per command");
+                Replies(replies)
+            }
+        };
+        state.applied = Some(entry.log_id);
+        Ok(replies)
+    }
+
+    /// The state here has come apart from the entries: nothing more may be applied, or answered.
+    fn halt(&self, index: u64, stuck: &Stuck) -> io::Error {
+        let group = self.0.parts.group.0;
+        let why = format!("entry {index} of raft group {group} {stuck}");
+        self.0.parts.halt.because(why.clone());
+        io::Error::other(why)
+    }
+
+    fn capture(&self) -> Builder {
+        let state = self.0.state.lock();
+        Builder {
+            applier: self.clone(),
+            captured: Mutex::new(Some((
+                Preamble {
+                    meta: SnapshotMeta {
+                        last_log_id: state.applied,
+                        last_membership: state.membership.clone(),
+                    },
+                    clock_ms: state.clock_ms,
+                },
+                state.machine.snapshot(),
+            ))),
+        }
+    }
+}
+
+impl State {
+    fn restore(&mut self, preamble: Preamble, from: &mut dyn Read) -> io::Result<()> {
+        // First of all: what is captured already must not replace that snapshot, even if the machine cannot read it.
+        self.restored = preamble.meta.last_log_id;
+        self.machine.restore(from)?;
+        self.applied = preamble.meta.last_log_id;
+        self.membership = preamble.meta.last_membership;
+        self.clock_ms = preamble.clock_ms;
+        Ok(())
+    }
+}
+
+impl RaftStateMachine<TypeConfig> for Applier {
+    type SnapshotData = Stored;
+    type SnapshotBuilder = Builder;
+
+    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
+        let state = self.0.state.lock();
+        Ok((state.applied, state.membership.clone()))
+    }
+
+    async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
+    where
+        Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
+    {
+        while let Some(item) = entries.next().await {
+            let (entry, responder) = item?;
+            let index = entry.log_id.index;
+            let replies = self.apply_one(entry)?;
+            self.0.applied.send_replace(index);
+            if let Some(responder) = responder {
+                responder.send(replies);
+            }
+        }
+        Ok(())
+    }
+
+    async fn get_snapshot_builder(&mut self) -> Builder {
+        self.capture()
+    }
+
+    async fn install_snapshot(
+        &mut self,
+        meta: &SnapshotMeta,
+        snapshot: Stored,
+    ) -> Result<(), io::Error> {
+        let applier = self.clone();
+        let meta = meta.clone();
+        blocking(move || {
+            let shared = &applier.0;
+            let (preamble, mut reader) = snapshot.read()?;
+            if preamble.meta.last_log_id != meta.last_log_id {
+                return Err(io::Error::other("the snapshot is not the one announced"));
+            }
+            shared.advance_clock(preamble.clock_ms);
+            // The long sync, before the lock.
+            snapshot.file.sync_all()?;
+            let mut state = shared.state.lock();
+            // Before the machine gives up what the snapshot until now stands on.
+            shared.parts.shelf.rename(shared.parts.group, &snapshot)?;
+            shared.parts.shelf.sync()?;
+            state.restore(preamble, &mut reader)?;
+            if let Some(last) = state.applied {
+                shared.applied.send_replace(last.index);
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    async fn get_current_snapshot(
+        &mut self,
+    ) -> Result<Option<SnapshotOf<TypeConfig, Stored>>, io::Error> {
+        let shared = Arc::clone(&self.0);
+        blocking(move || {
+            let Some(mut stored) = shared.parts.shelf.get(shared.parts.group)? else {
+                return Ok(None);
+            };
+            stored.completion = shared.state.lock().machine.completion();
+            let meta = stored.read()?.0.meta;
+            Ok(Some(Snapshot {
+                meta,
+                snapshot: stored,
+            }))
+        })
+        .await
+    }
+}
+
+/// A captured state, to be written away from the path of entries.
+pub(super) struct Builder {
+    applier: Applier,
+    /// In a mutex only to be `Sync`, which openraft asks for.
+    captured: Mutex<Option<(Preamble, super::Snapshot)>>,
+}
+
+impl RaftSnapshotBuilder<TypeConfig> for Builder {
+    type SnapshotData = Stored;
+
+    async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, Stored>, io::Error> {
+        let captured = self
+            .captured
+            .lock()
+            .take()
+            .ok_or_else(|| io::Error::other("this snapshot was built already"))?;
+        let shared = Arc::clone(&self.applier.0);
+        blocking(move || shared.write(&captured)).await
+    }
+}
+
+impl Shared {
+    fn advance_clock(&self, to_ms: i64) -> i64 {
+        let mut clock = self.clock.lock();
+        clock.advance(to_ms, Instant::now())
+    }
+
+    /// Writes a snapshot; while the disk is full, again and again. To give up would stop the group for
+    /// good, and it can do without: only its log grows.
+    fn write(
+        &self,
+        (preamble, state): &(Preamble, super::Snapshot),
+    ) -> io::Result<SnapshotOf<TypeConfig, Stored>> {
+        loop {
+            match self.write_once(preamble, state) {
+                Ok(snapshot) => {
+                    return Ok(Snapshot {
+                        meta: preamble.meta.clone(),
+                        snapshot,
+                    });
+                }
+                Err(error) => {
+                    if !is_out_of_space(&error) || self.stopped.load(Ordering::Relaxed) {
+                        return Err(error);
+                    }
+                    let group = self.parts.group.0;
+                    tracing::error!(group, %error, "no room for a snapshot, and the log grows meanwhile; free space on the disk");
+                    std::thread::sleep(ROOM_AGAIN);
+                }
+            }
+        }
+    }
+
+    fn write_once(&self, preamble: &Preamble, state: &super::Snapshot) -> io::Result<Stored> {
+        let Parts { group, shelf, .. } = &self.parts;
+        // A full disk may have no room for the name of a file either.
+        let mut stored = shelf.temporary(*group)?;
+        stored.write(preamble, state)?;
+        // No sync under the lock: applying an entry would block a thread of the runtime for as long.
+        stored.file.sync_all()?;
+        {
+            let state = self.state.lock();
+            if state.restored > preamble.meta.last_log_id {
+                // Meanwhile a newer one came from the leader, and the log begins behind that.
+                return Ok(stored);
+            }
+            let bytes = stored.file.metadata()?.len();
+            self.snapshot_bytes.store(bytes, Ordering::Relaxed);
+            shelf.rename(*group, &stored)?;
+        }
+        shelf.sync()?;
+        Ok(stored)
+    }
+}
+
+/// Runs file work on a thread for it.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> io::Result<T> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .unwrap_or_else(|error| Err(io::Error::other(error)))
+}

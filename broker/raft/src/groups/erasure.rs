@@ -1,0 +1,76 @@
+//! What a broker has of a group that it has left goes as a whole: a mark says that it is going, until all is gone.
+//! Half of it, such as a log without its snapshot, must never be started.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use tokio::task::spawn_blocking;
+
+use super::{Durable, Groups};
+use crate::GroupId;
+
+/// What is on this broker's disk of a group that does not run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Remains {
+    Nothing,
+    /// It can be started.
+    Whole,
+    /// An erasure was cut short, and has to be done again before the group is started.
+    Part,
+}
+
+impl Groups {
+    /// Looks at the disk.
+    pub fn remains(&self, id: GroupId) -> Remains {
+        let Some(durable) = &self.0.durable else {
+            return Remains::Nothing;
+        };
+        let has_voted = durable.wal.log(id).lock().vote().is_some();
+        if mark(durable, id).exists() {
+            Remains::Part
+        } else if has_voted || !matches!(durable.goals.get(id), Ok(None)) {
+            Remains::Whole
+        } else {
+            Remains::Nothing
+        }
+    }
+
+    /// Removes the log, vote and snapshot of a group that does not run here, and the directory that its machine
+    /// keeps `beside` them. The group must have committed a membership without this broker.
+    ///
+    /// # Errors
+    /// Those of the disk; it may be tried again.
+    pub async fn erase(&self, id: GroupId, beside: PathBuf) -> io::Result<()> {
+        let Some(durable) = &self.0.durable else {
+            return Ok(());
+        };
+        let dir = tokio::fs::File::open(&durable.dir).await?;
+        tokio::fs::File::create(mark(durable, id)).await?;
+        dir.sync_all().await?;
+        durable.wal.erase(id).await?;
+        let (shelf, goals) = (Arc::clone(&durable.shelf), durable.goals.clone());
+        let removing = spawn_blocking(move || {
+            unless_gone(shelf.remove(id))?;
+            unless_gone(goals.remove(id))?;
+            unless_gone(fs::remove_dir_all(&beside))?;
+            let parent = beside.parent();
+            unless_gone(parent.map_or(Ok(()), |dir| File::open(dir)?.sync_all()))
+        });
+        removing.await??;
+        tokio::fs::remove_file(mark(durable, id)).await?;
+        dir.sync_all().await
+    }
+}
+
+fn mark(durable: &Durable, id: GroupId) -> PathBuf {
+    durable.dir.join(format!("{}.erasing", id.0))
+}
+
+fn unless_gone(removed: io::Result<()>) -> io::Result<()> {
+    match removed {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        other => other,
+    }
+}

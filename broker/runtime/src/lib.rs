@@ -1,0 +1,12 @@
+//! Process-wide services of a broker: clocks, disk figures, memory trimming, metrics and log levels.
+#![deny(unsafe_code)]
+
+pub mod clock;
+#[cfg(any(test, feature = "testing"))]
+pub mod dice;
+pub mod disk;
+#[cfg(any(test, feature = "testing"))]
+pub mod process;
+pub mod slow_sync;
+pub mod telemetry;
+pub mod trim;

@@ -1,0 +1,69 @@
+//! Gives memory back to the system after a peak.
+//!
+//! What thousands of logs keep of their newest batches, and queues of their messages, lies between what lives longer. Let
+//! go of, it leaves holes, which the C library keeps for itself until it is asked.
+
+use std::time::Duration;
+
+/// Between two looks.
+const LOOK_EVERY: Duration = Duration::from_secs(10);
+
+/// Less is not worth the walk over all that is allocated.
+const WORTH_BYTES: usize = 8 << 20;
+
+/// The most that was held since memory was last given back.
+#[derive(Debug, Default)]
+struct Peak(usize);
+
+impl Peak {
+    /// Takes a look; true when most of what was held is free.
+    fn has_passed(&mut self, used_bytes: usize) -> bool {
+        self.0 = self.0.max(used_bytes);
+        let passed = self.0 >= WORTH_BYTES && used_bytes <= self.0 / 4;
+        if passed {
+            self.0 = used_bytes;
+        }
+        passed
+    }
+}
+
+/// Looks at `used_bytes` until that is `None`.
+pub async fn when_quiet(used_bytes: impl Fn() -> Option<usize>) {
+    let mut peak = Peak::default();
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        let Some(used_bytes) = used_bytes() else {
+            return;
+        };
+        if peak.has_passed(used_bytes) {
+            tokio::task::spawn_blocking(trim);
+        }
+    }
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[allow(unsafe_code)]
+fn trim() {
+    // SAFETY: may be called at any time from any thread; it touches no memory that is in use.
+    unsafe { libc::malloc_trim(0) };
+}
+
+/// Others keep less to themselves.
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+fn trim() {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn memory_is_given_back_once_after_a_peak() {
+        let mut peak = Peak::default();
+        let looks = [0, 64 << 20, 60 << 20, 17 << 20, 16 << 20, 0, 7 << 20, 0];
+        let given = looks.map(|used| peak.has_passed(used));
+        assert_eq!(
+            given,
+            [false, false, false, false, true, true, false, false]
+        );
+    }
+}
