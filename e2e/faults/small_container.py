@@ -8,7 +8,7 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-import pika  # type: ignore[import-untyped]
+import pika
 
 MIB = 1 << 20
 TOPIC = "load"

@@ -5,27 +5,28 @@ import os
 import confluent_kafka as kafka
 import pika
 from confluent_kafka.admin import AdminClient, NewTopic
+from pika.adapters.blocking_connection import BlockingChannel
 
 COUNT = 500
 BOOTSTRAP = {"bootstrap.servers": os.environ["KAFKA"].split(",")[0]}
 
 
-def channel():
+def channel() -> BlockingChannel:
     opened = pika.BlockingConnection(pika.URLParameters(os.environ["AMQP"].split(",")[0])).channel()
     opened.confirm_delivery()
     return opened
 
 
-def consumer():
+def consumer() -> kafka.Consumer:
     return kafka.Consumer({**BOOTSTRAP, "group.id": "readers", "enable.auto.commit": False})
 
 
-def create(topic, replicas):
+def create(topic: str, replicas: int) -> None:
     admin = AdminClient(BOOTSTRAP)
     admin.create_topics([NewTopic(topic, 1, replicas)])[topic].result(60)
 
 
-def before_growth():
+def before_growth() -> None:
     """Makes the shards and the offsets topic while the cluster is small."""
     work = channel()
     work.queue_declare("work", durable=True, arguments={"x-queue-type": "quorum"})
@@ -37,7 +38,7 @@ def before_growth():
     group.close()
 
 
-def after_growth():
+def after_growth() -> None:
     create("orders", 3)
     errors = []
     producer = kafka.Producer({**BOOTSTRAP, "acks": "all", "enable.idempotence": True})
@@ -47,7 +48,7 @@ def after_growth():
     assert errors == [None] * COUNT, errors
 
 
-def verify():
+def verify() -> None:
     expected = [str(number).encode() for number in range(COUNT)]
     group = consumer()
     [committed] = group.committed([kafka.TopicPartition("early", 0)], 60)
