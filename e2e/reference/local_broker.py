@@ -1,0 +1,50 @@
+"""One broker in local mode, on free ports and with a temporary data directory."""
+
+import contextlib
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+DEADLINE_S = 60
+PEER_PORT = 7644
+MANIFEST = pathlib.Path(__file__).with_name("cluster.yaml")
+
+
+class Ports(NamedTuple):
+    kafka: int = 9092
+    amqp: int = 5672
+    admin: int = 9644
+    management: int = 15672
+
+
+def free_offset() -> int:
+    """Keeps every port below 32768, where the system's ports for outgoing connections begin."""
+    for offset in range(16_100, 17_000, 10):
+        with contextlib.suppress(OSError):
+            for port in (*Ports(), PEER_PORT):
+                socket.create_server(("127.0.0.1", port + offset)).close()
+            return offset
+    sys.exit("no ports are free for a local broker")
+
+
+@contextlib.contextmanager
+def running(binary: str) -> Iterator[Ports]:
+    offset = free_offset()
+    with tempfile.TemporaryDirectory() as folder:
+        ready = pathlib.Path(folder, "ready")
+        command = [binary, "local", "-f", str(MANIFEST), "--data", f"{folder}/data", "--port-offset", str(offset)]
+        with subprocess.Popen([*command, "--ready-file", str(ready)], stdout=subprocess.DEVNULL) as process:
+            try:
+                deadline = time.monotonic() + DEADLINE_S
+                while not ready.exists():
+                    if process.poll() is not None or time.monotonic() > deadline:
+                        sys.exit("millrace local did not become ready")
+                    time.sleep(0.1)
+                yield Ports(*(port + offset for port in Ports()))
+            finally:
+                process.terminate()

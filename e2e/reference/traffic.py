@@ -1,0 +1,80 @@
+"""Clients that make a broker export every metric. Many series exist only while there is something to count."""
+
+import contextlib
+import time
+from collections.abc import Callable, Iterator
+
+import confluent_kafka
+import pika
+from kafka import KafkaAdminClient
+from kafka.protocol.admin import AlterClientQuotasRequest
+from local_broker import DEADLINE_S, Ports
+from pika.adapters.blocking_connection import BlockingChannel
+
+TOPIC = "orders.dlq"
+QUORUM = {"x-queue-type": "quorum"}
+# Queues by what they do with a rejected message.
+REJECTING: dict[str, dict[str, object]] = {
+    "dropping": {},
+    "dead-lettering": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dropping"},
+    "parking": {"x-group-key": "customer", "x-max-parked": 10},
+}
+
+
+@contextlib.contextmanager
+def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
+    """Yields a function to call between scrapes. It produces a record, because a new quota takes effect after a moment."""
+    bootstrap = f"127.0.0.1:{ports.kafka}"
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "client.id": "throttled"})
+
+    def produce() -> None:
+        producer.produce(TOPIC, bytes(2000))
+        producer.poll(0)
+
+    produce()
+    producer.flush(DEADLINE_S)
+    commit_offset(bootstrap)
+    limit_producer(bootstrap, "throttled")
+    with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", ports.amqp, heartbeat=0)) as connection:
+        fill_queues(connection.channel())
+        yield produce
+    producer.purge()
+    producer.close()
+
+
+def commit_offset(bootstrap: str) -> None:
+    with contextlib.closing(confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "readers"})) as consumer:
+        consumer.commit(offsets=[confluent_kafka.TopicPartition(TOPIC, 0, 0)], asynchronous=False)
+
+
+def limit_producer(bootstrap: str, client_id: str) -> None:
+    """kafka-python has the message, but no method that sends it."""
+    entry = AlterClientQuotasRequest.EntryData
+    quota = entry(entity=[entry.EntityData(entity_type="client-id", entity_name=client_id)],
+                  ops=[entry.OpData(key="producer_byte_rate", value=1000.0, remove=False)])
+    with contextlib.closing(KafkaAdminClient(bootstrap_servers=bootstrap)) as admin:
+
+        async def send() -> None:
+            await admin._manager.send(AlterClientQuotasRequest(entries=[quota], validate_only=False))
+
+        admin._manager.run(send)
+
+
+def fill_queues(channel: BlockingChannel) -> None:
+    """Leaves messages that are ready, unacknowledged, dropped, dead-lettered and parked."""
+    channel.confirm_delivery()
+    channel.queue_declare("fed", durable=True, arguments={**QUORUM, "x-source-topic": TOPIC})
+    for queue, arguments in REJECTING.items():
+        channel.queue_declare(queue, durable=True, arguments={**QUORUM, **arguments})
+        for _ in range(3):
+            channel.basic_publish("", queue, b"body", pika.BasicProperties(headers={"customer": "a"}))
+        channel.basic_reject(take(channel, queue), requeue=False)
+    take(channel, "dropping")
+
+
+def take(channel: BlockingChannel, queue: str) -> int:
+    deadline = time.monotonic() + DEADLINE_S
+    while (method := channel.basic_get(queue)[0]) is None:
+        assert time.monotonic() < deadline, f"{queue} is empty"
+        time.sleep(0.1)
+    return int(method.delivery_tag)
