@@ -96,6 +96,8 @@ enum Return {
     Lost,
     /// Its consumer has kept it for too long.
     TimedOut,
+    /// The consumer's broker is unreachable. The consumer may have seen the delivery, but it did not fail.
+    Unreachable,
     /// By nobody's doing: it may not have arrived.
     Undelivered,
 }
@@ -426,6 +428,26 @@ impl Machine {
         counted: bool,
         effects: &mut Vec<Effect>,
     ) {
+        let how = if counted {
+            Return::Lost
+        } else {
+            Return::Undelivered
+        };
+        self.detach(now_ms, keys, how, effects);
+    }
+
+    /// As [`Self::leave`], for the consumers of an unreachable broker. Their deliveries count as acquired, not as failed.
+    pub fn abandon(&mut self, now_ms: i64, keys: &[ConsumerKey], effects: &mut Vec<Effect>) {
+        self.detach(now_ms, keys, Return::Unreachable, effects);
+    }
+
+    fn detach(
+        &mut self,
+        now_ms: i64,
+        keys: &[ConsumerKey],
+        how: Return,
+        effects: &mut Vec<Effect>,
+    ) {
         let (mut was_active, mut taken) = (false, Vec::new());
         for key in keys {
             let (active, held) = self.consumers.remove(*key);
@@ -433,11 +455,6 @@ impl Machine {
             taken.extend(held);
         }
         taken.sort_unstable_by_key(|taken| taken.delivery);
-        let how = if counted {
-            Return::Lost
-        } else {
-            Return::Undelivered
-        };
         for taken in taken {
             self.put_back(now_ms, taken.message, how, effects);
         }
@@ -593,7 +610,8 @@ impl Machine {
             message.delivery_count += u32::from(failed);
             message.acquired_count += u32::from(how != Return::Undelivered);
         }
-        let retry = self.config.retry.filter(|_| how != Return::Undelivered);
+        let is_retried = !matches!(how, Return::Undelivered | Return::Unreachable);
+        let retry = self.config.retry.filter(|_| is_retried);
         let delay_ms = retry.and_then(|retry| retry.delay_ms(&message, failed));
         match (self.config.delivery_limit, delay_ms) {
             (Some(limit), _) if message.delivery_count > limit => {

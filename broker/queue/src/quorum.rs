@@ -69,6 +69,8 @@ use super::traffic::Counts;
 /// From this level on a shard keeps dead letters until they are confirmed, and its queues delay what is tried
 /// again, take back what consumers keep for too long, and tell failed deliveries from others.
 const LEVEL_4: i16 = 4;
+/// From this level on a delivery to a broker that becomes unreachable counts in `x-acquired-count`.
+const ABANDONED_COUNT_LEVEL: i16 = 9;
 
 /// Bytes of bodies that a shard keeps in memory though its log has them.
 const CACHED_BYTES_MAX: usize = 32 << 20;

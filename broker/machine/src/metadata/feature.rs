@@ -16,7 +16,8 @@
 //! From level 7 on policies bound streams, queues filter the topic that they are fed from, and are placed by a
 //! policy's `queue-leader-locator` and by `x-quorum-initial-group-size`. Level 8 adds no command: classic queues share
 //! bodies on disk. Level 9 has patterns with look-around and values that nest deeper than 32 levels; from it on a
-//! quorum queue expires a requeued message with a TTL of 0.
+//! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
+//! reports its held dead letters.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

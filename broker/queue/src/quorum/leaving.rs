@@ -9,7 +9,7 @@ use std::iter::Peekable;
 
 use model::BrokerId;
 
-use super::{LEVEL_4, Shard};
+use super::{ABANDONED_COUNT_LEVEL, LEVEL_4, Shard};
 use crate::host;
 use crate::protocol::{Op, QueueId, Request, SessionKey};
 
@@ -56,7 +56,11 @@ impl Shard {
             if let Some(hosted) = self.state.queues.get_mut(&id) {
                 let machine = &mut hosted.machine;
                 for consumers in machine.consumers_of(broker.0).chunks(together) {
-                    machine.leave(now_ms, consumers, counted, &mut effects);
+                    if counted || self.state.level < ABANDONED_COUNT_LEVEL {
+                        machine.leave(now_ms, consumers, counted, &mut effects);
+                    } else {
+                        machine.abandon(now_ms, consumers, &mut effects);
+                    }
                     // Its figures change also where nobody is there to take the messages.
                     self.touched.insert(id);
                 }

@@ -1,6 +1,7 @@
 //! Quorum queues through sessions, over groups of one that live in memory.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod abandoned;
 mod backlog;
 mod members;
 mod retained;

@@ -182,6 +182,7 @@ impl Ledger {
         match command {
             Command::Gone { broker } => {
                 self.1.count("gone");
+                known.departures += 1;
                 known.gone.insert(broker);
             }
             Command::Batch(origin, batches) => {
