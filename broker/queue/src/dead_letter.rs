@@ -24,6 +24,7 @@ use machine::metadata::image::Queue;
 use machine::queue::Config;
 use tokio::sync::mpsc;
 
+pub(crate) use self::fate::is_at_least_once;
 pub(super) use self::letter::copies;
 use super::inflight::Permit;
 use super::links::Links;

@@ -168,6 +168,7 @@ pub(crate) fn stats(machine: &Machine, now_ms: i64) -> Stats {
         delayed: machine.delayed_len(),
         parked: machine.parked_len(),
         parked_keys: machine.parked_keys(),
+        held_letters: 0,
     }
 }
 

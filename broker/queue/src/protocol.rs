@@ -221,13 +221,16 @@ pub struct Stats {
     /// How many keys those have.
     #[serde(default)]
     pub parked_keys: u64,
+    /// Dead letters of an at-least-once queue that no destination has confirmed yet.
+    #[serde(default)]
+    pub held_letters: u64,
 }
 
 impl Stats {
     /// All that the queue has, as RabbitMQ 4.3 counts its `messages`: also what waits for its time,
-    /// or is parked.
+    /// is parked, or is a held dead letter.
     pub fn messages(&self) -> u64 {
-        self.ready + self.unacked + self.delayed + self.parked
+        self.ready + self.unacked + self.delayed + self.parked + self.held_letters
     }
 }
 

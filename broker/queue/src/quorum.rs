@@ -57,7 +57,7 @@ use self::retainer::Retainer;
 use self::retention::Retention;
 use self::source::Source;
 use super::budget::Share;
-use super::dead_letter::Publisher;
+use super::dead_letter::{Publisher, is_at_least_once};
 use super::host;
 use super::links::Links;
 use super::metrics::{Labels, Metrics};
@@ -71,6 +71,8 @@ use super::traffic::Counts;
 const LEVEL_4: i16 = 4;
 /// From this level on a delivery to a broker that becomes unreachable counts in `x-acquired-count`.
 const ABANDONED_COUNT_LEVEL: i16 = 9;
+/// From this level on every broker reads a reply that counts held dead letters.
+const HELD_LETTERS_LEVEL: i16 = 9;
 
 /// Bytes of bodies that a shard keeps in memory though its log has them.
 const CACHED_BYTES_MAX: usize = 32 << 20;
@@ -128,13 +130,25 @@ struct Hosted {
     queue: Arc<Queue>,
     labels: Labels,
     machine: Machine,
+    /// The number of this queue's entries in [`State::letters`].
+    letters: u64,
     /// What went through since this member leads; not replicated.
     counts: Counts,
 }
 
 impl Hosted {
+    /// With the default strategy a dead letter has left the queue, as in RabbitMQ.
+    fn held_letters(&self) -> u64 {
+        if self.letters > 0 && is_at_least_once(&self.queue) {
+            self.letters
+        } else {
+            0
+        }
+    }
+
     fn observe(&self, metrics: &Metrics, now_ms: i64) {
-        let stats = host::stats(&self.machine, now_ms);
+        let mut stats = host::stats(&self.machine, now_ms);
+        stats.held_letters = self.held_letters();
         let oldest = super::skew::oldest(&self.machine, now_ms);
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
     }

@@ -68,6 +68,7 @@ impl AddAssign for Totals {
         self.stats.delayed += other.stats.delayed;
         self.stats.parked += other.stats.parked;
         self.stats.parked_keys += other.stats.parked_keys;
+        self.stats.held_letters += other.stats.held_letters;
         self.stats.consumers += other.stats.consumers;
         self.stats.ready_bytes += other.stats.ready_bytes;
         self.counts.published += other.counts.published;

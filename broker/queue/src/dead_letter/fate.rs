@@ -119,7 +119,7 @@ fn targets(
 }
 
 /// The arguments of a quorum queue's letter include those of its policies.
-fn is_at_least_once(queue: &Queue) -> bool {
+pub(crate) fn is_at_least_once(queue: &Queue) -> bool {
     let strategy = queue.arguments.get("x-dead-letter-strategy");
     matches!(queue.kind, QueueKind::Quorum { .. })
         && matches!(strategy, Some(Value::String(strategy)) if strategy == "at-least-once")

@@ -91,22 +91,27 @@ fn put_reply(out: &mut BytesMut, reply: &Reply) {
             put_uint(out, *count);
         }
         Reply::Stats(stats) => {
-            out.put_u8(match (stats.parked_keys, stats.delayed) {
-                (0, 0) => 7,
-                (0, _) => 11,
-                _ => 12,
-            });
+            let version = match (stats.held_letters, stats.parked_keys, stats.delayed) {
+                (0, 0, 0) => 7,
+                (0, 0, _) => 11,
+                (0, _, _) => 12,
+                _ => 14,
+            };
+            out.put_u8(version);
             put_uint(out, stats.ready);
             put_uint(out, stats.unacked);
             put_uint(out, u64::from(stats.consumers));
             put_uint(out, stats.ready_bytes);
             put_uint(out, stats.oldest_ready_age_ms);
-            if stats.delayed > 0 || stats.parked_keys > 0 {
+            if version >= 11 {
                 put_uint(out, stats.delayed);
             }
-            if stats.parked_keys > 0 {
+            if version >= 12 {
                 put_uint(out, stats.parked);
                 put_uint(out, stats.parked_keys);
+            }
+            if version >= 14 {
+                put_uint(out, stats.held_letters);
             }
         }
         Reply::NotFound => out.put_u8(8),
@@ -204,7 +209,7 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
             Reply::Got(Some((delivered, uint(input)?)))
         }
         6 => Reply::Purged(uint(input)?),
-        version @ (7 | 11 | 12) => Reply::Stats(Stats {
+        version @ (7 | 11 | 12 | 14) => Reply::Stats(Stats {
             ready: uint(input)?,
             unacked: uint(input)?,
             consumers: uint32(input)?,
@@ -215,11 +220,15 @@ fn reply(input: &mut Bytes) -> Result<Reply, Malformed> {
                 _ => uint(input)?,
             },
             parked: match version {
-                12 => uint(input)?,
+                12 | 14 => uint(input)?,
                 _ => 0,
             },
             parked_keys: match version {
-                12 => uint(input)?,
+                12 | 14 => uint(input)?,
+                _ => 0,
+            },
+            held_letters: match version {
+                14 => uint(input)?,
                 _ => 0,
             },
         }),

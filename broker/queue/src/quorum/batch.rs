@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use machine::queue::{Effect, Enqueued, Got};
 
 use super::command::{self, Batches, Origin};
-use super::{LEVEL_4, Last, Shard};
+use super::{HELD_LETTERS_LEVEL, LEVEL_4, Last, Shard};
 use crate::browse::page;
 use crate::codec;
 use crate::host::{self, Answer, UNLIMITED_PREFETCH, Window};
@@ -162,7 +162,12 @@ impl Shard {
         };
         hosted.counts.settled(op);
         let machine = &mut hosted.machine;
-        let answer = host::apply(machine, session, op, Window::default(), now_ms, effects);
+        let mut answer = host::apply(machine, session, op, Window::default(), now_ms, effects);
+        if let Answer::Called(_, Reply::Stats(stats)) = &mut answer
+            && self.state.level >= HELD_LETTERS_LEVEL
+        {
+            stats.held_letters = hosted.held_letters();
+        }
         if let Answer::Got(_, Some(got)) = &answer {
             hosted.counts.got(got.redelivered);
         }

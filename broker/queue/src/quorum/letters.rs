@@ -45,6 +45,9 @@ impl Shard {
         }
         if passes_on && self.state.level >= LEVEL_4 {
             self.state.letters.insert(position, letter);
+            if let Some(hosted) = self.state.queues.get_mut(&id) {
+                hosted.letters += 1;
+            }
             return;
         }
         self.release(position);
@@ -94,7 +97,11 @@ impl Shard {
     /// They are safe elsewhere.
     pub(super) fn bury(&mut self, positions: Vec<u64>) {
         for position in positions {
-            if self.state.letters.remove(&position).is_some() {
+            if let Some(letter) = self.state.letters.remove(&position) {
+                if let Some(hosted) = self.state.queues.get_mut(&letter.queue) {
+                    hosted.letters -= 1;
+                    self.touched.insert(letter.queue);
+                }
                 self.release(position);
             } else {
                 self.retained(position);

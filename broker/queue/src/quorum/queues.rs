@@ -43,6 +43,7 @@ impl Shard {
             labels: Labels::of(&queue),
             queue,
             machine: Machine::new(config, now_ms),
+            letters: 0,
             counts: Counts::default(),
         };
         if self.leading {

@@ -324,6 +324,11 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
         let machine = input.bytes()?;
         host(&mut state, queue, &machine).map_err(malformed)?;
     }
+    for letter in state.letters.values() {
+        if let Some(hosted) = state.queues.get_mut(&letter.queue) {
+            hosted.letters += 1;
+        }
+    }
     let bodies = match input.uint()? {
         WITH_BODIES => Bodies::Here(Here::Following(input)),
         BODIES_BESIDE => Bodies::Beside {
@@ -413,6 +418,7 @@ fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malforme
         labels: Labels::of(&queue),
         queue: Arc::new(queue),
         machine,
+        letters: 0,
         counts: Counts::default(),
     };
     state.queues.insert(hosted.queue.id, hosted);

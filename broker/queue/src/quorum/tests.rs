@@ -3,6 +3,7 @@
 
 mod abandoned;
 mod backlog;
+mod held;
 mod members;
 mod retained;
 

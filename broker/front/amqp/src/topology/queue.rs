@@ -57,7 +57,7 @@ pub(crate) async fn delete(
             vhost: client.vhost.clone(),
         });
     }
-    if if_empty && stats.ready + stats.delayed + stats.parked > 0 {
+    if if_empty && stats.messages() > stats.unacked {
         return Err(Error::QueueNotEmpty {
             name: name.to_owned(),
             vhost: client.vhost.clone(),
