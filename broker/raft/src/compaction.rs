@@ -9,8 +9,11 @@ use super::Raft;
 use super::applier::Applier;
 use super::wal::log::Log;
 
-/// Entries applied between two looks at the log's size.
+/// Entries applied between two looks at the log's size. Large entries bring the next look earlier.
 const LOOK_EVERY: u64 = 64;
+
+/// Entries with fewer bytes together are bounded by their number alone.
+const LARGE_BYTES_MIN: u64 = 1 << 20;
 
 /// How much longer the log of a group with a large state may become.
 const RARELY: u64 = 4;
@@ -23,19 +26,25 @@ pub(super) async fn supervise(
     snapshot_log_bytes: u64,
 ) {
     let mut applied = applier.applied();
-    let mut looked = *applied.borrow();
-    loop {
-        let due = looked + LOOK_EVERY;
-        let Ok(reached) = applied.wait_for(|index| *index >= due).await.map(|i| *i) else {
-            return;
-        };
+    let mut looked = (*applied.borrow(), log.lock().added_bytes());
+    let kept_bytes_max = snapshot_log_bytes.saturating_mul(RARELY);
+    let large_bytes = snapshot_log_bytes.max(LARGE_BYTES_MIN);
+    while applied.changed().await.is_ok() {
+        let reached = (*applied.borrow_and_update(), log.lock().added_bytes());
+        if reached.0 < looked.0 + LOOK_EVERY && reached.1 - looked.1 < large_bytes {
+            continue;
+        }
         looked = reached;
-        let bounds = (
-            snapshot_log_bytes,
-            snapshot_log_bytes.saturating_mul(RARELY),
-        );
-        let due_bytes = (applier.snapshot_bytes() * 2).clamp(bounds.0, bounds.1);
+        let due_bytes = (applier.snapshot_bytes() * 2).clamp(snapshot_log_bytes, kept_bytes_max);
         if log.lock().bytes() >= due_bytes && raft.trigger().snapshot().await.is_err() {
+            return;
+        }
+        // openraft keeps a number of entries behind a snapshot, whatever their size. It purges nothing that is not
+        // in a snapshot.
+        let excess = log.lock().excess(kept_bytes_max.max(LARGE_BYTES_MIN));
+        if let Some(upto) = excess
+            && raft.trigger().purge_log(upto).await.is_err()
+        {
             return;
         }
     }

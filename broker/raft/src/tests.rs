@@ -221,6 +221,34 @@ async fn proposals_that_wait_are_bounded_in_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_log_of_large_entries_is_purged_by_its_bytes() {
+    let dir = tempfile::tempdir().expect("directory");
+    let config = Config {
+        wal_file_bytes: 4 << 20,
+        snapshot_log_bytes: 1 << 20,
+        ..Config::default()
+    };
+    let (groups, group) = led(dir.path(), config).await;
+    let log = groups.log(GroupId(1)).expect("durable");
+    // Fewer entries than openraft keeps behind a snapshot.
+    for _ in 0..200 {
+        let proposed = group.propose(vec![0; 512 << 10].into());
+        proposed.await.expect("applied");
+        if log.lock().purged().is_some() {
+            assert!(
+                log.lock().bytes() > 3 << 20,
+                "a follower that lags needs these"
+            );
+            return groups.close().await;
+        }
+    }
+    panic!(
+        "the log has {} bytes, and nothing was purged",
+        log.lock().bytes()
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_largest_command_is_taken_and_a_larger_one_stops_nobody() {
     let dir = tempfile::tempdir().expect("directory");
     let config = Config {

@@ -31,6 +31,8 @@ pub(crate) struct Log {
     cached_from: u64,
     cached_bytes: usize,
     bytes: u64,
+    /// Payload bytes of all entries that were added since the log was opened.
+    added_bytes: u64,
 }
 
 #[derive(Debug)]
@@ -79,6 +81,23 @@ impl Log {
         self.bytes
     }
 
+    pub(crate) fn added_bytes(&self) -> u64 {
+        self.added_bytes
+    }
+
+    /// The newest entry that must go for the log to have at most `bytes_max` bytes.
+    pub(crate) fn excess(&self, bytes_max: u64) -> Option<u64> {
+        let mut excess = self
+            .bytes
+            .checked_sub(bytes_max)
+            .filter(|bytes| *bytes > 0)?;
+        let last = self.slots.iter().find(|slot| {
+            excess = excess.saturating_sub(slot.len as u64);
+            excess == 0
+        });
+        last.map(|slot| slot.log_id.index)
+    }
+
     fn first_index(&self) -> u64 {
         self.slots.front().map_or(0, |slot| slot.log_id.index)
     }
@@ -118,6 +137,7 @@ impl Log {
             self.cached_from = slot.log_id.index + 1;
         }
         self.bytes += slot.len as u64;
+        self.added_bytes += slot.len as u64;
         self.slots.push_back(slot);
         Ok(())
     }
