@@ -21,8 +21,8 @@ descriptions:
   amqpctl option node: &ignored Accepted for scripts written for `rabbitmqctl`. It has no effect.
   amqpctl option timeout: *ignored
   amqpctl option format: *ignored
-  amqpctl option delay: *ignored
-  amqpctl option limit: *ignored
+  amqpctl option delay: Milliseconds that `close_all_connections` waits after each connection.
+  amqpctl option limit: The most connections that `close_all_connections` closes; 0 is no limit.
   amqpctl option cookie: *ignored
   amqpctl option script: *ignored
   amqpctl option longnames: *ignored

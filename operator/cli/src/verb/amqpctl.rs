@@ -11,6 +11,8 @@ mod term;
 mod threshold;
 mod words;
 
+use std::time::Duration;
+
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
@@ -166,7 +168,7 @@ async fn apply(
         }
         ("close_all_connections", [reason]) => {
             words.say(&format!("Closing all connections (reason: {reason}) ..."))?;
-            close_all(management, words.option("vhost"), reason).await
+            close_all(management, words, reason).await
         }
         _ => bail!("write: {}", help.usage()),
     }
@@ -182,12 +184,26 @@ async fn change_user(management: &Management, name: &str, field: &str, value: Va
     management.put(&path, &user).await
 }
 
-async fn close_all(management: &Management, vhost: Option<&str>, reason: &str) -> Result<()> {
+async fn close_all(management: &Management, words: &Words, reason: &str) -> Result<()> {
+    let number = |option: &str, flag: &str| match words.option(option).map(str::parse::<u32>) {
+        None => Ok(0),
+        Some(Ok(number)) => Ok(number),
+        Some(Err(_)) => bail!("{flag} takes a whole number, such as 10"),
+    };
+    // As in rabbitmqctl, 0 is no limit.
+    let limit = match number("limit", "--limit")? {
+        0 => usize::MAX,
+        limit => limit as usize,
+    };
+    let delay = Duration::from_millis(number("delay", "--per-connection-delay")?.into());
+    let vhost = words.option("vhost");
     let connections = management.get(&["connections"]).await?;
     let connections = connections.as_array().into_iter().flatten();
-    for connection in connections.filter(|of| vhost.is_none_or(|vhost| of["vhost"] == vhost)) {
+    let chosen = connections.filter(|of| vhost.is_none_or(|vhost| of["vhost"] == vhost));
+    for connection in chosen.take(limit) {
         let name = connection["name"].as_str().unwrap_or_default();
         management.close(name, reason).await?;
+        tokio::time::sleep(delay).await;
     }
     Ok(())
 }

@@ -18,7 +18,7 @@ const VERBS: [(&str, &str, &str); 49] = [
     ("clear_permissions", "[-p VHOST] USER", "Revokes a user's access to a virtual host."),
     ("clear_policy", "[-p VHOST] NAME", "Deletes a policy."),
     ("clear_topic_permissions", "[-p VHOST] USER [EXCHANGE]", "Deletes a user's topic permissions, for one exchange or for all."),
-    ("close_all_connections", "[-p VHOST] REASON", "Closes the AMQP connections of one virtual host, or of all."),
+    ("close_all_connections", "[-p VHOST] [--limit N] [--per-connection-delay MS] REASON", "Closes the AMQP connections of one virtual host, or of all."),
     ("close_all_user_connections", "USER REASON", "Closes the AMQP connections of a user."),
     ("close_connection", "PID REASON", "Closes one AMQP connection; list_connections pid shows its PID."),
     ("delete_queue", "[-p VHOST] [--if-empty] [--if-unused] NAME", "Deletes a queue and its messages."),

@@ -1,5 +1,6 @@
 //! `amqpctl` and the other client verbs, against one local broker.
 
+mod closing;
 mod definitions;
 mod escaping;
 mod help;
