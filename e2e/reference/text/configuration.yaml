@@ -188,5 +188,4 @@ defaults:
   socket.request.max.bytes: 1/5 of the memory limit, at most 100 MiB
 
 # Topic and group keys that the code names but does not obey, with the reason.
-without_effect:
-  flush.ms: The value is parsed and never used. `millrace.log.sync.ms` applies to every log.
+without_effect: {}

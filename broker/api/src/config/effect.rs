@@ -61,8 +61,9 @@ pub const BROKER_KEYS_READ: &[&str] = &[
 ];
 
 /// Prefixes of the topic keys that no log obeys.
-const TOPIC_KEYS_IGNORED: [&str; 4] = [
+const TOPIC_KEYS_IGNORED: [&str; 5] = [
     "compression.lz4.level",
+    "flush.ms",
     "local.retention.",
     "preallocate",
     "remote.",

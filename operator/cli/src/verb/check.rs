@@ -41,5 +41,10 @@ pub(crate) fn run(args: &Args) -> Result<()> {
             "{sources}: no Millrace resource is in there; their apiVersion is millrace.dev/v1alpha1"
         );
     }
-    output::print(&format!("{resources} resources are right\n"))
+    let subject = if resources == 1 {
+        "resource is"
+    } else {
+        "resources are"
+    };
+    output::print(&format!("{resources} {subject} right\n"))
 }

@@ -44,7 +44,12 @@ fn piped(input: impl AsRef<[u8]>) -> (i32, String) {
 }
 
 fn right(resources: usize) -> (i32, String) {
-    (0, format!("{resources} resources are right\n"))
+    let subject = if resources == 1 {
+        "resource is"
+    } else {
+        "resources are"
+    };
+    (0, format!("{resources} {subject} right\n"))
 }
 
 fn refused(text: &str) -> (i32, String) {
@@ -132,7 +137,7 @@ skipped, not a Millrace resource: other-operators.yaml:6: Queue mail of rabbitmq
     assert!(code == 1 && text.starts_with(skipped), "{text}");
     assert_eq!(
         check(&["-f", "other-operators.yaml", "-f", "utf-16.yaml"]),
-        (0, format!("{skipped}1 resources are right\n"))
+        (0, format!("{skipped}1 resource is right\n"))
     );
 }
 
@@ -236,8 +241,7 @@ fn several_files_standard_input_and_subdirectories_are_read() {
         check_in(at, &["-f", "all/a.yaml,all/inner", "-f", "all/a.yaml"], ""),
         right(2)
     );
-    let told =
-        "all/inner: this subdirectory is not read; add -R to read it\n1 resources are right\n";
+    let told = "all/inner: this subdirectory is not read; add -R to read it\n1 resource is right\n";
     assert_eq!(check_in(at, &["-f", "all"], ""), (0, told.to_owned()));
     assert_eq!(check_in(at, &[], "").0, 2);
 }
