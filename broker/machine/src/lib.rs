@@ -1,5 +1,6 @@
-//! Every state machine of the cluster, pure: commands in, records, replies and effects out, time
-//! passed in. No clock, no randomness, no file, no socket, no runtime.
+//! The cluster's state machines, pure: commands in, records, replies and effects out, time
+//! passed in. No clock, no randomness, no file, no socket, no runtime. The machine of consumer groups
+//! is in the crate `broker-coordinator-machine`.
 #![forbid(unsafe_code)]
 
 pub mod access;

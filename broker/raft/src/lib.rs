@@ -1,6 +1,6 @@
 //! Raft groups: the metadata group and the queue shards, over one write-ahead log per node.
 //!
-//! The only module, with its children, that knows openraft. Groups have no ticks and no heartbeats:
+//! The only crate that knows openraft. Groups have no ticks and no heartbeats:
 //! the mesh's failure detector starts elections. A leader has one entry in flight and gathers what
 //! waits meanwhile, so cost follows rounds of fsync and not commands.
 #![deny(unsafe_code)]
