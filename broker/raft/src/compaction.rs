@@ -9,10 +9,10 @@ use super::Raft;
 use super::applier::Applier;
 use super::wal::log::Log;
 
-/// Entries applied between two looks at the log's size. Large entries bring the next look earlier.
+/// Entries applied between two checks of the log's size. Large entries cause an earlier check.
 const LOOK_EVERY: u64 = 64;
 
-/// Entries with fewer bytes together are bounded by their number alone.
+/// Lower limit of the byte thresholds for checking and purging.
 const LARGE_BYTES_MIN: u64 = 1 << 20;
 
 /// How much longer the log of a group with a large state may become.
@@ -29,6 +29,8 @@ pub(super) async fn supervise(
     let mut looked = (*applied.borrow(), log.lock().added_bytes());
     let kept_bytes_max = snapshot_log_bytes.saturating_mul(RARELY);
     let large_bytes = snapshot_log_bytes.max(LARGE_BYTES_MIN);
+    // The entries that are kept behind a snapshot do not count towards the next one.
+    let mut snapshotted_bytes = 0;
     while applied.changed().await.is_ok() {
         let reached = (*applied.borrow_and_update(), log.lock().added_bytes());
         if reached.0 < looked.0 + LOOK_EVERY && reached.1 - looked.1 < large_bytes {
@@ -36,8 +38,11 @@ pub(super) async fn supervise(
         }
         looked = reached;
         let due_bytes = (applier.snapshot_bytes() * 2).clamp(snapshot_log_bytes, kept_bytes_max);
-        if log.lock().bytes() >= due_bytes && raft.trigger().snapshot().await.is_err() {
-            return;
+        if reached.1 - snapshotted_bytes >= due_bytes {
+            snapshotted_bytes = reached.1;
+            if raft.trigger().snapshot().await.is_err() {
+                return;
+            }
         }
         // openraft keeps a number of entries behind a snapshot, whatever their size. It purges nothing that is not
         // in a snapshot.
