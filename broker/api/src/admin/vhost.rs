@@ -56,6 +56,9 @@ pub struct Queue {
     #[serde(default)]
     pub parked: Option<u64>,
     pub consumers: Option<u32>,
+    /// Dead letters of an at-least-once queue that no destination has confirmed yet.
+    #[serde(default)]
+    pub held: Option<u64>,
 }
 
 /// Which dead letters of a queue go back to the queues that gave them up.

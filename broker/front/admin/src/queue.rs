@@ -260,5 +260,6 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
         delayed: stats.map(|s| s.delayed),
         parked: stats.map(|s| s.parked),
         consumers: stats.map(|s| s.consumers),
+        held: stats.map(|s| s.held_letters),
     }
 }

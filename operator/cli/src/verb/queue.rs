@@ -333,7 +333,7 @@ fn argument(text: String) -> serde_json::Value {
     }
 }
 
-fn summary(queues: &[Queue]) -> Table<9> {
+fn summary(queues: &[Queue]) -> Table<10> {
     let mut table = Table::new([
         "QUEUE",
         "TYPE",
@@ -344,6 +344,7 @@ fn summary(queues: &[Queue]) -> Table<9> {
         "DELAYED",
         "PARKED",
         "CONSUMERS",
+        "HELD",
     ]);
     for queue in queues {
         table.row([
@@ -356,6 +357,7 @@ fn summary(queues: &[Queue]) -> Table<9> {
             known(queue.delayed),
             known(queue.parked),
             known(queue.consumers),
+            known(queue.held),
         ]);
     }
     table

@@ -21,6 +21,7 @@ fn there(spec: &QueueSpec) -> admin::Queue {
         unacked: None,
         delayed: None,
         parked: None,
+        held: None,
         consumers: None,
     }
 }
