@@ -44,7 +44,7 @@ use tokio::task::JoinHandle;
 
 pub use config::Config;
 pub use lag::Report;
-pub use offsets_topic::{NAME as OFFSETS_TOPIC, partition_of};
+pub use offsets_topic::NAME as OFFSETS_TOPIC;
 
 use shard::Request;
 
@@ -210,7 +210,7 @@ impl Coordinators {
     fn mailbox(&self, group: &str) -> Result<mpsc::Sender<Request>, Unavailable> {
         let image = self.0.metadata.image();
         let topic = offsets_topic::topic(&image).ok_or(Unavailable::NotCoordinator)?;
-        let partition = partition_of(group, topic.partitions.len());
+        let partition = offsets_topic::partition_of(group, topic.partitions.len());
         if let Some(slot) = self.0.shards.read().get(&partition) {
             return slot.mailbox();
         }

@@ -15,7 +15,7 @@ pub const NAME: &str = "__consumer_offsets";
 
 /// The partition of `group` among `partitions`: Java's string hash, made positive as Kafka does, so
 /// that tools that compute it themselves agree.
-pub fn partition_of(group: &str, partitions: usize) -> i32 {
+pub(crate) fn partition_of(group: &str, partitions: usize) -> i32 {
     let hash = group
         .encode_utf16()
         .fold(0_i32, |h, c| h.wrapping_mul(31).wrapping_add(i32::from(c)));

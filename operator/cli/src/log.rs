@@ -5,6 +5,7 @@ use std::fmt;
 use api::escape::Escaping;
 use broker::telemetry::{levels, targets};
 use tracing::{Event, Subscriber};
+use tracing_log::NormalizeEvent;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::field::RecordFields;
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};
@@ -46,8 +47,11 @@ where
         mut line: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
+        // An event of the `log` crate has its real target in a field.
+        let normalized = event.normalized_metadata();
+        let metadata = normalized.as_ref().unwrap_or_else(|| event.metadata());
         SystemTime.format_time(&mut line)?;
-        write!(line, " {:>5} ", event.metadata().level().as_str())?;
+        write!(line, " {:>5} ", metadata.level().as_str())?;
         if let Some(scope) = context.event_scope() {
             for span in scope.from_root() {
                 line.write_str(span.name())?;
@@ -58,7 +62,7 @@ where
             }
             line.write_char(' ')?;
         }
-        let (logger, inside) = targets::logger(event.metadata().target());
+        let (logger, inside) = targets::logger(metadata.target());
         write!(line, "{logger}{inside}: ")?;
         context.format_fields(line.by_ref(), event)?;
         writeln!(line)

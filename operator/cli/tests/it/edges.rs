@@ -333,7 +333,8 @@ fn the_release_binary_has_no_test_hooks() {
     assert!(features("normal,dev").contains("[testing]"));
     let release = features("normal");
     assert!(
-        release.contains("broker-raft") && !release.contains("testing]"),
+        release.contains("broker-raft")
+            && !release.split(['[', ',', ']']).any(|name| name == "testing"),
         "{release}"
     );
 }
