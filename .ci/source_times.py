@@ -1,8 +1,8 @@
-"""source_times.py TARGET: gives each tracked file the time at which its present content was first seen.
+"""source_times.py restore|finish TARGET: gives each tracked file the time at which its present content was first seen.
 
 Cargo finds changes by modification time, and every file of a fresh clone is new. With these times Cargo rebuilds only the
-crates whose content differs from the last run. The record is kept in the build directory TARGET, and `.ci/run` touches
-it when it ends.
+crates whose content differs from the last run. `restore` sets the times before a run. `finish` completes the record, which
+is kept in the build directory TARGET, after the run.
 """
 
 import hashlib
@@ -22,13 +22,18 @@ def digests(checkout: Path) -> dict[str, str]:
     """The digest of each tracked file and of each folder's listing. A build script may watch a folder."""
     listed = subprocess.run(["git", "ls-files", "-z"], cwd=checkout, check=True, capture_output=True, text=True).stdout
     contents: dict[str, bytes] = {}
-    for name in filter(None, listed.split("\0")):
+    names = list(filter(None, listed.split("\0")))
+    # Clippy watches its configuration files, but does not notice a new one.
+    configurations = " ".join(name for name in names if name.endswith("clippy.toml")).encode()
+    for name in names:
         path = checkout / name
         if path.is_symlink() or not path.is_file():
             continue
         content = path.read_bytes()
-        is_bound = name.endswith(".rs") and any(variable in content for variable in CHECKOUT_PATHS)
-        contents[name] = content + bytes(checkout) if is_bound else content
+        if name.endswith(".rs"):
+            is_bound = any(variable in content for variable in CHECKOUT_PATHS)
+            content += configurations + (bytes(checkout) if is_bound else b"")
+        contents[name] = content
         for folder in map(str, Path(name).parents):
             contents[folder] = contents.get(folder, b"") + name.encode() + b"\0"
     return {name: hashlib.sha256(content).hexdigest() for name, content in contents.items()}
@@ -59,5 +64,14 @@ def restore(checkout: Path, target: Path) -> None:
     print(f"{changed} of {len(record)} files and folders count as changed")
 
 
+def finish(checkout: Path, target: Path) -> None:
+    """Forgets the files that were written during the run: Cargo may have compiled content that is not recorded."""
+    def is_untouched(path: Path, seen_ns: int) -> bool:
+        return path.is_dir() or (path.exists() and path.stat().st_mtime_ns == seen_ns)
+
+    record = json.loads((target / RECORD).read_text())
+    (target / RECORD).write_text(json.dumps({name: entry for name, entry in record.items() if is_untouched(checkout / name, entry[1])}))
+
+
 if __name__ == "__main__":
-    restore(Path.cwd(), Path(sys.argv[1]))
+    {"restore": restore, "finish": finish}[sys.argv[1]](Path.cwd(), Path(sys.argv[2]))

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from source_times import RECORD, restore
+from source_times import finish, restore
 
 FILES = {
     "Cargo.toml": '[workspace]\nresolver = "3"\nmembers = ["base", "app"]\n',
@@ -25,7 +25,7 @@ class Clones(unittest.TestCase):
         self.target = self.work / "target"
         self.target.mkdir()
 
-    def run_in_clone(self, changes=None, is_ci=True):
+    def run_in_clone(self, changes=None, is_ci=True, edits=None):
         """Returns the crates that were compiled, the program's output and the clone."""
         clone = Path(tempfile.mkdtemp(dir=self.work))
         for name, text in (FILES | (changes or {})).items():
@@ -34,10 +34,12 @@ class Clones(unittest.TestCase):
         subprocess.run("git init -q && git add .", shell=True, cwd=clone, check=True)
         if is_ci:
             restore(clone, self.target)
+        for name, text in (edits or {}).items():
+            (clone / name).write_text(text)
         ran = subprocess.run(["cargo", "run", "--offline", "--color", "never"], cwd=clone, check=True, capture_output=True, text=True,
                              env=os.environ | {"CARGO_TARGET_DIR": str(self.target)})
         if is_ci:
-            (self.target / RECORD).touch()
+            finish(clone, self.target)
         return re.findall(r"Compiling (\w+)", ran.stderr), ran.stdout, clone
 
     def test_only_changed_crates_and_their_dependents_are_compiled(self):
@@ -51,6 +53,14 @@ class Clones(unittest.TestCase):
         self.run_in_clone()
         self.assertEqual(self.run_in_clone({"base/src/text": "other"}, is_ci=False)[1], "other")
         self.assertEqual(self.run_in_clone()[1], "one")
+
+    def test_an_edit_during_a_run_is_not_kept(self):
+        self.assertEqual(self.run_in_clone(edits={"base/src/text": "edited"})[1], "edited")
+        self.assertEqual(self.run_in_clone()[1], "one")
+
+    def test_a_new_configuration_of_clippy_counts_as_a_change(self):
+        self.run_in_clone()
+        self.assertEqual(self.run_in_clone({"base/.clippy.toml": ""})[0], ["base", "app"])
 
     def test_a_path_in_the_program_follows_the_checkout(self):
         main = {"app/src/main.rs": 'fn main() { print!(env!("CARGO_MANIFEST_DIR")); }'}
