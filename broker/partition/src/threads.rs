@@ -41,7 +41,7 @@ mod tests {
     #[test]
     fn panic_in_a_thread_ends_the_process() {
         let ended = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "partition::threads::tests::panicking_thread"])
+            .args(["--exact", "threads::tests::panicking_thread"])
             .args(["--ignored", "--nocapture"])
             .output()
             .unwrap();
