@@ -1,4 +1,5 @@
 //! What a group's machine has been told of leading.
+#![allow(unreachable_pub, reason = "the `testing` feature exports it")]
 
 use super::StateMachine;
 
