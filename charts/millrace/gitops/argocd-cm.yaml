@@ -1,0 +1,38 @@
+# A merge patch for Argo CD's ConfigMap argocd-cm: the health of Millrace's resources. See docs/gitops.md.
+# Each kind has its own key. A wildcard would need the key resource.customizations, and replace what you have there.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: argocd-cm
+data:
+  resource.customizations.health.millrace.dev_BrokerCluster: &health |
+    -- Argo CD does not load Lua's string library for this script.
+    local status = obj.status or {}
+    if status.observedGeneration ~= obj.metadata.generation then
+      return { status = "Progressing", message = "Waiting for the operator to read the spec" }
+    end
+
+    local conditions = {}
+    for _, condition in ipairs(status.conditions or {}) do
+      conditions[condition.type] = condition
+    end
+    local ready, stalled = conditions.Ready, conditions.Stalled
+
+    local function health(state, condition)
+      return { status = state, message = condition.reason .. ": " .. condition.message }
+    end
+
+    if stalled ~= nil and stalled.status == "True" then
+      return health("Degraded", stalled)
+    elseif ready == nil then
+      return { status = "Progressing", message = "Waiting for the condition Ready" }
+    elseif ready.status ~= "True" then
+      return health("Progressing", ready)
+    elseif ready.reason == "UpdatePaused" then
+      return health("Suspended", ready)
+    end
+    return health("Healthy", ready)
+  resource.customizations.health.millrace.dev_ConsumerGroup: *health
+  resource.customizations.health.millrace.dev_Exchange: *health
+  resource.customizations.health.millrace.dev_Queue: *health
+  resource.customizations.health.millrace.dev_Topic: *health

@@ -1,0 +1,14 @@
+# Fields for a Flux Kustomization that applies Millrace's resources. See docs/gitops.md.
+# Flux compares status.observedGeneration with metadata.generation before it evaluates an expression.
+spec:
+  wait: true
+  healthCheckExprs:
+    - apiVersion: millrace.dev/v1alpha1
+      kind: BrokerCluster
+      inProgress: &deleting has(metadata.deletionTimestamp)
+      failed: &stalled has(status.conditions) && status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
+      current: &ready has(status.conditions) && status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+    - { apiVersion: millrace.dev/v1alpha1, kind: ConsumerGroup, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: Exchange, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: Queue, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: Topic, inProgress: *deleting, failed: *stalled, current: *ready }
