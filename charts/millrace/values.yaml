@@ -36,3 +36,13 @@ monitoring:
   # Labels by which your Prometheus selects the two.
   labels: {}
   interval: 15s
+  # Where a browser finds the files of this repository. With it, each alert gets a runbook_url.
+  runbookBaseUrl: ""
+  # The dashboards of dashboards/, as ConfigMaps for Grafana's sidecar.
+  dashboards: false
+  # Absent: the release's namespace.
+  dashboardNamespace: ""
+  # Labels by which the sidecar selects them. Absent: grafana_dashboard: "1".
+  dashboardLabels: {}
+  # For example the annotation from which your sidecar takes the folder.
+  dashboardAnnotations: {}

@@ -7,6 +7,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/cluster-not-ready.md
           summary: Cluster {{ $labels.name }} has not been ready for five minutes
           description: |
             kubectl -n {{ $labels.namespace }} describe brokercluster {{ $labels.name }} says which brokers are down, and why.
@@ -15,6 +16,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/no-operator.md
           summary: No operator of Millrace leads
           description: |
             Clusters go on as they are, but nothing is declared, corrected or rolled, and their readiness and objectives are not

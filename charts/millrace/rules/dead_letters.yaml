@@ -20,6 +20,7 @@ groups:
           )
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/dead-letter-topic-grows.md
           summary: Dead-letter topic {{ $labels.topic }} grows
           description: |
             Records reached dead-letter topic {{ $labels.topic }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} in the last ten
@@ -28,6 +29,7 @@ groups:
         expr: sum by (namespace, cluster, vhost, queue) (millrace_queue_parked_keys) > 0
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/queue-keys-parked.md
           summary: Queue {{ $labels.queue }} holds the messages of {{ $value }} keys
           description: |
             A message of each failed in queue {{ $labels.queue }} (virtual host {{ $labels.vhost }}) of cluster
@@ -55,6 +57,7 @@ groups:
           )
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/queue-dead-letters.md
           summary: Queue {{ $labels.queue }} dead-letters messages ({{ $labels.reason }})
           description: |
             Messages of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}

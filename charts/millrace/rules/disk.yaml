@@ -10,6 +10,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/disk-filling.md
           summary: The disk of {{ $labels.pod }} has {{ $value | humanizePercentage }} left
           description: |
             The disk of broker {{ $labels.pod }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} is filling. Lower the retention of the
@@ -25,6 +26,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/disk-full-soon.md
           summary: The disk of {{ $labels.pod }} is full in less than four hours
           description: |
             If the disk of broker {{ $labels.pod }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} goes on filling as in the last six

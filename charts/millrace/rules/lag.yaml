@@ -12,6 +12,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/lag-time-above-slo.md
           summary: Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}
           description: |
             The oldest record of topic {{ $labels.topic }} that group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
@@ -29,6 +30,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/lag-records-above-slo.md
           summary: Group {{ $labels.group }} is {{ $value | humanize }} records behind
           description: |
             Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has more records of its topics uncommitted than
@@ -42,6 +44,7 @@ groups:
           max by (namespace, cluster, group, topic) (increase(millrace_group_lost_records_total[15m])) > 0
         labels: { severity: warning }
         annotations:
+          runbook: docs/runbooks/group-overtaken.md
           summary: Group {{ $labels.group }} has lost records of {{ $labels.topic }}
           description: |
             Records of topic {{ $labels.topic }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} were deleted before group {{ $labels.group }}

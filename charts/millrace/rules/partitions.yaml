@@ -6,6 +6,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/partition-under-min-isr.md
           summary: "{{ $value }} partitions of {{ $labels.cluster }} refuse acks=all"
           description: |
             Partitions of cluster {{ $labels.namespace }}/{{ $labels.cluster }} have fewer in-sync replicas than min.insync.replicas: producers
@@ -15,6 +16,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/partition-offline.md
           summary: "{{ $value }} partitions of {{ $labels.cluster }} are offline"
           description: |
             Partitions of cluster {{ $labels.namespace }}/{{ $labels.cluster }} have no leader: nobody can read or write them. Bring a broker
@@ -25,6 +27,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
+          runbook: docs/runbooks/no-controller.md
           summary: "{{ $labels.cluster }} has {{ $value }} active controllers"
           description: |
             The metadata group of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no leader, or more than one broker believes to be

@@ -9,6 +9,12 @@ metadata:
 spec:
   groups:
     {{- range $path, $_ := .Files.Glob "rules/*.yaml" }}
-    {{- toYaml ($.Files.Get $path | fromYaml).groups | nindent 4 }}
+    {{- $groups := ($.Files.Get $path | fromYaml).groups }}
+    {{- with $base := $.Values.monitoring.runbookBaseUrl }}
+    {{- range $groups }}{{ range .rules }}{{ with .annotations }}
+    {{- $_ := set . "runbook_url" (printf "%s/%s" (trimSuffix "/" $base) .runbook) }}
+    {{- end }}{{ end }}{{ end }}
+    {{- end }}
+    {{- toYaml $groups | nindent 4 }}
     {{- end }}
 {{- end }}

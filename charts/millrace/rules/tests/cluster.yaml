@@ -14,6 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: shop, name: main }
             exp_annotations:
+              runbook: docs/runbooks/cluster-not-ready.md
               summary: Cluster main has not been ready for five minutes
               description: |
                 kubectl -n shop describe brokercluster main says which brokers are down, and why.

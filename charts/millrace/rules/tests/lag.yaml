@@ -18,6 +18,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: billing, topic: orders }
             exp_annotations:
+              runbook: docs/runbooks/lag-time-above-slo.md
               summary: Group billing is 6m 40s behind on orders
               description: |
                 The oldest record of topic orders that group billing of cluster shop/main
@@ -65,6 +66,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: billing }
             exp_annotations:
+              runbook: docs/runbooks/lag-records-above-slo.md
               summary: Group billing is 101 records behind
               description: |
                 Group billing of cluster shop/main has more records of its topics uncommitted than
@@ -96,6 +98,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: slow, topic: ticks }
             exp_annotations:
+              runbook: docs/runbooks/group-overtaken.md
               summary: Group slow has lost records of ticks
               description: |
                 Records of topic ticks in cluster shop/main were deleted before group slow
@@ -113,6 +116,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: reset, topic: ticks }
             exp_annotations:
+              runbook: docs/runbooks/group-overtaken.md
               summary: Group reset has lost records of ticks
               description: |
                 Records of topic ticks in cluster shop/main were deleted before group reset

@@ -1,0 +1,76 @@
+"""Tests the dashboards and the runbooks. `run` calls this in a private network, with MILLRACE and HELM set."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import dashboards
+import pages
+import queries
+import servers
+import workload
+import yaml
+
+# The reason of the `skip` marker on a runbook's block that this test runs.
+RUNS_HERE = "e2e/monitoring/run runs this block"
+
+
+def main() -> None:
+    if sys.argv[1:] == ["--update"]:
+        for path, text in dashboards.generated().items():
+            path.write_text(text)
+        return
+    if {path: path.read_text() for path in dashboards.CHART.glob("dashboards/*")} != dashboards.generated():
+        sys.exit("charts/millrace/dashboards differs from panels/: run e2e/monitoring/run --update")
+
+    manifests = rendered_chart()
+    maps = [manifest for manifest in yaml.safe_load_all(manifests) if manifest and manifest["kind"] == "ConfigMap"]
+    installed = {board["uid"]: board for config in maps for board in map(json.loads, config["data"].values())}
+    expected = yaml.safe_load((servers.HERE / "expected.yaml").read_text())
+    if installed.keys() != expected.keys():
+        sys.exit(f"the chart installs {sorted(installed)}, and expected.yaml has {sorted(expected)}")
+    if found := [problem for uid, board in installed.items() for problem in queries.static_problems(board, expected[uid])]:
+        sys.exit("\n".join(found))
+
+    binary = os.environ["MILLRACE"]
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,
+        servers.running(binary, manifests, Path(folder)),
+        workload.running(),
+    ):
+        servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
+        blocks = run_runbooks(binary, Path(folder))
+    count = sum(len(panel["targets"]) for board in installed.values() for panel in queries.panels(board))
+    print(f"monitoring: ok ({count} queries of {len(installed)} dashboards, {blocks} blocks of runbooks)")
+
+
+def rendered_chart() -> str:
+    values = "monitoring.podMonitor=true,monitoring.prometheusRule=true,monitoring.dashboards=true,monitoring.interval=1s"
+    command = [os.environ["HELM"], "template", "millrace", str(dashboards.CHART), "--kube-version", "1.34.0", "--set", values]
+    return subprocess.run([*command, "--set", "crds.enabled=false"], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def run_runbooks(binary: str, folder: Path) -> int:
+    """Their examples name the workload's objects, and change them."""
+    (folder / "millrace").symlink_to(binary)
+    environment = {"PATH": f"{folder}:{os.environ['PATH']}"}
+    runbooks = sorted(pages.ROOT.glob("docs/runbooks/*.md"))
+    blocks = [block for path in runbooks for block in pages.read(path).blocks if block.argument == RUNS_HERE]
+    if not blocks:
+        sys.exit(f"no block of a runbook is marked with: {RUNS_HERE}")
+    for block in blocks:
+        result = subprocess.run(["bash", "-euo", "pipefail", "-c", block.text], env=environment, cwd=folder, text=True, check=False,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=servers.DEADLINE_S)
+        if result.returncode != 0:
+            sys.exit(f"{block.place}: exit code {result.returncode}\n{result.stdout}")
+    return len(blocks)
+
+
+if __name__ == "__main__":
+    # Unwind, so that the servers are stopped.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    main()

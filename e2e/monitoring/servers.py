@@ -1,0 +1,86 @@
+"""Three local brokers, and a Prometheus that scrapes them as the chart's PodMonitor says."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+HERE = Path(__file__).resolve().parent
+DEADLINE_S = 60
+POLL_INTERVAL_S = 0.2
+PROMETHEUS = "127.0.0.1:9090"
+ADMIN_PORTS = (9644, 9645, 9646)
+
+
+def await_none(problems: Callable[[], list[str]]) -> None:
+    """Returns when there are no problems. Exits with those that remain at the deadline."""
+    deadline = time.monotonic() + DEADLINE_S
+    while found := problems():
+        if time.monotonic() > deadline:
+            sys.exit("\n".join(found))
+        time.sleep(POLL_INTERVAL_S)
+
+
+def ask(path: str, parameters: dict[str, str]) -> Any:
+    """The data of an answer of Prometheus. A request that it refuses ends the test at once."""
+    try:
+        with urllib.request.urlopen(f"http://{PROMETHEUS}/api/v1/{path}?{urllib.parse.urlencode(parameters)}", timeout=DEADLINE_S) as answer:
+            return json.load(answer)["data"]
+    except urllib.error.HTTPError as error:
+        sys.exit(f"{parameters}: {error.read().decode()}")
+
+
+def await_data(expression: str) -> None:
+    await_none(lambda: [] if ask("query", {"query": expression})["result"] else [f"no data for {expression}"])
+
+
+@contextlib.contextmanager
+def running(binary: str, manifests: str, folder: Path) -> Iterator[None]:
+    """`manifests` is the rendered chart."""
+    (folder / "pods.json").write_text(json.dumps({"items": [pod(broker, port) for broker, port in enumerate(ADMIN_PORTS)]}))
+    subprocess.run([sys.executable, HERE.parent / "scenarios/prometheus.py", folder], input=manifests, text=True, check=True)
+    prometheus = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address={PROMETHEUS}"]
+    brokers = [binary, "local", "-f", str(HERE / "cluster.yaml")]
+    with (
+        server(prometheus, folder / "prometheus.log", "Server is ready to receive web requests"),
+        server(brokers, folder / "local.log", "Stop with Ctrl-C."),
+    ):
+        yield
+
+
+def pod(broker: int, port: int) -> dict[str, Any]:
+    labels = {"app.kubernetes.io/name": "millrace", "app.kubernetes.io/component": "broker", "millrace.dev/cluster": "main"}
+    return {
+        "metadata": {"namespace": "shop", "name": f"main-{broker}", "labels": labels},
+        "spec": {"containers": [{"name": "broker", "ports": [{"name": "admin", "containerPort": port}]}]},
+        "status": {"podIP": "127.0.0.1"},
+    }
+
+
+@contextlib.contextmanager
+def server(command: list[str], log: Path, ready: str) -> Iterator[None]:
+    def starting() -> list[str]:
+        if process.poll() is not None:
+            sys.exit(f"{command[0]} has ended:\n{log.read_text()}")
+        return [] if ready in log.read_text() else [f"{command[0]} is not ready:\n{log.read_text()}"]
+
+    with (
+        log.open("w") as output,
+        subprocess.Popen(command, cwd=log.parent, stdout=output, stderr=output, start_new_session=True) as process,
+    ):
+        try:
+            await_none(starting)
+            yield
+        finally:
+            # The data is thrown away, and an orderly stop of the brokers would wait for their long failure detection.
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)

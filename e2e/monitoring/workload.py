@@ -1,0 +1,131 @@
+"""Clients that give every panel something to show. expected.yaml has the resulting figures."""
+
+import contextlib
+import json
+import time
+import urllib.request
+from collections.abc import Iterator
+
+import confluent_kafka
+import pika
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
+from pika.adapters.blocking_connection import BlockingChannel
+from servers import ADMIN_PORTS, DEADLINE_S, ask, await_data, await_none
+from traffic import limit_producer, take
+
+BOOTSTRAP = "127.0.0.1:9092"
+KAFKA = {"bootstrap.servers": BOOTSTRAP}
+QUORUM = {"x-queue-type": "quorum"}
+QUEUES: dict[str, dict[str, object]] = {
+    "jobs.dead": QUORUM,
+    "jobs": {**QUORUM, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dead",
+             "x-delayed-retry-type": "all", "x-delayed-retry-min": 3_600_000},
+    "payments": {**QUORUM, "x-group-key": "customer", "x-max-parked": 100},
+    "fed": {**QUORUM, "x-source-topic": "orders.dlq"},
+    "mail": {"x-queue-type": "classic"},
+    "idle": {"x-queue-type": "classic"},
+}
+
+
+@contextlib.contextmanager
+def running() -> Iterator[None]:
+    """Sends the same messages twice, with a scrape in between, so that the counters have a rate."""
+    with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", heartbeat=0)) as connection:
+        channel = connection.channel()
+        channel.confirm_delivery()
+        for queue, arguments in QUEUES.items():
+            channel.queue_declare(queue, durable=True, arguments=arguments)
+        await_none(unsettled_shards)
+        channel.basic_consume("idle", lambda *_: None)
+        park(channel)
+        limit_producer(BOOTSTRAP, "throttled")
+        produce()
+        publish(channel)
+        with lagging_groups():
+            exceed_quota()
+            await_data("millrace_dead_letter_queue_messages_total")
+            await_scrape()
+            produce()
+            publish(channel)
+            await_scrape()
+            yield
+
+
+def unsettled_shards() -> list[str]:
+    """A new shard hands its leadership to the preferred broker, whose counters start at 0."""
+    with urllib.request.urlopen(f"http://127.0.0.1:{ADMIN_PORTS[0]}/v1/shards", timeout=DEADLINE_S) as answer:
+        shards = json.load(answer)
+    return [f"the preferred broker does not lead {shard}" for shard in shards if shard["leader"] != shard["preferred"]]
+
+
+def await_scrape() -> None:
+    await_data(f"count(timestamp(millrace_controller_active) > {time.time()}) == 3")
+
+
+def produce() -> None:
+    producer = confluent_kafka.Producer({**KAFKA, "enable.idempotence": True})
+    for topic, partitions, records in (("orders", 3, 10), ("orders.dlq", 1, 1), ("retries", 1, 2)):
+        for partition in range(partitions):
+            for _ in range(records):
+                producer.produce(topic, bytes(1000), partition=partition)
+    assert producer.flush(DEADLINE_S) == 0
+    producer.close()
+
+
+def publish(channel: BlockingChannel) -> None:
+    for queue, messages in (("jobs", 10), ("mail", 3)):
+        for _ in range(messages):
+            channel.basic_publish("", queue, b"body")
+    for _ in range(2):
+        channel.basic_ack(take(channel, "jobs"))
+    channel.basic_reject(take(channel, "jobs"), requeue=False)  # dead-lettered
+    for _ in range(3):
+        channel.basic_reject(take(channel, "jobs"), requeue=True)  # delayed
+    take(channel, "jobs")  # unacknowledged
+    channel.basic_reject(take(channel, "mail"), requeue=False)  # dropped
+    channel.basic_publish("", "absent", b"body")
+
+
+def park(channel: BlockingChannel) -> None:
+    for _ in range(3):
+        channel.basic_publish("", "payments", b"body", pika.BasicProperties(headers={"customer": "4711"}))
+    channel.basic_reject(take(channel, "payments"), requeue=False)
+    # The later messages of the key are parked when a delivery reaches them.
+    assert channel.basic_get("payments")[0] is None
+
+
+@contextlib.contextmanager
+def lagging_groups() -> Iterator[None]:
+    """`billing` has one member, is overtaken on partition 1, and has no commit on partition 2."""
+    with consumer("audit") as audit, consumer("billing") as billing:
+        audit.commit(offsets=[TopicPartition("orders", 0, 9), TopicPartition("orders.dlq", 0, 0)], asynchronous=False)
+        billing.commit(offsets=[TopicPartition("orders", 0, 8), TopicPartition("orders", 1, 2)], asynchronous=False)
+        admin = AdminClient(KAFKA)
+        for deletion in admin.delete_records([TopicPartition("orders", 1, 6)]).values():
+            deletion.result(DEADLINE_S)
+        billing.subscribe(["orders"])
+
+        def joining() -> list[str]:
+            billing.poll(0)
+            return [] if billing.assignment() else ["billing has no assignment"]
+
+        await_none(joining)
+        yield
+
+
+def consumer(group: str) -> contextlib.closing[confluent_kafka.Consumer]:
+    return contextlib.closing(confluent_kafka.Consumer({**KAFKA, "group.id": group, "enable.auto.commit": False, "log_level": 3}))
+
+
+def exceed_quota() -> None:
+    """Produces until a throttle is counted, because a new quota takes effect after a moment."""
+    producer = confluent_kafka.Producer({**KAFKA, "client.id": "throttled"})
+
+    def unthrottled() -> list[str]:
+        producer.produce("noise", bytes(2000))
+        return [] if ask("query", {"query": "millrace_kafka_quota_throttle_ms_total"})["result"] else ["no throttle was counted"]
+
+    await_none(unthrottled)
+    producer.purge()
+    producer.close()
