@@ -1,0 +1,15 @@
+# The image of the operator and the brokers, for amd64 and arm64. See docs/install.md.
+FROM rust:1.95-bookworm AS build
+WORKDIR /src
+COPY . .
+RUN cargo build --release --locked -p millrace \
+    && charts/image/assemble target/release/millrace rootfs
+
+# charts/image/build gives its image the same settings. A test keeps the two equal.
+FROM scratch
+COPY --from=build /src/rootfs/ /
+LABEL org.opencontainers.image.title=millrace org.opencontainers.image.licenses=Apache-2.0
+ENV PATH=/
+USER 10001:10001
+WORKDIR /var/lib/millrace
+ENTRYPOINT ["/millrace"]
