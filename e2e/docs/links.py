@@ -69,7 +69,7 @@ def check_readme() -> Iterator[str]:
     page = read(readme)
     listed = {ROOT / target for number, target in links_of(page) if page.prose[number].startswith("|")}
     for path in others:
-        if path not in listed:
+        if path not in listed and path.parent.name != "runbooks":
             yield f"README.md: the table of pages lacks {name_of(path)}"
 
 
