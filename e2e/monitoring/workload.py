@@ -16,7 +16,7 @@ from traffic import limit_producer, take
 
 BOOTSTRAP = "127.0.0.1:9092"
 KAFKA = {"bootstrap.servers": BOOTSTRAP}
-QUORUM = {"x-queue-type": "quorum"}
+QUORUM: dict[str, object] = {"x-queue-type": "quorum"}
 QUEUES: dict[str, dict[str, object]] = {
     "jobs.dead": QUORUM,
     "jobs": {**QUORUM, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "jobs.dead",

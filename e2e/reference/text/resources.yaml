@@ -52,6 +52,11 @@ descriptions:
   chart monitoring.podMonitor: Whether the chart creates PodMonitors for the operator and the brokers. Needs Prometheus Operator.
   chart monitoring.prometheusRule: Whether the chart installs the [alerts](metrics.md#alerts). Needs Prometheus Operator.
   chart monitoring.labels: Labels by which Prometheus selects the PodMonitors and the PrometheusRule.
+  chart monitoring.runbookBaseUrl: The URL of this repository's files. With it, each alert gets a `runbook_url`.
+  chart monitoring.dashboards: Whether the chart installs the dashboards as ConfigMaps for the sidecar of Grafana.
+  chart monitoring.dashboardNamespace: The namespace of those ConfigMaps. Empty means the namespace of the release.
+  chart monitoring.dashboardLabels: Labels by which the sidecar selects them. Empty means `grafana_dashboard` with the value `"1"`.
+  chart monitoring.dashboardAnnotations: Annotations of those ConfigMaps, such as the one that names a folder.
   chart monitoring.interval: Scrape interval.
 
 # The text of a schema, and the text that replaces it. Remove an entry once the schema has the new text.
