@@ -5,10 +5,14 @@
 //! | `GET /healthz`, `/readyz` | | 200 or 503, one line of text |
 //! | `GET /metrics` | | OpenMetrics text |
 //! | `GET /v1/cluster` | | [`Cluster`] |
+//! | `GET /v1/health` | | [`Health`] |
+//! | `GET`, `PUT /v1/features` | [`FeatureLevel`] | [`Features`] |
 //! | `GET /v1/topics` | | `[`[`Topic`]`]` |
 //! | `GET /v1/topics/{name}` | | [`Topic`] |
 //! | `PUT /v1/topics/{name}` | [`TopicSpec`] | [`Put`]`<`[`Topic`]`>` |
 //! | `DELETE /v1/topics/{name}` | | 204 |
+//! | `POST /v1/topics/{name}/delete?if_unused&if_empty` | | 204 |
+//! | `PUT /v1/topics/{name}/replication-factor` | [`ReplicationFactor`] | [`Topic`] |
 //! | `GET`, `PATCH /v1/configs` | [`ConfigChanges`] | [`Configs`]: cluster-wide dynamic broker configs |
 //! | `GET /v1/vhosts` | | names |
 //! | `PUT /v1/vhosts/{vhost}` | | 204 |
@@ -16,6 +20,7 @@
 //! | `GET /v1/vhosts/{vhost}/queues/{name}` | | [`Queue`] |
 //! | `PUT /v1/vhosts/{vhost}/queues/{name}` | [`QueueSpec`] | [`Put`]`<`[`Queue`]`>` |
 //! | `DELETE /v1/vhosts/{vhost}/queues/{name}?if_unused&if_empty` | | 204 |
+//! | `PUT /v1/vhosts/{vhost}/queues/{name}/overrides` | [`QueueOverrides`] | [`Queue`] |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/browse` | [`Browse`] | `[`[`Browsed`]`]`; changes nothing |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/rewind` | [`Rewind`] | 204 |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/salvage` | | [`Salvaged`]; changes nothing in a queue that is in service |
@@ -34,6 +39,16 @@
 //! | `DELETE /v1/groups/{id}` | | 204; refused while it has members |
 //! | `GET /v1/brokers/{id}/verdict` | | [`Verdict`] |
 //! | `POST /v1/brokers/{id}/drain` | | [`Drain`]; repeat until `leaders` is 0 |
+//! | `DELETE /v1/brokers/{id}/drain` | | 204; idempotent |
+//! | `POST /v1/cordon` | [`Cordon`] | 204; idempotent |
+//! | `DELETE /v1/brokers/{id}/cordon` | | 204; idempotent |
+//! | `GET /v1/brokers/{id}/holdings` | | [`Holdings`] |
+//! | `DELETE /v1/brokers/{id}` | | 204; 409 unless the broker is empty and has stopped |
+//! | `GET /v1/rebalance` | | [`Rebalance`] |
+//! | `POST /v1/rebalance` | [`RebalanceRequest`] | [`RebalancePlan`] |
+//! | `DELETE /v1/rebalance` | | 204; idempotent |
+//! | `GET /v1/owners` | | `[`[`Ownership`]`]` |
+//! | `POST /v1/owners` | [`OwnerSwap`] | [`Owner`] or `null` |
 //! | `GET /v1/restart-permit` | | [`Permit`] or `null` |
 //! | `POST /v1/restart-permit` | [`PermitRequest`] | [`Permit`]; 409 while another one is live or the verdict forbids it |
 //! | `DELETE /v1/restart-permit` | [`PermitRelease`] | 204; idempotent |
@@ -45,7 +60,11 @@ mod browse;
 mod changes;
 mod cluster;
 mod error;
+mod feature;
 mod group;
+mod health;
+mod owner;
+mod rebalance;
 mod restart;
 mod salvage;
 mod shard;
@@ -56,17 +75,24 @@ pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
 pub use error::{ErrorBody, ErrorCode};
+pub use feature::{FeatureLevel, Features};
 pub use group::{Group, GroupMember, GroupPartition, GroupSummary, MemberPartitions};
+pub use health::{Health, Named, QueueName};
+pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
+pub use rebalance::{
+    BrokerLoad, Cordon, Holdings, Load, Move, Moved, NAMES_MAX, Rebalance, RebalanceCause,
+    RebalancePlan, RebalanceRequest, RebalanceRun, RebalanceState,
+};
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};
 pub use shard::{MemberDigest, Shard, ShardDigests};
-pub use topic::{Partition, PartitionName, Topic, TopicSpec};
+pub use topic::{Partition, PartitionName, ReplicationFactor, Topic, TopicPlacement, TopicSpec};
 pub use vhost::{
-    Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec, Parked,
-    ParkedKey, Queue, QueueKind, QueueSpec, Replay, Replayed, Resolution, Resolve, Resolved,
-    Rewind, RewindFrom,
+    Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec,
+    OVERRIDABLE_ARGUMENTS, Parked, ParkedKey, Queue, QueueKind, QueueOverrides, QueueSpec, Replay,
+    Replayed, Resolution, Resolve, Resolved, Rewind, RewindFrom,
 };
 
 use serde::{Deserialize, Serialize};

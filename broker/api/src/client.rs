@@ -15,10 +15,13 @@ use serde::de::DeserializeOwned;
 use crate::admin::{
     Binding, Browse, Browsed, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs,
     Drain, ErrorBody, ErrorCode, Exchange, ExchangeSpec, Group, GroupSummary, Parked, Permit,
-    PermitRelease, PermitRequest, Put, Queue, QueueSpec, Replay, Replayed, Resolve, Resolved,
-    Rewind, Salvaged, Topic, TopicSpec, Verdict,
+    PermitRelease, PermitRequest, Put, Queue, QueueOverrides, QueueSpec, Replay, Replayed, Resolve,
+    Resolved, Rewind, Salvaged, Topic, TopicSpec, Verdict,
 };
 
+mod cluster;
+mod owner;
+mod rebalance;
 mod shard;
 #[cfg(test)]
 mod tests;
@@ -189,6 +192,22 @@ impl Admin {
             .await
     }
 
+    /// Refused (`in_use`) if a group with members reads the topic and `if_unused` is set, or if the topic has
+    /// records and `if_empty` is set. Brokers of level 8 answer `not_found` and delete nothing.
+    pub async fn delete_topic_if(
+        &self,
+        name: &str,
+        if_unused: bool,
+        if_empty: bool,
+    ) -> Result<(), Error> {
+        let query = [
+            ("if_unused", if_unused.to_string()),
+            ("if_empty", if_empty.to_string()),
+        ];
+        self.empty(Method::POST, &["v1", "topics", name, "delete"], &query, &())
+            .await
+    }
+
     // === queues, exchanges, bindings ===
 
     pub async fn vhosts(&self) -> Result<Vec<String>, Error> {
@@ -238,6 +257,16 @@ impl Admin {
     ) -> Result<Vec<Browsed>, Error> {
         let path = ["v1", "vhosts", vhost, "queues", name, "browse"];
         self.json(Method::POST, &path, &[], browse).await
+    }
+
+    pub async fn override_queue(
+        &self,
+        vhost: &str,
+        name: &str,
+        overrides: &QueueOverrides,
+    ) -> Result<Queue, Error> {
+        let path = ["v1", "vhosts", vhost, "queues", name, "overrides"];
+        self.json(Method::PUT, &path, &[], overrides).await
     }
 
     pub async fn delete_queue(

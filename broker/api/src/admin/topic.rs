@@ -22,6 +22,32 @@ pub struct Topic {
     pub configs: BTreeMap<String, String>,
     /// `min.insync.replicas` in effect.
     pub min_insync_replicas: i32,
+    /// Absent from brokers of level 8.
+    #[serde(default)]
+    pub placement: Option<TopicPlacement>,
+}
+
+/// How far the replicas of a topic are where they should be.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TopicPlacement {
+    /// The factor that the topic has once its moves are complete.
+    pub replication_factor: usize,
+    /// Partitions that do not have that number of complete replicas yet.
+    pub factor_pending: usize,
+    /// Partitions whose replicas are moving now.
+    pub moving: usize,
+    /// Partitions that break a zone rule of the topic.
+    pub misplaced: usize,
+    /// Replicas in each zone. Brokers without a zone count under the empty name.
+    pub zones: BTreeMap<String, usize>,
+}
+
+/// Refused (`invalid`) above the number of usable brokers, below the topic's number of required zones, and
+/// below its own `min.insync.replicas`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ReplicationFactor {
+    pub factor: i16,
 }
 
 impl Topic {

@@ -59,6 +59,34 @@ pub struct Queue {
     /// Dead letters of an at-least-once queue that no destination has confirmed yet.
     #[serde(default)]
     pub held: Option<u64>,
+    /// See [`QueueOverrides`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub overrides: Arguments,
+    /// The members that serve now. Absent from brokers of level 8.
+    #[serde(default)]
+    pub online: Option<Vec<i32>>,
+}
+
+/// The arguments that [`QueueOverrides`] may name.
+pub const OVERRIDABLE_ARGUMENTS: [&str; 9] = [
+    "x-dead-letter-exchange",
+    "x-dead-letter-routing-key",
+    "x-dead-letter-strategy",
+    "x-delivery-limit",
+    "x-expires",
+    "x-max-length",
+    "x-max-length-bytes",
+    "x-message-ttl",
+    "x-overflow",
+];
+
+/// Values that take the place of a live queue's declared arguments. They replace all earlier overrides.
+///
+/// `null` switches a declared argument off. A redeclare may give any value, or none, for an overridden argument.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct QueueOverrides {
+    pub arguments: Arguments,
 }
 
 /// Which dead letters of a queue go back to the queues that gave them up.

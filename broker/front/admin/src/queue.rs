@@ -246,6 +246,8 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     let mut arguments = arguments::to_json(&queue.arguments);
     arguments.remove(QUEUE_TYPE);
     Queue {
+        overrides: api::admin::Arguments::new(),
+        online: None,
         vhost: queue.vhost.to_string(),
         name: queue.name.to_string(),
         kind,

@@ -220,5 +220,6 @@ fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
             .map(|(key, value)| (key.to_string(), value.to_string()))
             .collect(),
         min_insync_replicas: i32::try_from(min_insync).unwrap_or(i32::MAX),
+        placement: None,
     }
 }

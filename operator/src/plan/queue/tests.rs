@@ -8,6 +8,8 @@ fn spec(yaml: serde_json::Value) -> QueueSpec {
 fn there(spec: &QueueSpec) -> admin::Queue {
     let d = declaration(spec);
     admin::Queue {
+        overrides: admin::Arguments::new(),
+        online: None,
         vhost: "/".into(),
         name: "q".into(),
         kind: d.kind,

@@ -23,6 +23,7 @@ fn spec(partitions: Option<i32>, rf: Option<i32>, min: Option<i32>) -> TopicSpec
 
 fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic {
     admin::Topic {
+        placement: None,
         name: "t".into(),
         id: "id".into(),
         internal: false,

@@ -1,0 +1,74 @@
+//! What does not serve, by name.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::PartitionName;
+
+/// The faults of a whole cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Health {
+    /// Partitions without a leader.
+    pub offline: Named<PartitionName>,
+    /// Partitions that have a leader and refuse `acks=all`.
+    pub under_min_isr: Named<PartitionName>,
+    pub under_replicated: Named<PartitionName>,
+    /// Partitions that break a zone rule of their topic, or that could be spread over more zones.
+    pub misplaced: Named<PartitionName>,
+    /// Quorum queues without a majority of their members, and durable classic queues whose broker is down.
+    pub queues_unavailable: Named<QueueName>,
+    /// Quorum queues that have a majority but miss a member.
+    pub queues_degraded: Named<QueueName>,
+}
+
+/// A count, and the first [`NAMES_MAX`](super::NAMES_MAX) of what it counts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Named<T> {
+    pub count: usize,
+    pub first: Vec<T>,
+}
+
+impl<T> Default for Named<T> {
+    fn default() -> Self {
+        Self {
+            count: 0,
+            first: Vec::new(),
+        }
+    }
+}
+
+impl<T> Named<T> {
+    /// Counts one more. `name` is called only while the list has room.
+    pub fn add(&mut self, name: impl FnOnce() -> T) {
+        self.count += 1;
+        if self.first.len() < super::NAMES_MAX {
+            self.first.push(name());
+        }
+    }
+}
+
+/// Such as `a, b and 3 more`.
+impl<T: fmt::Display> fmt::Display for Named<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (position, name) in self.first.iter().enumerate() {
+            write!(f, "{}{name}", if position == 0 { "" } else { ", " })?;
+        }
+        match self.count.saturating_sub(self.first.len()) {
+            0 => Ok(()),
+            more => write!(f, " and {more} more"),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct QueueName {
+    pub vhost: String,
+    pub name: String,
+}
+
+impl fmt::Display for QueueName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} in vhost {}", self.name, self.vhost)
+    }
+}
