@@ -8,6 +8,18 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 pub const READY: &str = "Ready";
 pub const RECONCILING: &str = "Reconciling";
 pub const STALLED: &str = "Stalled";
+/// Clients can use the object. Always present.
+pub const AVAILABLE: &str = "Available";
+/// The object has less redundancy than it should, or a part of it does not serve. Always present.
+pub const DEGRADED: &str = "Degraded";
+/// A change is under way. Always present.
+pub const PROGRESSING: &str = "Progressing";
+/// The annotation [`PAUSE`] holds the operator back. Present only when true.
+pub const PAUSED: &str = "Paused";
+/// The brokers differ from the spec, and the operator only reports it. Present only when true.
+pub const DRIFTED: &str = "Drifted";
+/// With the value `true`, the operator observes the resource and changes nothing for it.
+pub const PAUSE: &str = "millrace.dev/pause-reconciliation";
 
 /// `spec.config` of a BrokerCluster has keys that no broker reads.
 pub const CONFIG_IGNORED: &str = "ConfigIgnored";
