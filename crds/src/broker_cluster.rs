@@ -154,6 +154,24 @@ pub struct BrokerClusterSpec {
     /// Who may log in by AMQP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amqp: Option<Amqp>,
+    /// Other namespaces whose resources may name this cluster in clusterRef. "*" allows every
+    /// namespace. The cluster's own namespace is always allowed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 256),
+        inner(length(max = 63), pattern(r"^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$"))
+    )]
+    pub allowed_namespaces: Vec<String>,
+}
+
+impl BrokerCluster {
+    /// Whether a resource in `namespace` may declare objects in this cluster.
+    #[must_use]
+    pub fn allows_namespace(&self, namespace: &str) -> bool {
+        let mut allowed = self.spec.allowed_namespaces.iter();
+        self.metadata.namespace.as_deref() == Some(namespace)
+            || allowed.any(|name| name == "*" || name == namespace)
+    }
 }
 
 /// Who may log in by AMQP.
