@@ -55,8 +55,12 @@ impl Image {
     /// index. `now_ms` is the leader's clock, never going back along the log.
     pub fn apply(&mut self, command: Command, now_ms: i64, index: u64) -> Reply {
         self.index = index;
-        self.carry_out(command, now_ms)
-            .unwrap_or_else(Reply::Refused)
+        let changed = topology::moving::changed_broker(&command);
+        let reply = self.carry_out(command, now_ms);
+        if let (Some(broker), Ok(_)) = (changed, &reply) {
+            topology::moving::broker_changed(self, broker);
+        }
+        reply.unwrap_or_else(Reply::Refused)
     }
 
     /// Whether this image has come to the declaration of the queue with that id. If it has and does not

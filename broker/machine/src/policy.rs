@@ -105,10 +105,10 @@ impl Matcher {
     /// What a queue goes by: its own arguments, with those of the policies that hold for it.
     pub fn queue_arguments(&self, queue: &Queue) -> Table {
         if self.is_empty() {
-            return Table::clone(&queue.arguments);
+            return queue.own_arguments().into_owned();
         }
         let held = self.held_by_queue(queue);
-        definition::merged(&queue.arguments, Subject::of(queue), &held)
+        definition::merged(&queue.own_arguments(), Subject::of(queue), &held)
     }
 
     /// As [`Self::queue_arguments`], for an exchange.

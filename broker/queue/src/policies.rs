@@ -55,7 +55,7 @@ impl Policies {
                 let matcher = self.matcher(&queue.vhost, image, policies);
                 matcher.queue_arguments(queue)
             }
-            None => Table::clone(&queue.arguments),
+            None => queue.own_arguments().into_owned(),
         }
     }
 

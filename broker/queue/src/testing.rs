@@ -355,5 +355,8 @@ pub(super) fn queue_of(shard: ShardId, id: u64, arguments: Table) -> Arc<Queue> 
         auto_delete: false,
         exclusive: None,
         arguments: arguments.into(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     })
 }

@@ -267,6 +267,29 @@ pub enum Command {
         shard: ShardId,
         epoch: u32,
     },
+    /// Has a durable classic queue moved to another broker with its messages. `None` cancels. Of level 9.
+    MoveQueue {
+        vhost: String,
+        name: String,
+        id: u64,
+        to: Option<BrokerId>,
+    },
+    /// The queue's home ends an attempt to move it. If `is_copied`, the target becomes the home; otherwise the next
+    /// attempt begins. Refused when the attempt has ended already. Of level 9.
+    EndQueueMove {
+        vhost: String,
+        name: String,
+        id: u64,
+        attempt: u64,
+        is_copied: bool,
+    },
+    /// Replaces the overrides of a queue's arguments. They were checked by whoever asks. Of level 9.
+    OverrideQueue {
+        vhost: String,
+        name: String,
+        id: u64,
+        overrides: Table,
+    },
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

@@ -80,6 +80,9 @@ fn level_of(command: &Command) -> i16 {
     match command {
         _ if super::depth::has_deep_value(command) => 9,
         command if patterns::look_around(command) => 9,
+        Command::MoveQueue { .. }
+        | Command::EndQueueMove { .. }
+        | Command::OverrideQueue { .. } => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {

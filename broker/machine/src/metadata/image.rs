@@ -258,6 +258,20 @@ pub struct Queue {
     pub exclusive: Option<Uuid>,
     /// May be one with those of other queues.
     pub arguments: Arc<Table>,
+    /// Values that take the place of declared arguments, see [`Queue::own_arguments`]. Never empty. Of level 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overrides: Option<Arc<Table>>,
+    /// The broker to which a durable classic queue is being moved. Of level 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moving_to: Option<BrokerId>,
+    /// The log index at which the current attempt of that move began; 0 without a move. See
+    /// [`super::topology::moving`].
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub move_attempt: u64,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -51,6 +51,9 @@ mod tests {
                 auto_delete: false,
                 exclusive: None,
                 arguments: arguments.into(),
+                overrides: None,
+                moving_to: None,
+                move_attempt: 0,
             };
             insert(&mut vhost.queues, queue);
         }

@@ -12,6 +12,8 @@ pub mod deletion;
 pub mod equivalence;
 mod history;
 pub mod locator;
+pub mod moving;
+pub mod overrides;
 pub mod retention;
 pub(super) mod stream;
 pub mod stream_bounds;
@@ -103,6 +105,9 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
                 auto_delete,
                 exclusive,
                 arguments: arguments.into(),
+                overrides: None,
+                moving_to: None,
+                move_attempt: 0,
             };
             declare_queue(image, queue, quorum)
         }
@@ -117,6 +122,25 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
         Command::DeleteStrandedQueue { vhost, name, id } => {
             deletion::stranded(image, &vhost, &name, id)
         }
+        Command::MoveQueue {
+            vhost,
+            name,
+            id,
+            to,
+        } => moving::request(image, (&vhost, &name, id), to),
+        Command::EndQueueMove {
+            vhost,
+            name,
+            id,
+            attempt,
+            is_copied,
+        } => moving::end(image, (&vhost, &name, id), attempt, is_copied),
+        Command::OverrideQueue {
+            vhost,
+            name,
+            id,
+            overrides,
+        } => overrides::set(image, (&vhost, &name, id), overrides),
         Command::Bind {
             vhost,
             source,
@@ -253,6 +277,13 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
         queues::insert(&mut Arc::make_mut(vhost).queues, queue);
     }
     Ok(Reply::Declared { created: true })
+}
+
+/// Puts a changed queue in the place of the one with its name.
+fn replace_queue(image: &mut Image, queue: Queue) {
+    if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
+        queues::insert(&mut Arc::make_mut(vhost).queues, queue);
+    }
 }
 
 /// Refuses what is beyond the limit of queues of its virtual host.

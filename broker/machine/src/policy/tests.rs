@@ -52,6 +52,9 @@ fn queue(name: &str, quorum: bool, arguments: &[(&str, Value)]) -> Queue {
         auto_delete: false,
         exclusive: None,
         arguments: Arc::new(arguments.collect()),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     }
 }
 

@@ -31,6 +31,9 @@ fn vhost(text: &str) -> Arc<Vhost> {
                     auto_delete: false,
                     exclusive: None,
                     arguments: Arc::default(),
+                    overrides: None,
+                    moving_to: None,
+                    move_attempt: 0,
                 };
                 vhost.queues.insert((*name).into(), Arc::new(queue));
             }

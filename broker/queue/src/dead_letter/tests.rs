@@ -29,6 +29,9 @@ fn dead(message: &Message, queue: &str, reason: Reason) -> Dead {
         auto_delete: false,
         exclusive: None,
         arguments: Arc::default(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     };
     Dead {
         queue: Arc::new(queue),

@@ -38,6 +38,9 @@ impl Shard {
             auto_delete: false,
             exclusive: None,
             arguments: arguments.into(),
+            overrides: None,
+            moving_to: None,
+            move_attempt: 0,
         });
         let hosted = Hosted {
             labels: Labels::of(&queue),

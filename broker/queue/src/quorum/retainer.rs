@@ -164,6 +164,7 @@ fn stream_of(queue: &Queue) -> Arc<Queue> {
             owned: true,
         },
         arguments: Arc::default(),
+        overrides: None,
         ..*queue
     })
 }

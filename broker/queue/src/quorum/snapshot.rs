@@ -408,6 +408,9 @@ fn parse_queue(shard: ShardId, input: &mut Bytes) -> Result<Queue, Malformed> {
         auto_delete: false,
         exclusive: None,
         arguments: serde_json::from_slice(&arguments).map_err(|_| Malformed)?,
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     })
 }
 

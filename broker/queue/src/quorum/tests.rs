@@ -583,6 +583,9 @@ fn queue(id: u64) -> Arc<Queue> {
         auto_delete: false,
         exclusive: None,
         arguments: Arc::default(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     })
 }
 

@@ -80,7 +80,12 @@ pub(super) fn stranded(
     })
 }
 
-fn find<'a>(image: &'a Image, vhost: &str, name: &str, id: u64) -> Result<&'a Queue, Refusal> {
+pub(super) fn find<'a>(
+    image: &'a Image,
+    vhost: &str,
+    name: &str,
+    id: u64,
+) -> Result<&'a Queue, Refusal> {
     let vhost = image.vhosts.get(vhost);
     match vhost.and_then(|vhost| vhost.queues.get(name)) {
         Some(queue) if queue.id == id => Ok(queue),

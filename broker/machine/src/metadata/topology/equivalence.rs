@@ -79,7 +79,7 @@ pub fn queues(present: &Queue, asked: &Queue, quorum: bool) -> Result<(), Refusa
     };
     same(&subject, "x-queue-type", asked_kind, kind)?;
     for name in QUEUE_ARGUMENTS.iter().chain(of_kind) {
-        if *name != "x-queue-type" {
+        if *name != "x-queue-type" && !present.is_overridden(name) {
             same_argument(&subject, name, &asked.arguments, &present.arguments)?;
         }
     }

@@ -67,6 +67,9 @@ pub(super) fn begin(image: &mut Image, vhost: &str, exchange: &Arc<str>) -> Resu
         auto_delete: false,
         exclusive: None,
         arguments: Arc::default(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     };
     if let Some(vhost) = image.vhosts.get_mut(vhost) {
         let histories = &mut Arc::make_mut(vhost).histories;

@@ -40,6 +40,9 @@ pub(super) fn declare(
         auto_delete: false,
         exclusive: None,
         arguments: arguments.into(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     };
     if let Some(present) = present {
         equivalence::queues(&present, &queue, false)?;

@@ -79,13 +79,29 @@ pub(in crate::metadata) fn level_raised(image: &mut Image, before: Level) {
     }
 }
 
+/// The overrides of a queue were those of `before`.
+pub(super) fn overridden(image: &mut Image, before: &Queue, queue: &Queue) {
+    if stream::owned(queue).is_some()
+        && let Some(vhost) = image.vhosts.get(&queue.vhost)
+    {
+        let policies = Matcher::new(vhost);
+        let [before, now] = [before, queue].map(|queue| policies.queue_arguments(queue));
+        write_changes(image, queue, &before, &now);
+    }
+}
+
 fn follow(image: &mut Image, queue: &Queue, before: &Matcher, now: &Matcher) {
+    let [before, now] = [before, now].map(|policies| policies.queue_arguments(queue));
+    write_changes(image, queue, &before, &now);
+}
+
+fn write_changes(image: &mut Image, queue: &Queue, before: &Table, now: &Table) {
     let Some(topic) = stream::owned(queue).and_then(|id| image.topics.get(&id)) else {
         return;
     };
     let resource = ConfigResource::Topic(Arc::clone(&topic.name));
-    let before = configs(&before.queue_arguments(queue));
-    let changes: Vec<_> = configs(&now.queue_arguments(queue))
+    let before = configs(before);
+    let changes: Vec<_> = configs(now)
         .into_iter()
         .filter(|config| !before.contains(config))
         .map(|(key, value)| (key.to_owned(), value.map(|value| value.to_string())))

@@ -47,6 +47,9 @@ fn queue() -> Arc<Queue> {
         auto_delete: false,
         exclusive: None,
         arguments: Arc::default(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     })
 }
 

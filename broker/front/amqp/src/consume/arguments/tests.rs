@@ -12,6 +12,9 @@ fn queue(kind: QueueKind) -> Queue {
         auto_delete: false,
         exclusive: None,
         arguments: Default::default(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     }
 }
 

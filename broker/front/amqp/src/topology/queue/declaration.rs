@@ -202,6 +202,9 @@ async fn find_or_submit(
         auto_delete: declare.auto_delete,
         exclusive: declare.exclusive.then(|| client.owner.id()),
         arguments: arguments.into(),
+        overrides: None,
+        moving_to: None,
+        move_attempt: 0,
     };
     // Even one that is there: who was given a name declares its queue passively, or a new one.
     if name.starts_with("amq.") {
