@@ -37,7 +37,7 @@ use self::window::Window;
 use super::links::{Batch, Links, unavailable};
 use super::protocol::{Op, QueueId, Reply, Response, SessionKey, Stats};
 
-pub use declaration::{Defaults, Invalid, command};
+pub use declaration::{Defaults, Invalid, command, own_name as own_topic_name};
 pub use filter::Filter;
 pub use provisional::is_provisional;
 pub(super) use reader::{Reader, first};

@@ -146,7 +146,7 @@ pub(super) fn configs(arguments: &Table, message_bytes_max: u64) -> Vec<(String,
 
 /// Queues of different virtual hosts may have the same name, topics not; and what cannot stand in the name of a topic
 /// may in that of a queue. Those get a digest behind what is left of them.
-fn own_name(vhost: &str, queue: &str) -> String {
+pub fn own_name(vhost: &str, queue: &str) -> String {
     let plain = match vhost {
         "/" => queue.to_owned(),
         vhost => format!("{vhost}.{queue}"),
