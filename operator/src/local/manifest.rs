@@ -22,6 +22,7 @@ mod foreign;
 mod grouping;
 mod metadata;
 mod problem;
+pub mod raw;
 mod resource;
 mod scalar;
 mod set;

@@ -93,6 +93,14 @@ pub(super) fn name(file: &Path) -> &Path {
 
 /// UTF-8, or UTF-16 after a byte order mark. Invalid bytes become U+FFFD, with a warning.
 pub(super) fn text(file: &Path, warnings: &mut Vec<Problem>) -> Result<String, Error> {
+    text_up_to(file, FILE_BYTES_MAX, warnings)
+}
+
+pub(super) fn text_up_to(
+    file: &Path,
+    bytes_max: u64,
+    warnings: &mut Vec<Problem>,
+) -> Result<String, Error> {
     let reader: Box<dyn Read> = if file == Path::new(STDIN) {
         Box::new(io::stdin())
     } else {
@@ -100,11 +108,11 @@ pub(super) fn text(file: &Path, warnings: &mut Vec<Problem>) -> Result<String, E
     };
     let file = name(file);
     let mut bytes = Vec::new();
-    let read = reader.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes);
-    if read.map_err(unreadable(file))? as u64 > FILE_BYTES_MAX {
+    let read = reader.take(bytes_max + 1).read_to_end(&mut bytes);
+    if read.map_err(unreadable(file))? as u64 > bytes_max {
         return Err(Error::TooLarge {
             path: file.to_owned(),
-            mib_max: FILE_BYTES_MAX >> 20,
+            mib_max: bytes_max >> 20,
         });
     }
     let (text, encoding, damaged) = encoding_rs::UTF_8.decode(&bytes);
