@@ -18,6 +18,7 @@ pub mod feature;
 pub mod growth;
 pub mod image;
 mod leading;
+pub mod owner;
 pub mod parameter;
 mod partition;
 mod patterns;
@@ -25,6 +26,7 @@ pub mod policy;
 mod queues;
 pub mod quota;
 mod reassignment;
+pub mod rebalance;
 mod restart;
 pub mod shard;
 pub mod submission;
@@ -56,9 +58,13 @@ impl Image {
     pub fn apply(&mut self, command: Command, now_ms: i64, index: u64) -> Reply {
         self.index = index;
         let changed = topology::moving::changed_broker(&command);
+        let (brokers, cordoned) = (self.brokers.clone(), self.cordoned.len());
         let reply = self.carry_out(command, now_ms);
         if let (Some(broker), Ok(_)) = (changed, &reply) {
             topology::moving::broker_changed(self, broker);
+        }
+        if self.brokers != brokers || self.cordoned.len() != cordoned {
+            rebalance::zones_changed(self, now_ms);
         }
         reply.unwrap_or_else(Reply::Refused)
     }
@@ -83,7 +89,11 @@ impl Image {
                 feature::check(self, id, levels)?;
                 let life = (incarnation, previous_epoch);
                 let is_first = self.next_broker_epoch == 0;
+                let is_new = !self.brokers.contains_key(&id);
                 let reply = broker::register(self, id, life, rack, endpoints, levels)?;
+                if is_new {
+                    rebalance::broker_added(self, now_ms);
+                }
                 if is_first {
                     let at_ms = now_ms;
                     self.origin = Some(Origin { incarnation, at_ms });
@@ -204,7 +214,18 @@ impl Image {
                 name,
                 value,
             } => parameter::set(self, vhost.as_deref(), &component, &name, value),
-            Command::ChangeShard { shard, change } => shard::begin(self, shard, change),
+            Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
+            Command::SwapOwner {
+                object,
+                expected,
+                owner,
+            } => owner::swap(self, object, expected.as_deref(), owner.map(|owner| *owner)),
+            Command::ChangeShard { shard, change } => {
+                let reply = shard::begin(self, shard, change)?;
+                // An administrator's change takes the shard over from the controller.
+                self.rebalance.shards.remove(&shard);
+                Ok(reply)
+            }
             Command::EndShardChange { shard, epoch } => shard::end(self, shard, epoch),
             command => topology::carry_out(self, command),
         }

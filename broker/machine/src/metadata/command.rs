@@ -8,9 +8,10 @@ use uuid::Uuid;
 
 use super::feature::Levels;
 use super::image::{ConfigResource, Destination, Endpoint, ExchangeKind, RestartPermit};
+use super::owner::{Owned, Owner};
 use super::policy::{Author, Policy};
 use super::user::{Permission, TopicPermission, User};
-use super::{quota, shard};
+use super::{quota, rebalance, shard};
 use crate::value::{Table, Value};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -256,6 +257,14 @@ pub enum Command {
         component: String,
         name: String,
         value: Option<Value>,
+    },
+    /// Of level 9.
+    Rebalance(rebalance::Request),
+    /// Sets or removes the owner of an object, if its owner is `expected`. Of level 9.
+    SwapOwner {
+        object: Owned,
+        expected: Option<Box<Owner>>,
+        owner: Option<Box<Owner>>,
     },
     /// A shard of quorum queues is to have one member more, or one fewer. Of level 5.
     ChangeShard {

@@ -7,8 +7,9 @@ use imbl::OrdMap;
 
 use super::command::{Refusal, Reply};
 use super::image::{ConfigResource, Image};
-use super::{eligible, partition};
+use super::{eligible, partition, topic};
 use crate::delivery::DELAY_KEY;
+use crate::placement::{factor_of, zones};
 
 /// Alters configs if they are `before`.
 pub(super) fn revise(
@@ -41,6 +42,7 @@ pub(super) fn alter(
     changes: Vec<(String, Option<String>)>,
     now_ms: i64,
 ) -> Result<Reply, Refusal> {
+    check_zone_rules(image, &resource, &changes)?;
     let before_ms = delay_ms(image, &resource);
     let reply = set(image, resource.clone(), changes)?;
     if delay_ms(image, &resource) > before_ms
@@ -54,6 +56,31 @@ pub(super) fn alter(
         topic.due_up_to_ms = topic.due_up_to_ms.max(Some(due_ms));
     }
     Ok(reply)
+}
+
+/// Refuses changes that give a topic new zone rules which cannot be kept.
+fn check_zone_rules(
+    image: &Image,
+    resource: &ConfigResource,
+    changes: &[(String, Option<String>)],
+) -> Result<(), Refusal> {
+    let ConfigResource::Topic(name) = resource else {
+        return Ok(());
+    };
+    let before = image.configs.get(resource).into_iter().flatten();
+    let before = before.map(|(key, value)| (&**key, &**value));
+    let changed = changes.iter();
+    let changed = changed.map(|(key, value)| (&**key, value.as_deref().unwrap_or_default()));
+    let rules = zones::Rules::parse(before.chain(changed));
+    let found = image
+        .topic_names
+        .get(name)
+        .and_then(|id| image.topics.get(id));
+    let Some(found) = found.filter(|_| rules != zones::Rules::of(image, name)) else {
+        return Ok(());
+    };
+    let factors = found.partitions.iter().map(|p| factor_of(image, found, p));
+    topic::check_rules(image, name, &rules, factors.min().unwrap_or(1))
 }
 
 fn delay_ms(image: &Image, resource: &ConfigResource) -> i64 {

@@ -93,7 +93,7 @@ pub(super) fn carry(
     let Some(topic) = image.topics.get(&topic) else {
         return;
     };
-    let needed = image.in_sync_min(&topic.name).min(after.replicas.len());
+    let needed = image.in_sync_min(&topic.name).min(after.in_sync_max());
     let uncleanly = after.leader.is_some_and(|id| !before.counts_on(id));
     after.elr = if uncleanly || after.isr.len() >= needed.max(1) {
         Vec::new()

@@ -18,6 +18,7 @@
 //! bodies on disk. Level 9 has patterns with look-around and values that nest deeper than 32 levels; from it on a
 //! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
 //! reports its held dead letters.
+//! Level 9 also has cordons, rebalances, zone rules and owners.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -28,6 +29,7 @@ use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
 use super::patterns;
 use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
+use crate::placement::zones;
 use crate::routing::filter;
 
 /// What clients call the level (KIP-584).
@@ -83,6 +85,8 @@ fn level_of(command: &Command) -> i16 {
         Command::MoveQueue { .. }
         | Command::EndQueueMove { .. }
         | Command::OverrideQueue { .. } => 9,
+        Command::Rebalance(_) | Command::SwapOwner { .. } => 9,
+        command if sets_zone_rule(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {
@@ -114,6 +118,18 @@ fn level_of(command: &Command) -> i16 {
         Command::DeclareQueue { arguments, .. } if arguments.contains_key(SOURCE_TOPIC) => 4,
         Command::ChangeShard { .. } | Command::EndShardChange { .. } => 5,
         _ => Level::default().0,
+    }
+}
+
+fn sets_zone_rule(command: &Command) -> bool {
+    let is_rule = |key: &String| key.starts_with(zones::PREFIX);
+    match command {
+        Command::CreateTopic { configs, .. } => configs.iter().any(|(key, _)| is_rule(key)),
+        Command::AlterConfigs { changes, .. } | Command::ReviseConfigs { changes, .. } => {
+            let mut set = changes.iter().filter(|(_, value)| value.is_some());
+            set.any(|(key, _)| is_rule(key))
+        }
+        _ => false,
     }
 }
 

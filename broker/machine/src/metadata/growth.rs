@@ -13,7 +13,7 @@ use super::shard::{Change, Shard};
 /// Members that a Raft group should have: `size`, or the largest odd number that the registered brokers allow.
 /// An even number survives no more failures than one fewer.
 pub fn target(image: &Image, size: usize) -> usize {
-    let most = size.min(image.brokers.len()).max(1);
+    let most = size.min(image.accepting().count()).max(1);
     most - usize::from(most.is_multiple_of(2))
 }
 
@@ -38,6 +38,7 @@ pub fn grow_shards(image: &Image, size: usize) -> Vec<Command> {
     for shard in short_shards(image, size) {
         let members = &shard.members;
         let can_grow = shard.change.is_none()
+            && !image.rebalance.shards.contains_key(&shard.id)
             && members.iter().all(|member| image.is_active(*member))
             && members.len() + spare(image, members).count() >= target;
         if can_grow && let Some(broker) = load.take(image, members) {
@@ -89,9 +90,9 @@ pub fn grow_topic(image: &Image, topic: &Topic, factor: usize) -> Option<Command
     })
 }
 
-/// Active brokers outside `members`.
+/// Active brokers outside `members` that accept replicas.
 pub fn spare<'a>(image: &'a Image, members: &'a [BrokerId]) -> impl Iterator<Item = BrokerId> + 'a {
-    let brokers = image.brokers.keys().copied();
+    let brokers = image.accepting();
     brokers.filter(|id| image.is_active(*id) && !members.contains(id))
 }
 

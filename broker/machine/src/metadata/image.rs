@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use model::{BrokerId, Epoch, ShardId, TopicId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -10,9 +10,11 @@ use uuid::Uuid;
 use super::bindings::Bindings;
 use super::feature::{Level, Levels};
 use super::leading::Leading;
+use super::owner::Owners;
 use super::parameter::Parameters;
 use super::policy::Policies;
 use super::quota::Quotas;
+use super::rebalance::{Purpose, Rebalance};
 use super::shard::Shard;
 use super::submission::Answered;
 use super::user::{Permissions, TopicPermissions, Users};
@@ -70,6 +72,13 @@ pub struct Image {
     /// Of the cluster as a whole.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub parameters: Parameters,
+    /// Brokers that get no new replicas, and that the controller empties.
+    #[serde(default, skip_serializing_if = "OrdSet::is_empty")]
+    pub cordoned: OrdSet<BrokerId>,
+    #[serde(default, skip_serializing_if = "Rebalance::is_unused")]
+    pub rebalance: Rebalance,
+    #[serde(default, with = "pairs", skip_serializing_if = "OrdMap::is_empty")]
+    pub owners: Owners,
     #[serde(skip)]
     pub leading: Leading,
 }
@@ -170,6 +179,9 @@ pub struct Partition {
     /// Who led last, while nobody does.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub last_known_elr: Vec<BrokerId>,
+    /// Set while the controller moves it. A reassignment by a client has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_for: Option<Purpose>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -244,6 +244,7 @@ pub(super) fn fresh(image: &Image, replicas: Vec<BrokerId>) -> Partition {
         removing: Vec::new(),
         elr: Vec::new(),
         last_known_elr: Vec::new(),
+        moved_for: None,
     }
 }
 

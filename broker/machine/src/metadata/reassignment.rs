@@ -15,6 +15,7 @@ use model::{BrokerId, TopicId};
 
 use super::command::{Reassignment, Refusal, Reply};
 use super::image::{Image, Partition};
+use super::rebalance::Purpose;
 use super::{partition, topic};
 
 /// Decides each partition by itself, in order; the answers are in the same order.
@@ -26,7 +27,7 @@ pub(super) fn reassign(
     let outcomes = partitions.into_iter().map(|wanted| {
         let place = (wanted.topic, wanted.partition);
         let outcome = match wanted.replicas {
-            Some(target) => begin(image, place, &target, allow_factor_change),
+            Some(target) => begin(image, place, &target, allow_factor_change, None),
             None => cancel(image, place),
         };
         outcome.err()
@@ -34,11 +35,13 @@ pub(super) fn reassign(
     Reply::Reassigned(outcomes.collect())
 }
 
-fn begin(
+/// `purpose` is given for a move of the controller. A client that reassigns such a partition takes the move over.
+pub(super) fn begin(
     image: &mut Image,
     (topic, number): (TopicId, i32),
     target: &[BrokerId],
     allow_factor_change: bool,
+    purpose: Option<Purpose>,
 ) -> Result<(), Refusal> {
     let present = partition::find(image, topic, number)?;
     topic::check_replicas(image, target)?;
@@ -55,12 +58,14 @@ fn begin(
     removing.sort_unstable();
     let fresh = target.iter().filter(|id| !present.replicas.contains(id));
     let fresh: Vec<_> = fresh.copied().collect();
+    topic::check_not_cordoned(image, &fresh)?;
     changed.adding.extend_from_slice(&fresh);
     changed.adding.sort_unstable();
     changed.replicas = [target, &removing].concat();
     changed.removing = removing;
     changed.isr = partition::in_replica_order(&changed.replicas, &changed.isr);
     changed.emptied.extend(fresh);
+    changed.moved_for = purpose.filter(|_| changed.is_moving());
     if changed == *present {
         return Ok(());
     }
@@ -69,7 +74,7 @@ fn begin(
     Ok(())
 }
 
-fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Result<(), Refusal> {
+pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Result<(), Refusal> {
     let present = partition::find(image, topic, number)?;
     if !present.is_moving() {
         return Err(Refusal::NoReassignmentInProgress);
@@ -107,7 +112,13 @@ fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Result<(), Refu
 pub(super) fn complete(image: &Image, topic: TopicId, partition: &mut Partition) {
     if partition.is_moving() && partition.target().all(|id| partition.isr.contains(&id)) {
         let target = partition.target().collect();
+        let is_planned = partition.moved_for.is_some();
         come_to(image, topic, partition, target);
+        // The controller's plan includes the leader.
+        let preferred = partition.replicas.first().copied();
+        if is_planned && preferred.is_some_and(|id| image.is_active(id)) {
+            partition::lead(partition, preferred);
+        }
     }
 }
 
@@ -117,6 +128,7 @@ fn come_to(image: &Image, topic: TopicId, partition: &mut Partition, replicas: V
     partition.replicas = replicas;
     partition.adding.clear();
     partition.removing.clear();
+    partition.moved_for = None;
     partition.isr = partition::in_replica_order(&partition.replicas, &partition.isr);
     let epoch = partition.leader_epoch;
     let leader = partition::choose_leader(image, topic, partition);
@@ -135,6 +147,15 @@ impl Partition {
     /// A replica is not in sync; those that are only being added are not missed (KIP-455).
     pub fn is_under_replicated(&self) -> bool {
         self.isr.len() < self.replicas.len() - self.adding.len()
+    }
+
+    /// The most in-sync replicas that a write can require, whatever `min.insync.replicas` says. Replicas that the
+    /// controller is adding do not count: producers of a partition with one replica would wait for the whole copy.
+    pub fn in_sync_max(&self) -> usize {
+        match self.moved_for {
+            Some(_) => self.replicas.len() - self.adding.len(),
+            None => self.replicas.len(),
+        }
     }
 
     /// The replicas that it is to have: those it has, unless it moves.

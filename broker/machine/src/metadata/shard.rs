@@ -167,6 +167,9 @@ fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
         (Change::Add(broker), _) if !image.brokers.contains_key(&broker) => {
             return Err(Refusal::BrokerNotRegistered(broker));
         }
+        (Change::Add(broker), _) if image.cordoned.contains(&broker) => {
+            format!("broker {broker} is cordoned; uncordon it or add another broker")
+        }
         (Change::Add(broker), _) if down.contains(&broker) => {
             format!("broker {broker} is down or draining; add it when it serves")
         }

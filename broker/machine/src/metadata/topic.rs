@@ -7,8 +7,8 @@ use model::{BrokerId, TopicId};
 
 use super::command::{Assignment, Refusal, Reply};
 use super::image::{ConfigResource, Image, Topic};
-use super::{config, partition, topology};
-use crate::placement;
+use super::{config, partition, rebalance, topology};
+use crate::placement::{self, zones::Rules};
 
 /// Kafka's own limit; file names are made of topic names.
 const NAME_LEN_MAX: usize = 249;
@@ -39,6 +39,7 @@ pub(super) fn create(
         )));
     }
     image.leading = image.leading.counted(&image.topics);
+    let rules = Rules::parse(configs.iter().map(|(key, value)| (&**key, &**value)));
     let assignment = match assignment {
         Assignment::Spread {
             partitions,
@@ -49,11 +50,18 @@ pub(super) fn create(
                     "Number of partitions was set to an invalid non-positive value.".to_owned(),
                 ));
             }
-            place(image, partitions, replication_factor)?
+            check_rules(
+                image,
+                name,
+                &rules,
+                replication_factor.unsigned_abs().into(),
+            )?;
+            place(image, partitions, replication_factor, &rules)?
         }
         Assignment::Manual(assignment) => {
             check_count(assignment.len())?;
             check_manual(image, &assignment)?;
+            check_rules(image, name, &rules, assignment.first().map_or(0, Vec::len))?;
             assignment
         }
     };
@@ -76,6 +84,7 @@ pub(super) fn create(
         }),
     );
     image.topic_names.insert(Arc::clone(&name), id);
+    rebalance::placed(image);
     if !configs.is_empty() {
         let changes = configs
             .into_iter()
@@ -97,6 +106,7 @@ pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {
         image.leading.remove(partition);
     }
     image.topic_names.remove(&topic.name);
+    image.rebalance.factors.remove(&id);
     image
         .configs
         .remove(&ConfigResource::Topic(Arc::clone(&topic.name)));
@@ -112,7 +122,8 @@ pub(super) fn create_partitions(
 ) -> Result<Reply, Refusal> {
     let topic = image.topics.get(&id).ok_or(Refusal::UnknownTopic)?;
     let present = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-    let factor = topic.partitions.front().map_or(1, |p| p.target().count());
+    let first = topic.partitions.front();
+    let factor = first.map_or(1, |p| placement::factor_of(image, topic, p));
     if count == present {
         return Err(Refusal::InvalidPartitions(format!(
             "Topic already has {present} partition(s)."
@@ -126,7 +137,13 @@ pub(super) fn create_partitions(
     }
     let added = count - present;
     let assignments = if assignments.is_empty() {
-        place(image, added, i16::try_from(factor).unwrap_or(i16::MAX))?
+        let rules = Rules::of(image, &topic.name);
+        place(
+            image,
+            added,
+            i16::try_from(factor).unwrap_or(i16::MAX),
+            &rules,
+        )?
     } else {
         if assignments.len() != usize::try_from(added).unwrap_or(0) {
             return Err(Refusal::InvalidReplicaAssignment(format!(
@@ -153,13 +170,29 @@ pub(super) fn create_partitions(
     if let Some(topic) = image.topics.get_mut(&id) {
         Arc::make_mut(topic).partitions.extend(fresh);
     }
+    rebalance::placed(image);
     Ok(Reply::Done)
+}
+
+/// Refuses zone rules that cannot be kept.
+pub(super) fn check_rules(
+    image: &Image,
+    name: &str,
+    rules: &Rules,
+    factor: usize,
+) -> Result<(), Refusal> {
+    if rules.is_empty() {
+        return Ok(());
+    }
+    let refusal = |why| Refusal::InvalidConfig(format!("topic {name} {why}"));
+    rules.check(image, factor).map_err(refusal)
 }
 
 fn place(
     image: &Image,
     partitions: i32,
     replication_factor: i16,
+    rules: &Rules,
 ) -> Result<Vec<Vec<BrokerId>>, Refusal> {
     let Some(factor) = usize::try_from(replication_factor).ok().filter(|f| *f > 0) else {
         return Err(Refusal::InvalidReplicationFactor(
@@ -168,10 +201,12 @@ fn place(
     };
     let partitions = usize::try_from(partitions).unwrap_or(0);
     check_count(partitions)?;
-    placement::spread(image, partitions, factor).map_err(
+    placement::spread_within(image, partitions, factor, rules).map_err(
         |placement::TooFewBrokers { active, registered }| {
             let reason = if active == 0 {
                 "no broker is available to lead".to_owned()
+            } else if !image.cordoned.is_empty() {
+                format!("only {registered} broker(s) are registered and not cordoned")
             } else {
                 format!("only {registered} broker(s) are registered")
             };
@@ -196,6 +231,7 @@ fn check_manual(image: &Image, assignment: &[Vec<BrokerId>]) -> Result<(), Refus
     };
     for replicas in assignment {
         check_replicas(image, replicas)?;
+        check_not_cordoned(image, replicas)?;
         if replicas.len() != first.len() {
             return refuse(format!(
                 "The manual partition assignment includes a partition with {} replica(s), but this is not consistent with previous partitions, which have {} replica(s).",
@@ -236,6 +272,15 @@ pub(super) fn check_replicas(image: &Image, replicas: &[BrokerId]) -> Result<(),
         }
     }
     Ok(())
+}
+
+pub(super) fn check_not_cordoned(image: &Image, added: &[BrokerId]) -> Result<(), Refusal> {
+    match added.iter().find(|id| image.cordoned.contains(id)) {
+        Some(id) => Err(Refusal::InvalidReplicaAssignment(format!(
+            "The manual partition assignment includes broker {id}, which is cordoned."
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Kafka's rules for topic names, and its texts.

@@ -1,0 +1,63 @@
+//! Which Kubernetes resource manages a topic, a queue, an exchange or a group. Of level 9.
+//!
+//! No rule of the brokers depends on an owner. Operators use the records to stay out of each other's way.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::command::{Refusal, Reply};
+use super::image::Image;
+
+/// Records in one cluster. They are independent of their objects, so nothing else bounds them.
+pub const OWNERS_MAX: usize = 200_000;
+
+pub type Owners = OrdMap<Owned, Arc<Owner>>;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Owned {
+    pub kind: Kind,
+    /// Empty for a topic or a group.
+    pub vhost: String,
+    pub name: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Kind {
+    Topic,
+    Queue,
+    Exchange,
+    Group,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Owner {
+    pub installation: String,
+    pub namespace: String,
+    pub name: String,
+    pub uid: String,
+    pub created: bool,
+}
+
+/// Sets the owner of `object` if it is `expected`. Otherwise nothing changes.
+pub(super) fn swap(
+    image: &mut Image,
+    object: Owned,
+    expected: Option<&Owner>,
+    owner: Option<Owner>,
+) -> Result<Reply, Refusal> {
+    if image.owners.get(&object).map(Arc::as_ref) != expected {
+        return Ok(Reply::Done);
+    }
+    match owner {
+        Some(_) if expected.is_none() && image.owners.len() >= OWNERS_MAX => {
+            return Err(Refusal::InvalidArgument(format!(
+                "the cluster records {OWNERS_MAX} owners, which is its limit; delete resources that are no longer needed"
+            )));
+        }
+        Some(owner) => image.owners.insert(object, Arc::new(owner)),
+        None => image.owners.remove(&object),
+    };
+    Ok(Reply::Done)
+}
