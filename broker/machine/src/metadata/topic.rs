@@ -275,7 +275,7 @@ pub(super) fn check_replicas(image: &Image, replicas: &[BrokerId]) -> Result<(),
 }
 
 pub(super) fn check_not_cordoned(image: &Image, added: &[BrokerId]) -> Result<(), Refusal> {
-    match added.iter().find(|id| image.cordoned.contains(id)) {
+    match added.iter().find(|id| image.cordoned.contains(*id)) {
         Some(id) => Err(Refusal::InvalidReplicaAssignment(format!(
             "The manual partition assignment includes broker {id}, which is cordoned."
         ))),
