@@ -3,7 +3,15 @@
 //!
 //! The modules below plan the moves of replicas that exist: see [`plan`].
 
+mod balance;
 pub mod holdings;
+mod layout;
+mod leaders;
+pub mod plan;
+mod repair;
+#[cfg(test)]
+mod tests;
+pub mod upkeep;
 pub mod zones;
 
 use model::BrokerId;

@@ -183,7 +183,7 @@ pub(super) fn carry_out(
         Request::Advance { seen, to } => schedule::advance(image, seen, to, now_ms),
         Request::Cancel => schedule::cancel(image, now_ms),
         Request::Cordon { brokers } => cordon::cordon(image, &brokers)?,
-        Request::Uncordon { broker } => cordon::uncordon(image, broker, now_ms),
+        Request::Uncordon { broker } => cordon::uncordon(image, broker, now_ms)?,
         Request::RemoveBroker { broker } => cordon::remove(image, broker)?,
         Request::SetFactor { topic, factor } => moves::set_factor(image, topic, factor)?,
         Request::SettleFactors => moves::settle_factors(image),

@@ -1,7 +1,10 @@
 //! What the metadata assigns to one broker, and what would be lost with its disk.
 
+use std::sync::Arc;
+
 use model::BrokerId;
 
+use crate::metadata::command::Command;
 use crate::metadata::image::{Image, Partition, Queue, QueueKind};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,7 +19,8 @@ impl Holdings {
     /// Includes what is moving to the broker or from it.
     pub fn of(image: &Image, id: BrokerId) -> Self {
         let partitions = image.topics.values().flat_map(|topic| &topic.partitions);
-        let holds = |(queue, home): &(&Queue, BrokerId)| *home == id || queue.moving_to == Some(id);
+        let holds =
+            |(queue, home): &(&Arc<Queue>, BrokerId)| *home == id || queue.moving_to == Some(id);
         Self {
             partitions: partitions.filter(|p| p.replicas.contains(&id)).count(),
             shards: (image.shards.values().filter(|s| s.is_carried_by(id))).count(),
@@ -30,14 +34,24 @@ impl Holdings {
 }
 
 /// The durable classic queues that belong to no connection, each with its home.
-pub fn movable_queues(image: &Image) -> impl Iterator<Item = (&Queue, BrokerId)> {
+pub fn movable_queues(image: &Image) -> impl Iterator<Item = (&Arc<Queue>, BrokerId)> {
     let queues = image.vhosts.values().flat_map(|v| v.queues.values());
     queues.filter_map(|queue| match queue.kind {
         QueueKind::Classic { home } if queue.durable && queue.exclusive.is_none() => {
-            Some((&**queue, home))
+            Some((queue, home))
         }
         _ => None,
     })
+}
+
+/// The command that moves one of the [`movable_queues`], or with `None` cancels its move.
+pub fn move_queue(queue: &Queue, to: Option<BrokerId>) -> Command {
+    Command::MoveQueue {
+        vhost: queue.vhost.to_string(),
+        name: queue.name.to_string(),
+        id: queue.id,
+        to,
+    }
 }
 
 /// Names everything of which no active broker other than `id` is known to hold all acknowledged data.

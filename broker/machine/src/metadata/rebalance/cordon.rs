@@ -7,8 +7,8 @@ use model::BrokerId;
 use super::{moves, schedule};
 use crate::metadata::command::Refusal;
 use crate::metadata::image::{Image, QueueKind};
-use crate::metadata::{broker, partition};
-use crate::placement::holdings::Holdings;
+use crate::metadata::{broker, partition, topology};
+use crate::placement::holdings::{Holdings, movable_queues, move_queue};
 use crate::placement::zones::Rules;
 use crate::placement::{SHARD_MEMBERS_MIN, factor_of};
 
@@ -41,13 +41,19 @@ pub(super) fn cordon(image: &mut Image, brokers: &[BrokerId]) -> Result<(), Refu
     )))
 }
 
-pub(super) fn uncordon(image: &mut Image, id: BrokerId, now_ms: i64) {
+pub(super) fn uncordon(image: &mut Image, id: BrokerId, now_ms: i64) -> Result<(), Refusal> {
     if image.cordoned.remove(&id).is_none() || !image.brokers.contains_key(&id) {
-        return;
+        return Ok(());
     }
     let leaving = partition::all(image, |p| p.removing.contains(&id));
     moves::cancel(image, leaving);
+    let leaving = movable_queues(image).filter(|(q, home)| *home == id && q.moving_to.is_some());
+    let cancels: Vec<_> = leaving.map(|(queue, _)| move_queue(queue, None)).collect();
+    for cancel in cancels {
+        topology::carry_out(image, cancel)?;
+    }
     schedule::broker_added(image, now_ms);
+    Ok(())
 }
 
 pub(super) fn remove(image: &mut Image, id: BrokerId) -> Result<(), Refusal> {
