@@ -192,6 +192,11 @@ impl Coordinators {
         remote::groups_of_all(&self.0.mesh, &self.0.metadata).await
     }
 
+    /// As [`Self::groups`], but `None` if a serving broker does not answer.
+    pub async fn every_group(&self) -> Option<Vec<api::admin::Group>> {
+        remote::every_group(&self.0.mesh, &self.0.metadata).await
+    }
+
     /// Deletes a group without members and its offsets, whichever broker coordinates it.
     pub async fn delete(&self, group: &str) -> Result<(), DeleteError> {
         let image = self.0.metadata.image();

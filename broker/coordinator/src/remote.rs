@@ -95,23 +95,31 @@ pub(super) async fn groups_of_all(mesh: &Mesh, metadata: &metadata::Handle) -> V
         .await
         .into_iter()
         .flatten()
+        .flatten()
         .collect();
     groups.sort_by(|a, b| a.summary.id.cmp(&b.summary.id));
     groups
 }
 
-async fn groups_of(mesh: &Mesh, broker: BrokerId) -> Vec<Group> {
+/// Groups of all brokers that are not fenced. `None` if one of those does not answer.
+pub(super) async fn every_group(mesh: &Mesh, metadata: &metadata::Handle) -> Option<Vec<Group>> {
+    let image = metadata.image();
+    let serving = image.brokers.values().filter(|broker| !broker.fenced);
+    let answers = futures::future::join_all(serving.map(|broker| groups_of(mesh, broker.id))).await;
+    Some(answers.into_iter().collect::<Option<Vec<_>>>()?.concat())
+}
+
+async fn groups_of(mesh: &Mesh, broker: BrokerId) -> Option<Vec<Group>> {
     let request = Bytes::from_static(&[GROUPS]);
-    match mesh.call(broker, Service::Coordinator, request).await {
-        Ok(json) => serde_json::from_slice(&json).unwrap_or_else(|error| {
-            tracing::warn!(%broker, %error, "groups of another broker are unreadable");
-            Vec::new()
-        }),
-        Err(error) => {
-            tracing::debug!(%broker, %error, "groups of another broker are unknown");
-            Vec::new()
-        }
-    }
+    let json = mesh.call(broker, Service::Coordinator, request).await;
+    let json = json.inspect_err(
+        |error| tracing::debug!(%broker, %error, "groups of another broker are unknown"),
+    );
+    serde_json::from_slice(&json.ok()?)
+        .inspect_err(
+            |error| tracing::warn!(%broker, %error, "groups of another broker are unreadable"),
+        )
+        .ok()
 }
 
 async fn delete_here(coordinators: &Coordinators, name: &[u8]) -> Vec<u8> {

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use api::config::topic;
+use api::config::{Scope, catalogue, topic};
 use broker_config::effective::layered;
 use imbl::ordmap::DiffItem;
 use machine::{
@@ -160,7 +160,16 @@ impl Follower {
         }
         self.reconfigure(image);
         self.throttles.adopt(image, self.this);
+        self.throttles.limit_moves(self.move_rate(image));
         self.told = image.clone();
+    }
+
+    fn move_rate(&self, image: &Image) -> Option<u64> {
+        let resource = ConfigResource::Broker(self.this);
+        let rate = layered(self.this, &self.file, image, &resource, |layers| {
+            catalogue(Scope::Broker).value("millrace.rebalance.bytes.per.second", layers)
+        });
+        rate?.trim().parse().ok()
     }
 
     fn topic(&self, image: &Image, before: Option<&Arc<Topic>>, topic: &Arc<Topic>) {
@@ -239,7 +248,10 @@ impl Follower {
                 in_sync: agreed.isr.clone(),
                 eligible: agreed.elr.clone(),
             },
-            settings: settings.clone(),
+            settings: match agreed.moved_for {
+                Some(_) => Arc::new(settings.during_move(agreed)),
+                None => settings.clone(),
+            },
         };
         self.tell(partition, job);
     }

@@ -3,6 +3,7 @@
 use api::config::topic;
 use commitlog::{Policy, Resources};
 use machine::delivery::Delay;
+use machine::metadata::image::Partition;
 use machine::replica::Rules;
 use model::{BrokerId, TopicPartition};
 
@@ -14,6 +15,19 @@ pub(super) struct Settings {
     topic: topic::Settings,
     /// See [`Delay`].
     due_up_to_ms: Option<i64>,
+    /// The replicas that the controller is adding. Such settings are those of one partition.
+    adding: Vec<BrokerId>,
+    /// See [`Partition::in_sync_max`].
+    in_sync_max: usize,
+}
+
+/// Which rate holds for the copying to a replica that is not in sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Limit {
+    /// The topic's configs name the replica.
+    Configured,
+    /// The controller is adding the replica.
+    Move,
 }
 
 /// The least the catalogue allows is 1 MiB; a segment never has to hold less than a batch.
@@ -24,6 +38,17 @@ impl Settings {
         Self {
             topic,
             due_up_to_ms,
+            adding: Vec::new(),
+            in_sync_max: usize::MAX,
+        }
+    }
+
+    /// The settings of a partition that the controller is moving.
+    pub(super) fn during_move(&self, partition: &Partition) -> Self {
+        Self {
+            adding: partition.adding.clone(),
+            in_sync_max: partition.in_sync_max(),
+            ..self.clone()
         }
     }
 
@@ -50,21 +75,37 @@ impl Settings {
         self.topic.flush_messages <= 1
     }
 
-    /// Whether the rate of what its leader on `this` broker sends holds for a replica.
-    pub(super) fn throttles_leader(&self, partition: TopicPartition, this: BrokerId) -> bool {
+    /// The rate that holds for what the leader on `this` broker sends to `follower`.
+    pub(super) fn leader_limit(
+        &self,
+        partition: TopicPartition,
+        this: BrokerId,
+        follower: BrokerId,
+    ) -> Option<Limit> {
         let named = &self.topic.leader_throttled_replicas;
-        named.names(partition.partition, this.0)
+        self.limit(follower, named.names(partition.partition, this.0))
     }
 
-    /// Whether the rate of what `this` broker takes as a follower holds for a replica.
-    pub(super) fn throttles_follower(&self, partition: TopicPartition, this: BrokerId) -> bool {
+    /// The rate that holds for what `this` broker takes as a follower.
+    pub(super) fn follower_limit(
+        &self,
+        partition: TopicPartition,
+        this: BrokerId,
+    ) -> Option<Limit> {
         let named = &self.topic.follower_throttled_replicas;
-        named.names(partition.partition, this.0)
+        self.limit(this, named.names(partition.partition, this.0))
+    }
+
+    fn limit(&self, follower: BrokerId, is_named: bool) -> Option<Limit> {
+        match self.adding.contains(&follower) {
+            true => Some(Limit::Move),
+            false => is_named.then_some(Limit::Configured),
+        }
     }
 
     pub(super) fn rules(&self, config: &Config) -> Rules {
         Rules {
-            in_sync_min: self.topic.min_insync_replicas,
+            in_sync_min: self.topic.min_insync_replicas.min(self.in_sync_max),
             lag_max_ms: config.lag_max_ms,
             synced_only: self.synced_only(),
         }

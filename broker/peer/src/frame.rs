@@ -74,6 +74,7 @@ impl Service {
             11 => Self::Leader,
             12 => Self::Applied,
             13 => Self::Bootstrap,
+            20 => Self::Rebalancer,
             32 => Self::Locate,
             _ => return None,
         })

@@ -96,6 +96,8 @@ pub enum Service {
     Applied = 12,
     /// Tells a voter with an empty disk that the caller holds the metadata log.
     Bootstrap = 13,
+    /// Sizes of a broker's replicas, and the controller's progress with its moves.
+    Rebalancer = 20,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }

@@ -16,6 +16,7 @@ use broker_partition::{self as partition, Partitions};
 use broker_peer::Mesh;
 use broker_queue::{self as queue, Queues};
 use broker_raft::Groups;
+use broker_rebalancer::Rebalancer;
 use broker_runtime::telemetry::Telemetry;
 use commitlog::DataDir;
 use machine::metadata::image::Listener;
@@ -97,6 +98,13 @@ impl Serving {
         ));
 
         let mut fronts = JoinSet::new();
+        let rebalancer = Rebalancer::new(
+            metadata.clone(),
+            mesh.clone(),
+            partitions.roster(),
+            &telemetry,
+        );
+        fronts.spawn(rebalancer.clone().run(Arc::clone(&base), stop.clone()));
         let kafka = kafka::Front::new(
             Arc::clone(&base),
             metadata.clone(),
@@ -151,6 +159,7 @@ impl Serving {
             metadata,
             queues: queues.clone(),
             coordinators,
+            rebalancer,
             telemetry,
             started,
             stopping: stop,

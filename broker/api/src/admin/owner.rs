@@ -24,7 +24,7 @@ pub enum OwnedKind {
     Group,
 }
 
-/// A Kubernetes resource. Each text has at most 253 bytes.
+/// A Kubernetes resource. Each text has at most 255 bytes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Owner {

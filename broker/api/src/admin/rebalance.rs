@@ -16,7 +16,7 @@ pub struct Rebalance {
     pub moving: usize,
     /// Moves that are not complete, including `moving`.
     pub moves_left: usize,
-    /// Bytes that those moves copy. It is an estimate.
+    /// Bytes of partitions that those moves still have to copy. It is an estimate.
     pub bytes_left: u64,
     /// Brokers that are being emptied.
     pub cordoned: Vec<i32>,
@@ -84,7 +84,7 @@ pub struct Move {
     pub bytes: u64,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Moved {
     Partition(PartitionName),

@@ -89,7 +89,7 @@ fn partitions(config: &Config, image: &Image) -> PartitionCounts {
             counts.offline += usize::from(partition.leader.is_none());
             counts.under_replicated += usize::from(partition.is_under_replicated());
             // A leader requires no more in-sync replicas than the partition has replicas.
-            let required = min_insync.min(partition.replicas.len());
+            let required = min_insync.min(partition.in_sync_max());
             counts.under_min_isr += usize::from(partition.isr.len() < required);
         }
     }

@@ -7,6 +7,7 @@ use machine::metadata::NEW_PARTITIONS_MAX;
 use machine::metadata::command::{Assignment, Command, Reply};
 use machine::metadata::feature::{Level, Levels};
 use machine::metadata::image::Image;
+use machine::placement::zones;
 use model::{BrokerId, TopicId};
 use uuid::Uuid;
 
@@ -47,7 +48,22 @@ impl DryRun {
         topic::check_configs(&spec)?;
         // One partition stands for any allowed number, so that memory grows with the topics only.
         let allowed = |n| usize::try_from(n).is_ok_and(|n| (1..=NEW_PARTITIONS_MAX).contains(&n));
-        let configs = spec.configs.into_iter();
+        // The zones of the real brokers are unknown here, so the rules are checked only against each other.
+        let set = spec
+            .configs
+            .iter()
+            .filter_map(|(k, v)| Some((k.as_str(), v.as_deref()?)));
+        let factor = spec
+            .replication_factor
+            .map_or(usize::MAX, |factor| factor.unsigned_abs().into());
+        let conflict = |why| Failure::invalid("configs", format!("topic {name} {why}"));
+        zones::Rules::parse(set)
+            .check_alone(factor)
+            .map_err(conflict)?;
+        let configs = spec
+            .configs
+            .into_iter()
+            .filter(|(key, _)| !key.starts_with(zones::PREFIX));
         self.submit(Command::CreateTopic {
             name: name.to_owned(),
             id: TopicId(Uuid::new_v4()),

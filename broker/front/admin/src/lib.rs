@@ -16,11 +16,15 @@ mod cluster;
 mod dry_run;
 mod error;
 mod exchange;
+mod feature;
 mod group;
+mod health;
 mod opening;
+mod owner;
 mod parked;
 mod probe;
 mod queue;
+mod rebalance;
 mod replay;
 mod restart;
 mod shard;
@@ -40,6 +44,7 @@ use broker_coordinator::Coordinators;
 use broker_metadata as metadata;
 use broker_queue::Queues;
 use broker_queue::stream::Defaults;
+use broker_rebalancer::Rebalancer;
 use broker_runtime::telemetry::Telemetry;
 use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Reply};
@@ -66,6 +71,7 @@ pub struct Parts {
     pub metadata: metadata::Handle,
     pub queues: Queues,
     pub coordinators: Coordinators,
+    pub rebalancer: Rebalancer,
     pub telemetry: Telemetry,
     /// True once every listener serves and this life of the broker is registered.
     pub started: watch::Receiver<bool>,
@@ -105,6 +111,7 @@ pub fn serve(
 
 /// The whole API.
 fn whole(parts: Parts) -> Router {
+    health::register(&parts);
     let (caught_up, is_caught_up) = watch::channel(false);
     tokio::spawn(probe::watch_catch_up(parts.clone(), caught_up));
     routes().with_state(Api {
@@ -124,7 +131,31 @@ fn routes() -> Router<Api> {
             get(cluster::configs).patch(cluster::alter_configs),
         )
         .route("/v1/changes", get(cluster::changes))
+        .route("/v1/health", get(health::show))
+        .route("/v1/features", get(feature::show).put(feature::raise))
+        .route("/v1/owners", get(owner::list).post(owner::swap))
+        .route(
+            "/v1/rebalance",
+            get(rebalance::show)
+                .post(rebalance::start)
+                .delete(rebalance::cancel),
+        )
+        .route("/v1/cordon", post(rebalance::cordon))
+        .route(
+            "/v1/brokers/{id}",
+            axum::routing::delete(rebalance::remove_broker),
+        )
+        .route(
+            "/v1/brokers/{id}/cordon",
+            axum::routing::delete(rebalance::uncordon),
+        )
+        .route("/v1/brokers/{id}/holdings", get(rebalance::holdings))
         .route("/v1/topics", get(topic::list))
+        .route("/v1/topics/{name}/delete", post(topic::conditional::delete))
+        .route(
+            "/v1/topics/{name}/replication-factor",
+            axum::routing::put(topic::placement::set_factor),
+        )
         .route(
             "/v1/topics/{name}",
             get(topic::show).put(topic::put).delete(topic::delete),
@@ -179,7 +210,10 @@ fn routes() -> Router<Api> {
         .route("/v1/groups", get(group::list))
         .route("/v1/groups/{id}", get(group::show).delete(group::delete))
         .route("/v1/brokers/{id}/verdict", get(restart::verdict))
-        .route("/v1/brokers/{id}/drain", post(restart::drain))
+        .route(
+            "/v1/brokers/{id}/drain",
+            post(restart::drain).delete(restart::cancel_drain),
+        )
         .route(
             "/v1/restart-permit",
             get(restart::permit)

@@ -49,6 +49,16 @@ pub(super) async fn drain(
     }))
 }
 
+pub(super) async fn cancel_drain(
+    State(api): State<Api>,
+    Path(id): Path<i32>,
+) -> Result<StatusCode, Failure> {
+    let id = BrokerId(id);
+    known(&api.image(), id)?;
+    api.submit(Command::CancelDrain { id }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 pub(super) async fn permit(State(api): State<Api>) -> Json<Option<Permit>> {
     Json(api.image().restart_permit.as_deref().map(shown))
 }

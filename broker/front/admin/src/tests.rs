@@ -1,5 +1,7 @@
 use std::collections::BTreeMap;
 
+mod cluster_state;
+
 use api::admin::{
     Binding, ConfigChanges, Destination, ErrorCode, ExchangeKind, ExchangeSpec, Outcome,
     PermitRequest, QueueKind, QueueSpec, TopicSpec,
@@ -46,6 +48,12 @@ async fn serve_it() -> Served {
             metadata.clone(),
             partition::Roster::default(),
             Mesh::alone(this),
+            &telemetry,
+        ),
+        rebalancer: Rebalancer::new(
+            metadata.clone(),
+            Mesh::alone(this),
+            partition::Roster::default(),
             &telemetry,
         ),
         telemetry,

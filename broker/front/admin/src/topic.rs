@@ -1,5 +1,7 @@
 //! `/v1/topics`.
 
+pub(super) mod conditional;
+pub(super) mod placement;
 mod provisional;
 
 use api::admin::{Outcome, Partition, Put, Topic, TopicSpec};
@@ -40,15 +42,20 @@ pub(super) async fn delete(
     Path(name): Path<String>,
 ) -> Result<StatusCode, Failure> {
     let image = api.image();
-    let topic = find(&image, &name).ok_or_else(|| Failure::not_found("topic", &name))?;
+    let topic = deletable(&image, &name)?;
+    api.submit(Command::DeleteTopic { id: topic.id }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn deletable<'a>(image: &'a Image, name: &str) -> Result<&'a image::Topic, Failure> {
+    let topic = find(image, name).ok_or_else(|| Failure::not_found("topic", name))?;
     if topic.internal {
         return Err(Failure::invalid(
             "name",
             format!("'{name}' belongs to the cluster"),
         ));
     }
-    api.submit(Command::DeleteTopic { id: topic.id }).await?;
-    Ok(StatusCode::NO_CONTENT)
+    Ok(topic)
 }
 
 #[derive(Deserialize)]
@@ -126,11 +133,16 @@ async fn alter(
     spec: TopicSpec,
 ) -> Result<Outcome, Failure> {
     let have = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-    let replicas = topic.partitions.front().map_or(0, |p| p.target().count());
+    let replicas = topic
+        .partitions
+        .front()
+        .map_or(0, |p| machine::placement::factor_of(image, topic, p));
     if let Some(want) = spec.replication_factor
         && usize::try_from(want) != Ok(replicas)
     {
-        let message = format!("the topic has {replicas} replicas, which cannot become {want}");
+        let message = format!(
+            "the topic has {replicas} replicas, which cannot become {want} by this request; use `millrace topic replicas`"
+        );
         return Err(Failure::invalid("replication_factor", message));
     }
     let grows = spec.partitions.filter(|want| *want != have);
@@ -220,6 +232,6 @@ fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
             .map(|(key, value)| (key.to_string(), value.to_string()))
             .collect(),
         min_insync_replicas: i32::try_from(min_insync).unwrap_or(i32::MAX),
-        placement: None,
+        placement: Some(placement::of(image, topic)),
     }
 }

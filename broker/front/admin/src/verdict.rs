@@ -78,7 +78,7 @@ fn weigh(
     if partition.leader == Some(broker) && left > 0 {
         verdict.would_lose_acks.push(name.clone());
     }
-    if partition.replicas.len() <= min_insync || partition.replicas.len() == 1 {
+    if partition.in_sync_max() <= min_insync.max(1) {
         verdict.tolerated.push(name);
     } else if left == 0 {
         verdict.would_go_offline.push(name);

@@ -26,6 +26,7 @@ use tokio::{
 use super::{
     Throttles,
     frame::{Request, Response},
+    throttle::Throttle,
 };
 use crate::{driver::Job, handle::Shared};
 
@@ -239,8 +240,8 @@ impl Fetcher {
     fn ask_for(&mut self, partition: TopicPartition) {
         let now = Instant::now();
         let replica = self.following.get(&partition);
-        let throttled = replica.is_some_and(|replica| self.is_throttled(replica));
-        match self.throttles.follower.pause(now).filter(|_| throttled) {
+        let throttle = replica.and_then(|replica| self.throttle(replica));
+        match throttle.and_then(|throttle| throttle.pause(now)) {
             Some(pause) => {
                 self.resting.insert(partition, now + pause);
             }
@@ -250,12 +251,15 @@ impl Fetcher {
         }
     }
 
-    /// Not in sync, and its topic says that it is to be held up.
-    fn is_throttled(&self, replica: &Shared) -> bool {
+    /// The bound on a replica that is not in sync, if it has one.
+    fn throttle(&self, replica: &Shared) -> Option<&Throttle> {
         let this = self.mesh.this_broker();
-        let settings = replica.settings.load();
-        settings.throttles_follower(replica.partition, this)
-            && !replica.snapshot.read().isr.contains(&this)
+        let limit = replica
+            .settings
+            .load()
+            .follower_limit(replica.partition, this)?;
+        let is_behind = !replica.snapshot.read().isr.contains(&this);
+        is_behind.then(|| self.throttles.receiving(limit))
     }
 
     fn request(&mut self) {
@@ -299,8 +303,8 @@ impl Fetcher {
             let Some(replica) = self.following.get(&partition) else {
                 continue;
             };
-            if self.is_throttled(replica) {
-                self.throttles.follower.count(answer.size_bytes());
+            if let Some(throttle) = self.throttle(replica) {
+                throttle.count(answer.size_bytes());
             }
             written.push(apply(partition, replica, epoch, answer));
         }

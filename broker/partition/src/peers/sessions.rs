@@ -374,17 +374,17 @@ impl Sessions {
                 partition,
                 standing: entry.standing,
                 told: entry.told,
-                throttled: self.is_throttled(&handle, session.follower),
+                limit: self.limit(&handle, session.follower),
                 handle,
             })
         });
         looks.collect()
     }
 
-    fn is_throttled(&self, handle: &Handle, follower: BrokerId) -> bool {
+    fn limit(&self, handle: &Handle, follower: BrokerId) -> Option<crate::settings::Limit> {
         let settings = handle.0.settings.load();
-        settings.throttles_leader(handle.partition(), self.0.this)
-            && !handle.0.snapshot.read().isr.contains(&follower)
+        let limit = settings.leader_limit(handle.partition(), self.0.this, follower);
+        limit.filter(|_| !handle.0.snapshot.read().isr.contains(&follower))
     }
 
     /// Watermarks that moved since the followers were told, without records.

@@ -2,6 +2,7 @@
 //!
 //! A broker has one for what it sends as a leader and one for what it takes as a follower, each over the
 //! replicas that the configs of their topics name. Replicas in sync are never held up and do not count.
+//! The replicas that the controller is adding have a second pair of bounds, in place of those.
 
 use std::time::Duration;
 
@@ -10,17 +11,21 @@ use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use crate::settings::Limit;
+
 /// Bytes per second that this broker sends to, or takes for, the replicas named.
 const LEADER_RATE: &str = "leader.replication.throttled.rate";
 const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 /// At the latest so long after a pause began its end is looked for again: the rate may have changed.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// The two of one broker.
+/// Those of one broker.
 #[derive(Debug)]
 pub(crate) struct Throttles {
     pub leader: Throttle,
     pub follower: Throttle,
+    pub moves_sent: Throttle,
+    pub moves_received: Throttle,
 }
 
 /// One bound. What is sent is counted afterwards, so that it may be overdrawn by one answer, which the
@@ -48,6 +53,8 @@ impl Throttles {
         Self {
             leader: Throttle::new(window),
             follower: Throttle::new(window),
+            moves_sent: Throttle::new(window),
+            moves_received: Throttle::new(window),
         }
     }
 
@@ -57,6 +64,27 @@ impl Throttles {
         self.leader.set_rate(rate(image, this, LEADER_RATE), now);
         self.follower
             .set_rate(rate(image, this, FOLLOWER_RATE), now);
+    }
+
+    /// Takes over `millrace.rebalance.bytes.per.second`.
+    pub(crate) fn limit_moves(&self, bytes_per_second: Option<u64>) {
+        let now = Instant::now();
+        self.moves_sent.set_rate(bytes_per_second, now);
+        self.moves_received.set_rate(bytes_per_second, now);
+    }
+
+    pub(super) fn sending(&self, limit: Limit) -> &Throttle {
+        match limit {
+            Limit::Configured => &self.leader,
+            Limit::Move => &self.moves_sent,
+        }
+    }
+
+    pub(super) fn receiving(&self, limit: Limit) -> &Throttle {
+        match limit {
+            Limit::Configured => &self.follower,
+            Limit::Move => &self.moves_received,
+        }
     }
 }
 

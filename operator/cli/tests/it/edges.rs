@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 29] = [
+const ARROWS: [(&str, &[&str]); 30] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -138,6 +138,19 @@ const ARROWS: [(&str, &[&str]); 29] = [
         ],
     ),
     (
+        "broker-rebalancer",
+        &[
+            "api",
+            "broker-config",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-runtime",
+            "machine",
+            "model",
+        ],
+    ),
+    (
         "broker-admin",
         &[
             "api",
@@ -147,6 +160,7 @@ const ARROWS: [(&str, &[&str]); 29] = [
             "broker-peer",
             "broker-queue",
             "broker-queue-store",
+            "broker-rebalancer",
             "broker-runtime",
             "machine",
             "model",
@@ -169,6 +183,7 @@ const ARROWS: [(&str, &[&str]); 29] = [
             "broker-peer",
             "broker-queue",
             "broker-raft",
+            "broker-rebalancer",
             "broker-runtime",
             "commitlog",
             "machine",

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use super::Sessions;
 use crate::Handle;
+use crate::settings::Limit;
 
 /// A partition to look at, as its follower stood then.
 pub(super) struct Look {
@@ -16,8 +17,8 @@ pub(super) struct Look {
     /// Watermark that the follower was told last.
     pub(super) told: Offset,
     pub(super) handle: Handle,
-    /// Not in sync, and its topic says that it is to be held up.
-    pub(super) throttled: bool,
+    /// The rate that holds for it while it is not in sync.
+    pub(super) limit: Option<Limit>,
 }
 
 /// What there is to say to a follower that stands there.
@@ -59,8 +60,8 @@ impl Draft {
             self.beyond.push(look.partition);
             return;
         }
-        let throttle = &sessions.0.throttles.leader;
-        if look.throttled
+        let throttle = look.limit.map(|limit| sessions.0.throttles.sending(limit));
+        if let Some(throttle) = throttle
             && let Some(pause) = throttle.pause(Instant::now())
         {
             self.paused.push(look.partition);
@@ -76,7 +77,7 @@ impl Draft {
             Looked::Nothing => self.tell_ends(look),
             Looked::Answer(answer) => {
                 self.bytes_left = self.bytes_left.saturating_sub(answer.size_bytes());
-                if look.throttled {
+                if let Some(throttle) = throttle {
                     throttle.count(answer.size_bytes());
                 }
                 self.found.push(Found {

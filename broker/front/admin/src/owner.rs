@@ -1,0 +1,99 @@
+//! `/v1/owners`: which resource manages which object.
+
+use api::admin::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
+use axum::Json;
+use axum::extract::State;
+use machine::metadata::command::Command;
+use machine::metadata::owner::{self as stored, Kind};
+
+use super::Api;
+use super::error::{Body, Failure};
+
+/// The longest name of a queue. Kubernetes' names are shorter.
+const TEXT_BYTES_MAX: usize = 255;
+
+pub(super) async fn list(State(api): State<Api>) -> Json<Vec<Ownership>> {
+    let image = api.image();
+    let records = image.owners.iter().map(|(object, owner)| Ownership {
+        object: Owned {
+            kind: match object.kind {
+                Kind::Topic => OwnedKind::Topic,
+                Kind::Queue => OwnedKind::Queue,
+                Kind::Exchange => OwnedKind::Exchange,
+                Kind::Group => OwnedKind::Group,
+            },
+            vhost: object.vhost.clone(),
+            name: object.name.clone(),
+        },
+        owner: shown(owner),
+    });
+    Json(records.collect())
+}
+
+pub(super) async fn swap(
+    State(api): State<Api>,
+    Body(swap): Body<OwnerSwap>,
+) -> Result<Json<Option<Owner>>, Failure> {
+    check(&swap)?;
+    let object = stored::Owned {
+        kind: match swap.object.kind {
+            OwnedKind::Topic => Kind::Topic,
+            OwnedKind::Queue => Kind::Queue,
+            OwnedKind::Exchange => Kind::Exchange,
+            OwnedKind::Group => Kind::Group,
+        },
+        vhost: swap.object.vhost,
+        name: swap.object.name,
+    };
+    let current = || api.image().owners.get(&object).map(|owner| shown(owner));
+    // A change is answered only when every serving broker has it, so this image decides whether to write.
+    let known = current();
+    if known != swap.owner && known == swap.expected {
+        let command = Command::SwapOwner {
+            object: object.clone(),
+            expected: swap.expected.map(kept),
+            owner: swap.owner.map(kept),
+        };
+        api.submit(command).await?;
+    }
+    Ok(Json(current()))
+}
+
+fn check(swap: &OwnerSwap) -> Result<(), Failure> {
+    let owner = swap
+        .owner
+        .iter()
+        .flat_map(|o| [&o.installation, &o.namespace, &o.name, &o.uid]);
+    let fields = [
+        ("object", &swap.object.vhost),
+        ("object", &swap.object.name),
+    ];
+    let mut fields = fields.into_iter().chain(owner.map(|text| ("owner", text)));
+    match fields.find(|(_, text)| text.len() > TEXT_BYTES_MAX) {
+        Some((field, _)) => Err(Failure::invalid(
+            field,
+            format!("a name has more than {TEXT_BYTES_MAX} bytes"),
+        )),
+        None => Ok(()),
+    }
+}
+
+fn kept(owner: Owner) -> Box<stored::Owner> {
+    Box::new(stored::Owner {
+        installation: owner.installation,
+        namespace: owner.namespace,
+        name: owner.name,
+        uid: owner.uid,
+        created: owner.created,
+    })
+}
+
+fn shown(owner: &stored::Owner) -> Owner {
+    Owner {
+        installation: owner.installation.clone(),
+        namespace: owner.namespace.clone(),
+        name: owner.name.clone(),
+        uid: owner.uid.clone(),
+        created: owner.created,
+    }
+}

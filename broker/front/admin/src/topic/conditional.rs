@@ -1,0 +1,125 @@
+//! Deleting a topic only if it is empty or unused. What cannot be confirmed counts as not so.
+//!
+//! The check and the deletion are two steps. A record that is written between them is deleted with the topic.
+
+use api::admin::{ErrorCode, Group};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use machine::metadata::command::Command;
+use machine::metadata::image::{Image, QueueKind, Topic};
+use machine::metadata::topology::SOURCE_TOPIC;
+use machine::value::Value;
+use model::TopicPartition;
+use serde::Deserialize;
+
+use crate::Api;
+use crate::error::{Failure, Params};
+
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+#[derive(Deserialize)]
+pub(crate) struct Conditions {
+    #[serde(default)]
+    if_unused: bool,
+    #[serde(default)]
+    if_empty: bool,
+}
+
+pub(crate) async fn delete(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    Params(conditions): Params<Conditions>,
+) -> Result<StatusCode, Failure> {
+    let image = api.image();
+    let topic = super::deletable(&image, &name)?;
+    if conditions.if_unused {
+        check_queues(&image, topic)?;
+        check_groups(&api, &image, topic).await?;
+    }
+    if conditions.if_empty {
+        check_empty(&api, topic).await?;
+    }
+    api.submit(Command::DeleteTopic { id: topic.id }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn check_queues(image: &Image, topic: &Topic) -> Result<(), Failure> {
+    let mut queues = image
+        .vhosts
+        .values()
+        .flat_map(|vhost| vhost.queues.values());
+    let reader = queues.find(|queue| {
+        matches!(queue.kind, QueueKind::Stream { topic: id, .. } if id == topic.id)
+            || matches!(queue.arguments.get(SOURCE_TOPIC), Some(Value::String(source)) if *source == *topic.name)
+    });
+    match reader {
+        Some(queue) => Err(in_use(format!(
+            "queue {} in vhost {} reads topic {}",
+            queue.name, queue.vhost, topic.name
+        ))),
+        None => Ok(()),
+    }
+}
+
+async fn check_groups(api: &Api, image: &Image, topic: &Topic) -> Result<(), Failure> {
+    let Some(offsets) = super::find(image, OFFSETS_TOPIC) else {
+        return Ok(());
+    };
+    let groups = api.parts.coordinators.every_group().await;
+    let Some(groups) = groups.filter(|_| offsets.partitions.iter().all(|p| p.leader.is_some()))
+    else {
+        let message = "a group coordinator does not answer, so the topic may have consumers";
+        return Err(Failure::new(ErrorCode::Unavailable, message));
+    };
+    // The members of a group that is rebalancing have no assignment, so its commits count too.
+    let reads = |group: &&Group| {
+        let assigned = group
+            .membership
+            .iter()
+            .flat_map(|m| &m.assigned)
+            .map(|of| &of.topic);
+        let committed = group
+            .partitions
+            .iter()
+            .map(|p| &p.topic)
+            .filter(|_| group.summary.state != "Stable");
+        group.summary.members > 0 && assigned.chain(committed).any(|name| *name == *topic.name)
+    };
+    match groups.iter().find(reads) {
+        Some(group) => Err(in_use(format!(
+            "group {} reads topic {}",
+            group.summary.id, topic.name
+        ))),
+        None => Ok(()),
+    }
+}
+
+async fn check_empty(api: &Api, topic: &Topic) -> Result<(), Failure> {
+    let numbers = (0..).take(topic.partitions.len());
+    let partitions: Vec<_> = numbers
+        .map(|partition| TopicPartition {
+            topic: topic.id,
+            partition,
+        })
+        .collect();
+    let usage = api.parts.rebalancer.usage_of(partitions.clone()).await;
+    for id in partitions {
+        let name = || format!("{}-{}", topic.name, id.partition);
+        match usage.records(id) {
+            Some(0) => {}
+            Some(_) => return Err(in_use(format!("partition {} has records", name()))),
+            None => {
+                let message = format!(
+                    "the leader of {} does not answer, so the topic may have records",
+                    name()
+                );
+                return Err(Failure::new(ErrorCode::Unavailable, message));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn in_use(message: String) -> Failure {
+    Failure::new(ErrorCode::InUse, message)
+}
