@@ -48,6 +48,8 @@ pub(crate) struct Cluster {
     address: Ipv4Addr,
     voters: String,
     settings: Vec<String>,
+    /// Brokers take these many zones in turn.
+    zones: usize,
     brokers: Vec<Option<Broker>>,
 }
 
@@ -90,6 +92,7 @@ impl Cluster {
             address,
             voters: voters_at(address, 0..count),
             settings: settings.iter().map(|s| (*s).to_owned()).collect(),
+            zones: usize::MAX,
             brokers: (0..count).map(|_| None).collect(),
         };
         for id in 0..count {
@@ -110,6 +113,11 @@ impl Cluster {
     /// Whoever starts from now on is configured with these voters.
     pub(crate) fn configure_voters(&mut self, voters: &[usize]) {
         self.voters = voters_at(self.address, voters.iter().copied());
+    }
+
+    /// Brokers that start from now on share the zones of the first `count`.
+    pub(crate) fn limit_zones(&mut self, count: usize) {
+        self.zones = count;
     }
 
     /// Brokers that start from now on have this `key=value` too.
@@ -140,7 +148,7 @@ impl Cluster {
     /// The properties file of broker `id`.
     fn properties(&self, id: usize) -> String {
         let dir = self.data_dir(id);
-        let rack = char::from(b'a' + u8::try_from(id).unwrap());
+        let rack = char::from(b'a' + u8::try_from(id % self.zones).unwrap());
         let (address, port) = (self.address, peer_port(id));
         let settings = self.settings.join("\n");
         format!(

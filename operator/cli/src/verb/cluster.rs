@@ -1,11 +1,13 @@
-//! `millrace cluster`: brokers, verdicts, drains.
+//! `millrace cluster`: brokers, verdicts, drains, cordons, rebalances and the feature level.
+
+mod moves;
 
 use anyhow::Result;
-use api::admin::{Cluster, Listener, Verdict};
+use api::admin::{Cluster, Health, Listener, Named, Verdict};
 use clap::Subcommand;
 
 use super::Target;
-use crate::output::{Table, known, show};
+use crate::output::{Table, known, print, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -22,7 +24,39 @@ enum Verb {
     /// Ask whether a broker may stop now, and what that would do
     Verdict { broker: i32 },
     /// Move partition leaderships away from a broker
-    Drain { broker: i32 },
+    Drain {
+        broker: i32,
+        /// Let a drained broker lead again
+        #[arg(long)]
+        cancel: bool,
+    },
+    /// Name the partitions and queues that are unavailable, short of replicas or misplaced
+    Health,
+    /// Spread replicas, leaders and shard members evenly over zones and brokers
+    Rebalance(moves::RebalanceArgs),
+    /// Show the moves that are planned or under way
+    Moves,
+    /// Move everything off brokers, and place nothing new on them
+    Cordon {
+        /// IDs of the brokers
+        #[arg(required = true)]
+        brokers: Vec<i32>,
+        /// Return when the brokers are empty
+        #[arg(long)]
+        wait: bool,
+    },
+    /// Stop emptying a broker
+    Uncordon { broker: i32 },
+    /// Show what a broker holds, and what exists nowhere else
+    Holdings { broker: i32 },
+    /// Remove a broker that is empty and has stopped
+    Remove { broker: i32 },
+    /// Show the feature level millrace.version, or raise it
+    Level {
+        /// The new level. It cannot be lowered again
+        #[arg(long, value_name = "LEVEL")]
+        raise: Option<i16>,
+    },
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
@@ -31,7 +65,38 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     match args.verb.unwrap_or(Verb::Show) {
         Verb::Show => show(format, &admin.cluster().await?, brokers),
         Verb::Verdict { broker } => show(format, &admin.verdict(broker).await?, verdict),
-        Verb::Drain { broker } => show(format, &admin.drain(broker).await?, |d| {
+        Verb::Health => show(format, &admin.health().await?, health),
+        Verb::Rebalance(args) => moves::rebalance(&admin, format, args).await,
+        Verb::Moves => moves::status(&admin, format).await,
+        Verb::Cordon { brokers, wait } => moves::cordon(&admin, format, &brokers, wait).await,
+        Verb::Uncordon { broker } => {
+            admin.uncordon(broker).await?;
+            print(&format!("broker {broker} accepts replicas\n"))
+        }
+        Verb::Holdings { broker } => moves::holdings(&admin, format, &[broker]).await,
+        Verb::Remove { broker } => {
+            admin.remove_broker(broker).await?;
+            print(&format!("broker {broker} is removed\n"))
+        }
+        Verb::Level { raise } => {
+            let features = match raise {
+                Some(level) => admin.raise_level(level).await?,
+                None => admin.features().await?,
+            };
+            show(format, &features, |features| {
+                let mut table = Table::new(["LEVEL", "ALL BROKERS SUPPORT"]);
+                table.row([features.level, features.supported].map(|n| n.to_string()));
+                table
+            })
+        }
+        Verb::Drain {
+            broker,
+            cancel: true,
+        } => {
+            admin.cancel_drain(broker).await?;
+            print(&format!("broker {broker} may lead again\n"))
+        }
+        Verb::Drain { broker, .. } => show(format, &admin.drain(broker).await?, |d| {
             let mut table = Table::new(["BROKER", "STILL LEADS", "CANNOT MOVE"]);
             table.row([d.broker, count(d.leaders), count(d.stuck)].map(|n| n.to_string()));
             table
@@ -68,6 +133,20 @@ fn brokers(cluster: &Cluster) -> Table<7> {
             broker.replicas.to_string(),
         ]);
     }
+    table
+}
+
+fn health(health: &Health) -> Table<3> {
+    fn row<T: std::fmt::Display>(fault: &str, named: &Named<T>) -> [String; 3] {
+        [fault.to_owned(), named.count.to_string(), named.to_string()]
+    }
+    let mut table = Table::new(["FAULT", "COUNT", "NAMES"]);
+    table.row(row("partitions offline", &health.offline));
+    table.row(row("partitions under min ISR", &health.under_min_isr));
+    table.row(row("partitions under-replicated", &health.under_replicated));
+    table.row(row("partitions misplaced", &health.misplaced));
+    table.row(row("queues unavailable", &health.queues_unavailable));
+    table.row(row("queues degraded", &health.queues_degraded));
     table
 }
 

@@ -43,6 +43,12 @@ enum Verb {
         #[arg(long = "delete-config", value_name = "KEY")]
         removed: Vec<String>,
     },
+    /// Change the replication factor of a topic. The controller adds or removes the replicas
+    Replicas {
+        name: String,
+        /// Replicas of each partition
+        factor: i16,
+    },
     /// Delete a topic and its records
     Delete { name: String },
 }
@@ -75,6 +81,15 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             let put: Put<Topic> = admin.put_topic(&name, &spec).await?;
             show(format, &put, |put| {
                 summary(std::slice::from_ref(&put.object))
+            })
+        }
+        Verb::Replicas { name, factor } => {
+            let topic = admin.set_replication_factor(&name, factor).await?;
+            show(format, &topic, |topic| {
+                let pending = topic.placement.as_ref().map(|p| p.factor_pending);
+                let mut table = Table::new(["TOPIC", "RF", "PARTITIONS LEFT"]);
+                table.row([topic.name.clone(), factor.to_string(), known(pending)]);
+                table
             })
         }
         Verb::Delete { name } => {
