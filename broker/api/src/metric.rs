@@ -31,6 +31,12 @@ pub const PARTITIONS_OFFLINE: &str = "millrace_partitions_offline";
 pub const CONTROLLER_ACTIVE: &str = "millrace_controller_active";
 /// Gauge: 1 while the broker is known to the metadata group and not fenced. Labels `broker`.
 pub const BROKER_UNFENCED: &str = "millrace_broker_unfenced";
+/// Gauge: 1 while somebody holds the restart permit for the broker. Labels `broker`.
+pub const BROKER_RESTART_PERMITTED: &str = "millrace_broker_restart_permitted";
+/// Gauge, on the controller: Raft groups that miss a member, and lose their majority with one more.
+pub const QUORUMS_CRITICAL: &str = "millrace_quorums_critical";
+/// Gauge, seconds since 1970: the latest unclean election that this broker knows of, or 0.
+pub const UNCLEAN_ELECTION_TIMESTAMP: &str = "millrace_unclean_election_timestamp_seconds";
 /// Counter: records appended to a topic. Labels `topic`.
 pub const TOPIC_RECORDS: &str = "millrace_topic_records";
 /// Counter: records appended to a dead-letter topic, told by each partition's leader. Labels `topic`,
@@ -50,6 +56,13 @@ pub const QUEUE_UNACKED: &str = "millrace_queue_unacked";
 pub const QUEUE_DELAYED: &str = "millrace_queue_delayed";
 /// Gauge. Labels `vhost`, `queue`.
 pub const QUEUE_CONSUMERS: &str = "millrace_queue_consumers";
+/// Gauge, dead letters of an at-least-once queue that no destination has confirmed. Absent when there are none.
+/// Labels `vhost`, `queue`.
+pub const QUEUE_HELD_LETTERS: &str = "millrace_queue_held_letters";
+/// Counter: messages that entered the queue since this broker hosts it. Labels `vhost`, `queue`.
+pub const QUEUE_PUBLISHED: &str = "millrace_queue_published_messages";
+/// Counter: messages that were acknowledged since this broker hosts the queue. Labels `vhost`, `queue`.
+pub const QUEUE_ACKNOWLEDGED: &str = "millrace_queue_acknowledged_messages";
 /// Gauge, seconds since the oldest message came in that is ready. Absent when none is. Labels `vhost`, `queue`.
 pub const QUEUE_OLDEST_READY_SECONDS: &str = "millrace_queue_oldest_ready_seconds";
 /// Gauge, seconds since the oldest message came in that is delivered and not acknowledged. Absent when none is.

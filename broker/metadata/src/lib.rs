@@ -31,6 +31,7 @@ use forwarding::{Answer, Forwarded};
 use quorum::{Question, Quorum, Told};
 use replica::Replica;
 use submissions::Submissions;
+use unclean::UncleanElections;
 
 mod applied;
 mod config;
@@ -47,6 +48,7 @@ mod quorum;
 mod registration;
 mod replica;
 mod submissions;
+mod unclean;
 mod voters;
 
 pub use config::Config;
@@ -91,6 +93,7 @@ struct Inner {
     submissions: Submissions,
     /// See [`Handle::leadership`].
     asked: leadership::Asked,
+    unclean: UncleanElections,
 }
 
 enum Keeper {
@@ -119,6 +122,7 @@ impl Handle {
             keeper: Keeper::Memory(Mutex::new(())),
             submissions: Submissions::new(this),
             asked: leadership::Asked::default(),
+            unclean: UncleanElections::default(),
         }))
     }
 
@@ -147,7 +151,8 @@ impl Handle {
             original: false,
             joining: false,
         };
-        let replica = Replica::new(image.clone());
+        let unclean = UncleanElections::default();
+        let replica = Replica::new(image.clone(), unclean.clone());
         let group = groups
             .start_metadata_group(members, bootstrap, replica)
             .await?;
@@ -177,6 +182,7 @@ impl Handle {
             },
             submissions: Submissions::new(mesh.this_broker()),
             asked: leadership::Asked::default(),
+            unclean,
         }));
         let forwarded = Forwarded::new(group.clone(), mesh.alive());
         mesh.serve(Service::Metadata, Arc::new(forwarded));
@@ -373,6 +379,11 @@ impl Handle {
             Keeper::Memory(_) => Some(self.0.this),
             Keeper::Group { group, .. } => *group.leader().borrow(),
         }
+    }
+
+    /// When the latest unclean election in this broker's metadata log happened, in milliseconds since 1970.
+    pub fn unclean_election_ms(&self) -> Option<i64> {
+        self.0.unclean.latest_ms()
     }
 
     pub fn this_broker(&self) -> BrokerId {

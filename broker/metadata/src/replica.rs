@@ -11,16 +11,20 @@ use machine::metadata::image::Image;
 use machine::metadata::submission::Submission;
 use tokio::sync::watch;
 
+use super::unclean::{self, UncleanElections};
+
 pub(super) struct Replica {
     image: Image,
     publish: watch::Sender<Arc<Image>>,
+    unclean: UncleanElections,
 }
 
 impl Replica {
-    pub(super) fn new(publish: watch::Sender<Arc<Image>>) -> Self {
+    pub(super) fn new(publish: watch::Sender<Arc<Image>>, unclean: UncleanElections) -> Self {
         Self {
             image: Image::genesis(),
             publish,
+            unclean,
         }
     }
 
@@ -34,7 +38,12 @@ impl StateMachine for Replica {
         let mut replies = Vec::with_capacity(entry.commands.len());
         for command in &entry.commands {
             let submission = decode(command).map_err(|e| Stuck::UnknownCommand(e.to_string()))?;
+            let before = unclean::may_elect(&submission.command).then(|| self.image.topics.clone());
             let reply = self.image.apply_once(submission, entry.now_ms, entry.index);
+            if let Some(before) = before {
+                self.unclean
+                    .observe(&before, &self.image.topics, entry.now_ms);
+            }
             let reply = reply.map(|reply| encode_reply(entry.index, &reply));
             replies.push(reply.unwrap_or_default());
         }

@@ -1,7 +1,11 @@
 //! What this broker knows of its place in the cluster.
 
+#[cfg(test)]
+mod tests;
+
 use api::metric;
 use broker_metadata as metadata;
+use broker_runtime::clock::wall_ms;
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::Image;
 use prometheus_client::collector::Collector;
@@ -30,7 +34,26 @@ impl Collector for Place {
         let descriptor =
             encoder.encode_descriptor(metric::CONTROLLER_ACTIVE, help, None, MetricType::Gauge)?;
         active.encode(descriptor)?;
-        encode_brokers(&self.0.image(), &mut encoder)
+        let image = self.0.image();
+        // Another broker's image may be stale, and the controller's is not.
+        if leads {
+            let name = metric::QUORUMS_CRITICAL;
+            let help = "Raft groups that miss a member, and lose their majority with one more";
+            let shards = image.shards.values().map(|shard| shard.members.clone());
+            let groups = shards.chain([self.0.voters()]);
+            let critical = groups.filter(|members| {
+                let up = members.iter().filter(|id| image.is_active(**id));
+                is_critical(up.count(), members.len())
+            });
+            let critical = ConstGauge::new(i64::try_from(critical.count()).unwrap_or(i64::MAX));
+            critical.encode(encoder.encode_descriptor(name, help, None, MetricType::Gauge)?)?;
+        }
+        let name = metric::UNCLEAN_ELECTION_TIMESTAMP;
+        let help = "Time of the latest unclean election, or 0";
+        let at = ConstGauge::new(self.0.unclean_election_ms().unwrap_or(0) / 1_000);
+        at.encode(encoder.encode_descriptor(name, help, None, MetricType::Gauge)?)?;
+        encode_brokers(&image, &mut encoder)?;
+        encode_permit(&image, wall_ms(), &mut encoder)
     }
 }
 
@@ -44,4 +67,29 @@ fn encode_brokers(image: &Image, encoder: &mut DescriptorEncoder<'_>) -> std::fm
         unfenced.encode(family.encode_family(&labels)?)?;
     }
     Ok(())
+}
+
+fn encode_permit(
+    image: &Image,
+    now_ms: i64,
+    encoder: &mut DescriptorEncoder<'_>,
+) -> std::fmt::Result {
+    let name = metric::BROKER_RESTART_PERMITTED;
+    let help = "1 while somebody holds the restart permit for the broker";
+    let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+    let permit = image.restart_permit.as_ref();
+    let permitted = permit
+        .filter(|p| p.expires_at_ms > now_ms)
+        .map(|p| p.broker);
+    for id in image.brokers.keys() {
+        let labels = [("broker", id.to_string())];
+        let held = ConstGauge::new(i64::from(permitted == Some(*id)));
+        held.encode(family.encode_family(&labels)?)?;
+    }
+    Ok(())
+}
+
+/// A complete group of one or two members does not count: no repair would help it.
+fn is_critical(up: usize, members: usize) -> bool {
+    up < members && up == members / 2 + 1
 }

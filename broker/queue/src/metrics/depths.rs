@@ -1,19 +1,21 @@
-//! How much each queue holds, written out when `/metrics` is read. A family of gauges would keep the labels of every
+//! How much each queue holds and has passed on, written out when `/metrics` is read. A family of gauges would keep the labels of every
 //! queue once more for each.
 
 use api::metric;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::{Labels, Metrics};
 use crate::protocol::Stats;
+use crate::traffic::Counts;
 
 /// Of a queue's figures, and whether it has ever parked something: most never do, and have no series of that.
 type Value = fn(&Stats, bool) -> Option<u64>;
 
-const GAUGES: [(&str, &str, Value); 6] = [
+const GAUGES: [(&str, &str, Value); 7] = [
     (metric::QUEUE_READY, "Messages ready.", |stats, _| {
         Some(stats.ready)
     }),
@@ -40,6 +42,24 @@ const GAUGES: [(&str, &str, Value); 6] = [
         "Keys of which messages are held.",
         |stats, has_parked| has_parked.then_some(stats.parked_keys),
     ),
+    (
+        metric::QUEUE_HELD_LETTERS,
+        "Dead letters that no destination has confirmed.",
+        |stats, _| Some(stats.held_letters).filter(|held| *held > 0),
+    ),
+];
+
+type Count = fn(&Counts) -> u64;
+
+const COUNTERS: [(&str, &str, Count); 2] = [
+    (metric::QUEUE_PUBLISHED, "Messages taken in.", |counts| {
+        counts.published
+    }),
+    (
+        metric::QUEUE_ACKNOWLEDGED,
+        "Messages acknowledged.",
+        |counts| counts.acknowledged,
+    ),
 ];
 
 pub(super) struct Depths(pub(super) Metrics);
@@ -53,8 +73,11 @@ impl std::fmt::Debug for Depths {
 impl Collector for Depths {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
         let queues = self.queues();
+        if queues.is_empty() {
+            return Ok(());
+        }
         for (name, help, value) in GAUGES {
-            let series = queues.iter().filter_map(|(labels, stats, has_parked)| {
+            let series = queues.iter().filter_map(|(labels, stats, _, has_parked)| {
                 Some((labels, value(stats, *has_parked)?))
             });
             let mut series = series.peekable();
@@ -67,16 +90,25 @@ impl Collector for Depths {
                 ConstGauge::new(value).encode(family.encode_family(labels)?)?;
             }
         }
+        for (name, help, count) in COUNTERS {
+            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
+            for (labels, _, counts, _) in &queues {
+                ConstCounter::new(count(counts)).encode(family.encode_family(labels)?)?;
+            }
+        }
         Ok(())
     }
 }
 
 impl Depths {
     /// Copied, so that no host waits for the lock while they are written out.
-    fn queues(&self) -> Vec<(Labels, Stats, bool)> {
+    fn queues(&self) -> Vec<(Labels, Stats, Counts, bool)> {
         let known = self.0.known.lock();
         let queues = known.iter();
-        let queues = queues.map(|(labels, of)| (labels.clone(), of.traffic.stats, of.has_parked));
+        let queues = queues.map(|(labels, of)| {
+            let traffic = &of.traffic;
+            (labels.clone(), traffic.stats, traffic.counts, of.has_parked)
+        });
         queues.collect()
     }
 }
