@@ -32,6 +32,26 @@ pub enum Argument {
     Null,
 }
 
+impl Argument {
+    /// Whether the API server would store the value as an entry of a map.
+    #[must_use]
+    pub fn fits_schema(&self) -> bool {
+        self.fits(NESTING_MAX) && *self != Self::Null
+    }
+
+    fn fits(&self, levels: usize) -> bool {
+        match self {
+            Self::Text(text) => text.chars().count() <= TEXT_CHARS_MAX,
+            Self::List(items) => items.iter().all(|item| levels > 0 && item.fits(levels - 1)),
+            Self::Table(entries) => {
+                let mut values = entries.values();
+                values.all(|value| levels > 0 && *value != Self::Null && value.fits(levels - 1))
+            }
+            _ => true,
+        }
+    }
+}
+
 /// The text of a config value. Kafka writes a list as `a,b` and a table as `a:1,b:2`.
 impl fmt::Display for Argument {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -133,6 +153,17 @@ pub(crate) fn unchanged(field: &str) -> String {
         format!("dyn(oldSelf).{field}"),
     );
     format!("has({new}) == has({old}) && (!has({new}) || [{new}] == [{old}])")
+}
+
+/// CEL for the parent of the map `field`: the map has none of `keys` while the CEL condition `typed` holds.
+pub(crate) fn lacks_when(typed: &str, field: &str, keys: &[&str]) -> String {
+    format!("!({typed}) || {}", lacks(field, keys))
+}
+
+/// CEL for the entry `key` of the map `field` of `object`, or `absent`. All but `field` are CEL themselves.
+pub(crate) fn entry(object: &str, field: &str, key: &str, absent: &str) -> String {
+    let map = format!("dyn({object}).{field}");
+    format!("(has({map}) ? optional.of({map})[{key}].orValue(dyn({absent})) : dyn({absent}))")
 }
 
 #[cfg(test)]

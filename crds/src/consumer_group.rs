@@ -75,7 +75,7 @@ pub const LAG_WITHIN_SLO: &str = "LagWithinSLO";
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ConsumerGroupSpec {
-    /// The BrokerCluster, in this namespace, that serves the group. Immutable.
+    /// The BrokerCluster that serves the group. Immutable.
     #[x_kube(validation = Rule::new("self == oldSelf").message("clusterRef is immutable"))]
     pub cluster_ref: ClusterRef,
     /// The group's id, where it differs from metadata.name. Immutable.
@@ -89,9 +89,11 @@ pub struct ConsumerGroupSpec {
     /// How far behind the group may be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slo: Option<Slo>,
-    /// What happens to the group and its offsets when this resource is deleted. Delete waits until
-    /// the group has no members.
+    /// What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
+    /// both wait until the group has no members.
     #[serde(default = "retain")]
+    #[x_kube(validation = Rule::new("self != 'DeleteIfEmpty'")
+        .message("DeleteIfEmpty is for topics and queues: use DeleteIfUnused"))]
     pub deletion_policy: DeletionPolicy,
 }
 

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub enum DeletionPolicy {
     Delete,
     Retain,
+    DeleteIfEmpty,
+    DeleteIfUnused,
 }
 
 /// Who brought the broker's object into being, as far as a resource knows.

@@ -29,6 +29,7 @@ pub mod condition;
 pub mod definition;
 pub mod deletion;
 pub mod duration;
+pub mod policy;
 pub mod quantity;
 
 /// API group of every kind.

@@ -121,6 +121,53 @@ impl JsonSchema for Bytes {
     }
 }
 
+/// An amount of bytes, or the word `Unlimited`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ByteLimit {
+    Unlimited,
+    Of(Bytes),
+}
+
+pub(crate) fn limit_pattern() -> String {
+    format!("^Unlimited$|{PATTERN}")
+}
+
+impl Serialize for ByteLimit {
+    fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Unlimited => s.serialize_str("Unlimited"),
+            Self::Of(bytes) => bytes.serialize(s),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for ByteLimit {
+    fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
+        match Amount::deserialize(d)?.to_string().as_str() {
+            "Unlimited" => Ok(Self::Unlimited),
+            text => text.parse().map(Self::Of).map_err(de::Error::custom),
+        }
+    }
+}
+
+impl JsonSchema for ByteLimit {
+    fn schema_name() -> Cow<'static, str> {
+        "ByteLimit".into()
+    }
+
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "x-kubernetes-int-or-string": true,
+            "pattern": limit_pattern(),
+            "maxLength": 32,
+        })
+    }
+}
+
 /// An amount of a compute resource, which Kubernetes parses: `2`, `500m`, `1Gi`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]

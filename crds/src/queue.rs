@@ -7,10 +7,19 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::{Argument, lacks, unchanged};
+use crate::argument::{Argument, lacks, lacks_when};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::{DeletionPolicy, Origin};
 use crate::duration::{Duration, at_least};
+use crate::policy::{AdoptionPolicy, DriftPolicy};
+use crate::quantity::Bytes;
+
+mod fixed;
+
+use fixed::{fixed_arguments, fixed_option};
+
+pub const MAX_PRIORITY: &str = "x-max-priority";
+pub const SINGLE_ACTIVE_CONSUMER: &str = "x-single-active-consumer";
 
 /// An AMQP queue.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -72,22 +81,38 @@ use crate::duration::{Duration, at_least};
         .message("deliveryLimit needs type Quorum").field_path(".deliveryLimit"),
     validation = Rule::new("self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength) && !has(self.messageTtl))")
         .message("a Stream has no deadLetter, maxLength or messageTtl: bound it by the arguments x-max-age and x-max-length-bytes").field_path(".type"),
-    validation = Rule::new("has(self.deadLetter) == has(oldSelf.deadLetter) && (!has(self.deadLetter) || self.deadLetter == oldSelf.deadLetter)")
-        .message("deadLetter is fixed when the queue is declared").field_path(".deadLetter"),
-    validation = Rule::new("has(self.deliveryLimit) == has(oldSelf.deliveryLimit) && (!has(self.deliveryLimit) || self.deliveryLimit == oldSelf.deliveryLimit)")
-        .message("deliveryLimit is fixed when the queue is declared").field_path(".deliveryLimit"),
-    validation = Rule::new("has(self.maxLength) == has(oldSelf.maxLength) && (!has(self.maxLength) || self.maxLength == oldSelf.maxLength)")
-        .message("maxLength is fixed when the queue is declared").field_path(".maxLength"),
-    validation = Rule::new("has(self.messageTtl) == has(oldSelf.messageTtl) && (!has(self.messageTtl) || duration(self.messageTtl) == duration(oldSelf.messageTtl))")
-        .message("messageTtl is fixed when the queue is declared").field_path(".messageTtl"),
-    validation = Rule::new(unchanged("arguments"))
-        .message("arguments are fixed when the queue is declared").field_path(".arguments"),
+    validation = Rule::new("self.type != 'Stream' || (!has(self.expires) && !has(self.overflow) && !(has(self.singleActiveConsumer) && self.singleActiveConsumer))")
+        .message("a Stream has no expires, overflow or singleActiveConsumer: remove them, or use type Quorum").field_path(".type"),
+    validation = Rule::new("self.type == 'Classic' || !has(self.maxPriority)")
+        .message("maxPriority needs type Classic; a Quorum queue has the priorities 0 to 31 without it").field_path(".maxPriority"),
+    validation = Rule::new("self.type == 'Classic' || !has(self.overflow) || self.overflow != 'RejectPublishDlx'")
+        .message("overflow RejectPublishDlx needs type Classic; use RejectPublish").field_path(".overflow"),
+    validation = Rule::new("self.type == 'Quorum' || !has(self.deadLetter) || !has(self.deadLetter.strategy)")
+        .message("deadLetter.strategy needs type Quorum").field_path(".deadLetter"),
+    validation = Rule::new(fixed_option("maxPriority", MAX_PRIORITY, "0"))
+        .message("maxPriority (x-max-priority) is fixed when the queue is declared: create another queue").field_path(".maxPriority"),
+    validation = Rule::new(fixed_option("singleActiveConsumer", SINGLE_ACTIVE_CONSUMER, "false"))
+        .message("singleActiveConsumer (x-single-active-consumer) is fixed when the queue is declared: create another queue").field_path(".singleActiveConsumer"),
+    validation = Rule::new(fixed_arguments())
+        .message("arguments are fixed when the queue is declared, except x-expires, x-max-length-bytes, x-overflow and x-dead-letter-strategy: create another queue").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.expires)", "arguments", &["x-expires"]))
+        .message("state either spec.expires or the argument x-expires").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.maxLengthBytes)", "arguments", &["x-max-length-bytes"]))
+        .message("state either spec.maxLengthBytes or the argument x-max-length-bytes").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.overflow)", "arguments", &["x-overflow"]))
+        .message("state either spec.overflow or the argument x-overflow").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.maxPriority)", "arguments", &[MAX_PRIORITY]))
+        .message("state either spec.maxPriority or the argument x-max-priority").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.singleActiveConsumer)", "arguments", &[SINGLE_ACTIVE_CONSUMER]))
+        .message("state either spec.singleActiveConsumer or the argument x-single-active-consumer").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.deadLetter) && has(self.deadLetter.strategy)", "arguments", &["x-dead-letter-strategy"]))
+        .message("state either spec.deadLetter.strategy or the argument x-dead-letter-strategy").field_path(".arguments"),
     validation = Rule::new(lacks("arguments", &["x-queue-type", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-delivery-limit", "x-max-length", "x-message-ttl"]))
         .message("type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their own").field_path(".arguments")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct QueueSpec {
-    /// The BrokerCluster, in this namespace, that holds the queue. Immutable.
+    /// The BrokerCluster that holds the queue. Immutable.
     #[x_kube(validation = Rule::new("self == oldSelf").message("clusterRef is immutable"))]
     pub cluster_ref: ClusterRef,
     /// Name of the queue in the brokers, where it differs from metadata.name. Immutable.
@@ -109,30 +134,62 @@ pub struct QueueSpec {
     #[serde(default = "yes")]
     #[x_kube(validation = Rule::new("self == oldSelf").message("durable is fixed when the queue is declared"))]
     pub durable: bool,
-    /// Where rejected, expired, overflowing and too often delivered messages go. Immutable.
+    /// Where rejected, expired, overflowing and too often delivered messages go.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dead_letter: Option<DeadLetter>,
-    /// Deliveries of one message before it is dead-lettered or dropped. Quorum only. Immutable.
+    /// Deliveries of one message before it is dead-lettered or dropped; -1 is no limit. Quorum only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 1_000_000))]
+    #[schemars(range(min = -1, max = 1_000_000))]
     pub delivery_limit: Option<i64>,
-    /// Ready messages kept; the oldest go first. Immutable.
+    /// Ready messages kept; see overflow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 1_000_000_000_000_i64))]
+    #[schemars(range(min = 0, max = 1_000_000_000_000_i64))]
     pub max_length: Option<i64>,
-    /// Age at which a message expires. Immutable.
+    /// Bytes of ready messages kept; see overflow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new(at_least("1ms"))
-        .message("messageTtl must be at least 1ms and below 292 years, like 90s, 168h or 1h30m"))]
+    #[x_kube(validation = Rule::new("quantity(string(self)).isGreaterThan(quantity('0'))")
+        .message("maxLengthBytes must be above 0, like 1048576, 500M or 10Gi"))]
+    pub max_length_bytes: Option<Bytes>,
+    /// What a full queue does. DropHead: drops or dead-letters its oldest message. RejectPublish: refuses the new
+    /// one. RejectPublishDlx (Classic only): refuses and dead-letters the new one. Absent: DropHead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overflow: Option<Overflow>,
+    /// Age at which a message expires. With 0s a message expires unless a consumer takes it at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = Rule::new(at_least("0s"))
+        .message("messageTtl must be below 292 years, like 90s, 168h or 1h30m"))]
     pub message_ttl: Option<Duration>,
-    /// Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Immutable.
+    /// Time without use after which the brokers delete the queue and its messages. The operator then declares it
+    /// again, unless driftPolicy is Report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = Rule::new(at_least("1s"))
+        .message("expires must be at least 1s and below 292 years, like 90s, 168h or 1h30m"))]
+    pub expires: Option<Duration>,
+    /// Highest message priority that the queue tells apart. Classic only. Immutable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 255))]
+    pub max_priority: Option<i32>,
+    /// One consumer gets all messages, and the next takes over when it leaves. Immutable.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub single_active_consumer: bool,
+    /// Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
+    /// x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub arguments: BTreeMap<String, Argument>,
-    /// What happens to the queue and its messages when this resource is deleted. Absent: Delete if
+    /// What happens to the queue and its messages when this resource is deleted. DeleteIfEmpty waits until
+    /// the queue has no messages, DeleteIfUnused until it has no consumers. Absent: Delete if
     /// this resource created the queue, Retain if it was there before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
+    /// What to do with a queue that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+    /// only if nothing has to change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adoption_policy: Option<AdoptionPolicy>,
+    /// What to do when the queue is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+    /// condition Drifted until the next edit of the spec. Absent: Correct.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drift_policy: Option<DriftPolicy>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -141,6 +198,19 @@ pub enum QueueType {
     Quorum,
     Classic,
     Stream,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum Overflow {
+    DropHead,
+    RejectPublish,
+    RejectPublishDlx,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum DeadLetterStrategy {
+    AtMostOnce,
+    AtLeastOnce,
 }
 
 /// Where dead letters go.
@@ -155,6 +225,9 @@ pub struct DeadLetter {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 255))]
     pub routing_key: Option<String>,
+    /// With AtLeastOnce the queue keeps a dead letter until a destination has confirmed it. Quorum only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub strategy: Option<DeadLetterStrategy>,
 }
 
 /// What the operator last saw and did.
@@ -164,6 +237,9 @@ pub struct QueueStatus {
     /// Generation of the spec that the rest speaks of.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
+    /// Generation of the spec that was last applied. A difference from that spec is drift.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applied_generation: Option<i64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
@@ -181,6 +257,12 @@ pub struct QueueStatus {
     pub unacked: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consumers: Option<i64>,
+    /// The arguments in effect, without those that a policy in the brokers adds.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub effective_arguments: BTreeMap<String, Argument>,
+    /// Arguments that were changed after the queue was declared. Applications may declare any value for them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overridden_arguments: Vec<String>,
 }
 
 impl Queue {
@@ -215,6 +297,13 @@ impl QueueSpec {
             if let Some(key) = &dead_letter.routing_key {
                 set("x-dead-letter-routing-key", key.as_str().into());
             }
+            if let Some(strategy) = dead_letter.strategy {
+                let word = match strategy {
+                    DeadLetterStrategy::AtMostOnce => "at-most-once",
+                    DeadLetterStrategy::AtLeastOnce => "at-least-once",
+                };
+                set("x-dead-letter-strategy", word.into());
+            }
         }
         if let Some(limit) = self.delivery_limit {
             set("x-delivery-limit", limit.into());
@@ -224,6 +313,26 @@ impl QueueSpec {
         }
         if let Some(ttl) = self.message_ttl {
             set("x-message-ttl", ttl.as_millis().into());
+        }
+        if let Some(bytes) = &self.max_length_bytes {
+            set("x-max-length-bytes", bytes.get().into());
+        }
+        if let Some(overflow) = self.overflow {
+            let word = match overflow {
+                Overflow::DropHead => "drop-head",
+                Overflow::RejectPublish => "reject-publish",
+                Overflow::RejectPublishDlx => "reject-publish-dlx",
+            };
+            set("x-overflow", word.into());
+        }
+        if let Some(expires) = self.expires {
+            set("x-expires", expires.as_millis().into());
+        }
+        if let Some(priority) = self.max_priority {
+            set(MAX_PRIORITY, i64::from(priority).into());
+        }
+        if self.single_active_consumer {
+            set(SINGLE_ACTIVE_CONSUMER, Argument::Boolean(true));
         }
         arguments
     }

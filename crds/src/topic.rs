@@ -7,11 +7,21 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::argument::{Argument, lacks};
+use crate::argument::{Argument, lacks, lacks_when};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::{DeletionPolicy, Origin};
 use crate::duration::{Duration, Limit, at_least};
-use crate::quantity::Bytes;
+use crate::policy::{AdoptionPolicy, DriftPolicy};
+use crate::quantity::ByteLimit;
+
+mod cleanup;
+mod placement;
+
+pub use cleanup::{CLEANUP_POLICY, COMPACTION_CONFIGS, Cleanup, Compaction};
+pub use placement::{AVOIDED_ZONES, LEADER_ZONES, Placement, REQUIRED_ZONES};
+
+/// Warning that partitions were added. It stays until the next edit of the spec.
+pub const PARTITIONS_ADDED: &str = "PartitionsAdded";
 
 /// A topic: a partitioned, replicated log.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -83,11 +93,21 @@ use crate::quantity::Bytes;
     validation = Rule::new(lacks("config", &["retention.ms"]))
         .message("state retention.ms as spec.retention.time").field_path(".config"),
     validation = Rule::new(lacks("config", &["retention.bytes"]))
-        .message("state retention.bytes as spec.retention.bytes").field_path(".config")
+        .message("state retention.bytes as spec.retention.bytes").field_path(".config"),
+    validation = Rule::new(lacks_when("has(self.cleanup)", "config", &[CLEANUP_POLICY]))
+        .message("state either spec.cleanup or cleanup.policy in spec.config").field_path(".config"),
+    validation = Rule::new(lacks_when("has(self.compaction)", "config", &COMPACTION_CONFIGS))
+        .message("state either spec.compaction or the compaction configs in spec.config: min.compaction.lag.ms, max.compaction.lag.ms, delete.retention.ms, min.cleanable.dirty.ratio").field_path(".config"),
+    validation = Rule::new(lacks_when("has(self.placement)", "config", &[REQUIRED_ZONES, AVOIDED_ZONES, LEADER_ZONES]))
+        .message("state either spec.placement or millrace.placement.* in spec.config").field_path(".config"),
+    validation = Rule::new("!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'")
+        .message("compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete").field_path(".compaction"),
+    validation = Rule::new("!has(self.placement) || !has(self.placement.requiredZones) || !has(self.replicationFactor) || size(self.placement.requiredZones) <= self.replicationFactor")
+        .message("each required zone needs a replica: raise replicationFactor or require fewer zones").field_path(".placement")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct TopicSpec {
-    /// The BrokerCluster, in this namespace, that holds the topic. Immutable.
+    /// The BrokerCluster that holds the topic. Immutable.
     #[x_kube(validation = Rule::new("self == oldSelf").message("clusterRef is immutable"))]
     pub cluster_ref: ClusterRef,
     /// Name of the topic in the brokers, where it differs from metadata.name. Immutable.
@@ -105,7 +125,8 @@ pub struct TopicSpec {
     #[x_kube(validation = Rule::new("self >= oldSelf")
         .message("partitions cannot shrink: records of a removed partition would be lost; create another topic instead"))]
     pub partitions: Option<i32>,
-    /// Replicas of each partition, at most the number of brokers. Absent: the cluster's default.
+    /// Replicas of each partition, at most the number of brokers. After a change the brokers add or remove
+    /// replicas while the topic serves. Absent: the cluster's default at creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 15))]
     pub replication_factor: Option<i32>,
@@ -117,14 +138,33 @@ pub struct TopicSpec {
     /// How long and how much is kept. Absent: the cluster's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
+    /// How old records go (cleanup.policy). Delete: by retention. Compact: the latest record of each key stays.
+    /// CompactDelete: both. Absent: the cluster's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cleanup: Option<Cleanup>,
+    /// When a compacted topic drops superseded records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compaction: Option<Compaction>,
+    /// The zones of replicas and leaders. Absent: replicas are spread over all zones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placement: Option<Placement>,
     /// Other topic configs by their Kafka names, e.g. `max.message.bytes`: strings, numbers, booleans or lists.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub config: BTreeMap<String, Argument>,
-    /// What happens to the topic and its records when this resource is deleted. Absent: Delete if
+    /// What happens to the topic and its records when this resource is deleted. DeleteIfEmpty waits until the
+    /// topic has no records, DeleteIfUnused until no group with members reads it. Absent: Delete if
     /// this resource created the topic, Retain if the topic was there before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
+    /// What to do with a topic that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+    /// only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub adoption_policy: Option<AdoptionPolicy>,
+    /// What to do when the topic is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+    /// condition Drifted until the next edit of the spec. Absent: Correct.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drift_policy: Option<DriftPolicy>,
 }
 
 /// How long and how much of a partition is kept; what is past either limit goes.
@@ -137,11 +177,11 @@ pub struct Retention {
     #[x_kube(validation = Rule::new(format!("self == 'Unlimited' || {}", at_least("1s")))
         .message("retention.time must be at least 1s and below 292 years, like 90s, 168h or 1h30m, or Unlimited"))]
     pub time: Option<Limit>,
-    /// Bytes kept per partition (retention.bytes).
+    /// Bytes kept per partition (retention.bytes), or Unlimited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[x_kube(validation = Rule::new("quantity(string(self)).isGreaterThan(quantity('0'))")
-        .message("retention.bytes must be above 0, like 1048576, 500M or 10Gi; leave it out for the default of the cluster"))]
-    pub bytes: Option<Bytes>,
+    #[x_kube(validation = Rule::new("string(self) == 'Unlimited' || quantity(string(self)).isGreaterThan(quantity('0'))")
+        .message("retention.bytes must be above 0, like 1048576, 500M or 10Gi, or Unlimited; leave it out for the default of the cluster"))]
+    pub bytes: Option<ByteLimit>,
 }
 
 /// What the operator last saw and did.
@@ -151,6 +191,9 @@ pub struct TopicStatus {
     /// Generation of the spec that the rest speaks of.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
+    /// Generation of the spec that was last applied. A difference from that spec is drift.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applied_generation: Option<i64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
@@ -167,11 +210,27 @@ pub struct TopicStatus {
     pub partitions: Option<i32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replication_factor: Option<i32>,
+    /// Present while the brokers change the replication factor.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replication_change: Option<ReplicationChange>,
+    /// Replicas in each zone. Present only with spec.placement.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub zones: BTreeMap<String, i32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health: Option<Health>,
     /// Configs that this resource has set. One that leaves the spec goes back to its default.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub managed_configs: Vec<String>,
+}
+
+/// Progress of a change of the replication factor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ReplicationChange {
+    /// The factor that the topic will have.
+    pub target: i32,
+    /// Partitions that do not have that number of complete replicas yet.
+    pub partitions_left: i32,
 }
 
 /// Partitions that are not as they should be.
@@ -199,7 +258,7 @@ impl Topic {
 }
 
 impl TopicSpec {
-    /// Topic configs by their Kafka names, typed fields included. Unlimited time is -1.
+    /// Topic configs by their Kafka names, typed fields included. Unlimited is -1.
     #[must_use]
     pub fn configs(&self) -> BTreeMap<String, String> {
         let mut configs: BTreeMap<String, String> = self
@@ -219,9 +278,16 @@ impl TopicSpec {
                 configs.insert("retention.ms".into(), millis.to_string());
             }
             if let Some(bytes) = &retention.bytes {
-                configs.insert("retention.bytes".into(), bytes.get().to_string());
+                let bytes = match bytes {
+                    ByteLimit::Unlimited => -1,
+                    ByteLimit::Of(bytes) => bytes.get(),
+                };
+                configs.insert("retention.bytes".into(), bytes.to_string());
             }
         }
+        configs.extend(self.cleanup.map(Cleanup::config));
+        configs.extend(self.compaction.iter().flat_map(Compaction::configs));
+        configs.extend(self.placement.iter().flat_map(Placement::configs));
         configs
     }
 }

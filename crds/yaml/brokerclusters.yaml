@@ -65,6 +65,16 @@ spec:
           spec:
             description: A cluster of brokers.
             properties:
+              allowedNamespaces:
+                description: |-
+                  Other namespaces whose resources may name this cluster in clusterRef. "*" allows every
+                  namespace. The cluster's own namespace is always allowed.
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
               amqp:
                 description: Who may log in by AMQP.
                 properties:

@@ -52,11 +52,59 @@ spec:
           spec:
             description: An AMQP exchange and the bindings that leave it.
             properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with an exchange that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
               alternateExchange:
                 description: Exchange that takes what no binding here matches. Immutable.
                 maxLength: 255
                 minLength: 1
                 type: string
+              arguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: Other exchange arguments by their AMQP names. Immutable.
+                maxProperties: 64
+                type: object
+              autoDelete:
+                description: |-
+                  The brokers delete the exchange when its last binding goes. The operator then declares it again, unless
+                  driftPolicy is Report. Immutable.
+                type: boolean
               bindingPolicy:
                 default: Additive
                 description: "Additive: bindings made by others stay. Exclusive: a binding that is not listed here goes."
@@ -71,6 +119,39 @@ spec:
                 items:
                   description: One binding from the exchange to a queue or another exchange.
                   properties:
+                    arguments:
+                      additionalProperties:
+                        additionalProperties:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        items:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxLength: 1024
+                        x-kubernetes-preserve-unknown-fields: true
+                      description: The binding's arguments by their AMQP names, in place of headers.
+                      maxProperties: 64
+                      type: object
                     destination:
                       description: A queue or an exchange of the same vhost, by its name in the brokers.
                       properties:
@@ -153,12 +234,20 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               clusterRef:
-                description: The BrokerCluster, in this namespace, that holds the exchange. Immutable.
+                description: The BrokerCluster that holds the exchange. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -166,13 +255,39 @@ spec:
                 x-kubernetes-validations:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
+              delayedType:
+                description: >-
+                  How an exchange of type DelayedMessage routes. Required for that type.
+                  Immutable.
+                enum:
+                - Direct
+                - Fanout
+                - Topic
+                - Headers
+                - null
+                type: string
               deletionPolicy:
                 description: |-
-                  What happens to the exchange when this resource is deleted. Absent: Delete if this resource
+                  What happens to the exchange when this resource is deleted. DeleteIfUnused waits until it has no
+                  bindings but those of this resource. Absent: Delete if this resource
                   created the exchange, Retain if it was there before.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: "DeleteIfEmpty is for topics and queues: use DeleteIfUnused"
+                  rule: self != 'DeleteIfEmpty'
+              driftPolicy:
+                description: |-
+                  What to do when the exchange is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
                 - null
                 type: string
               durable:
@@ -202,16 +317,27 @@ spec:
                 x-kubernetes-validations:
                 - message: hashOn is exactly one of header and property
                   rule: has(self.header) != has(self.property)
+              historyLength:
+                description: "Messages that an exchange of type RecentHistory remembers. Absent: 20. Immutable."
+                format: int64
+                maximum: 1000000
+                minimum: 1
+                type: integer
+              internal:
+                description: Only other exchanges can send to it; clients cannot publish to it. Immutable.
+                type: boolean
               name:
-                description: >-
-                  Name of the exchange in the brokers, where it differs from metadata.name.
-                  Immutable.
+                description: |-
+                  Name of the exchange in the brokers, where it differs from metadata.name. A predefined exchange such as
+                  amq.topic gets the bindings and is never deleted. Immutable.
                 maxLength: 255
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: names that begin with 'amq.' belong to the broker
-                  rule: "!self.startsWith('amq.')"
+                - message: >-
+                    names that begin with 'amq.' belong to the broker; only amq.direct, amq.fanout,
+                    amq.topic, amq.headers and amq.match can be given bindings
+                  rule: "!self.startsWith('amq.') || self in ['amq.direct', 'amq.fanout', 'amq.topic', 'amq.headers', 'amq.match']"
               type:
                 description: How a message finds its bindings. Immutable.
                 enum:
@@ -223,6 +349,8 @@ spec:
                 - ModulusHash
                 - Random
                 - LocalRandom
+                - DelayedMessage
+                - RecentHistory
                 type: string
                 x-kubernetes-validations:
                 - message: type is fixed when the exchange is declared
@@ -252,10 +380,15 @@ spec:
                 has(self.alternateExchange) == has(oldSelf.alternateExchange) &&
                 (!has(self.alternateExchange) || self.alternateExchange == oldSelf.alternateExchange)
             - fieldPath: .bindings
-              message: a binding has headers only at an exchange of type Headers
+              message: >-
+                a binding has headers only at an exchange of type Headers, or with delayedType
+                Headers
               rule: >-
-                self.type == 'Headers' || !has(self.bindings) || self.bindings.all(b,
-                !has(b.headers))
+                self.type == 'Headers' || (has(self.delayedType) && self.delayedType ==
+                'Headers') || !has(self.bindings) || self.bindings.all(b, !has(b.headers))
+            - fieldPath: .bindings
+              message: a binding has either headers or arguments
+              rule: "!has(self.bindings) || self.bindings.all(b, !has(b.headers) || !has(dyn(b).arguments))"
             - fieldPath: .bindings
               message: >-
                 at an exchange of type ConsistentHash the routing key of a binding is its
@@ -276,11 +409,51 @@ spec:
               rule: >-
                 has(self.hashOn) == has(oldSelf.hashOn) && (!has(self.hashOn) || self.hashOn ==
                 oldSelf.hashOn)
+            - fieldPath: .delayedType
+              message: an exchange of type DelayedMessage needs delayedType, and no other type has it
+              rule: (self.type == 'DelayedMessage') == has(self.delayedType)
+            - fieldPath: .historyLength
+              message: only an exchange of type RecentHistory has historyLength
+              rule: self.type == 'RecentHistory' || !has(self.historyLength)
+            - fieldPath: .delayedType
+              message: delayedType is fixed when the exchange is declared
+              rule: >-
+                has(self.delayedType) == has(oldSelf.delayedType) && (!has(self.delayedType) ||
+                self.delayedType == oldSelf.delayedType)
+            - fieldPath: .historyLength
+              message: historyLength is fixed when the exchange is declared
+              rule: >-
+                has(self.historyLength) == has(oldSelf.historyLength) &&
+                (!has(self.historyLength) || self.historyLength == oldSelf.historyLength)
+            - fieldPath: .autoDelete
+              message: autoDelete is fixed when the exchange is declared
+              rule: >-
+                (has(self.autoDelete) && self.autoDelete) == (has(oldSelf.autoDelete) &&
+                oldSelf.autoDelete)
+            - fieldPath: .internal
+              message: internal is fixed when the exchange is declared
+              rule: >-
+                (has(self.internal) && self.internal) == (has(oldSelf.internal) &&
+                oldSelf.internal)
+            - fieldPath: .arguments
+              message: arguments are fixed when the exchange is declared
+              rule: >-
+                has(dyn(self).arguments) == has(dyn(oldSelf).arguments) &&
+                (!has(dyn(self).arguments) || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: alternateExchange, hashOn, delayedType and historyLength are fields of their own
+              rule: "!has(dyn(self).arguments) || !['alternate-exchange', 'hash-header', 'hash-property', 'x-delayed-type', 'x-recent-history-length'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
           status:
             default:
               observedGeneration: -1
             description: What the operator last saw and did.
             properties:
+              appliedGeneration:
+                description: >-
+                  Generation of the spec that was last applied. A difference from that spec is
+                  drift.
+                format: int64
+                type: integer
               bindings:
                 description: |-
                   Bindings that this resource has made or is waiting to make. An entry that leaves the spec is
@@ -290,6 +463,39 @@ spec:
                     binding:
                       description: What was bound.
                       properties:
+                        arguments:
+                          additionalProperties:
+                            additionalProperties:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            items:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxLength: 1024
+                            x-kubernetes-preserve-unknown-fields: true
+                          description: The binding's arguments by their AMQP names, in place of headers.
+                          maxProperties: 64
+                          type: object
                         destination:
                           description: A queue or an exchange of the same vhost, by its name in the brokers.
                           properties:

@@ -58,6 +58,16 @@ spec:
           spec:
             description: An AMQP queue.
             properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a queue that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
               arguments:
                 additionalProperties:
                   additionalProperties:
@@ -88,16 +98,26 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   maxLength: 1024
                   x-kubernetes-preserve-unknown-fields: true
-                description: "Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Immutable."
+                description: |-
+                  Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
+                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
                 maxProperties: 64
                 type: object
               clusterRef:
-                description: The BrokerCluster, in this namespace, that holds the queue. Immutable.
+                description: The BrokerCluster that holds the queue. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -106,9 +126,7 @@ spec:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
               deadLetter:
-                description: >-
-                  Where rejected, expired, overflowing and too often delivered messages go.
-                  Immutable.
+                description: Where rejected, expired, overflowing and too often delivered messages go.
                 properties:
                   exchange:
                     description: |-
@@ -120,26 +138,47 @@ spec:
                     description: "Routing key of the dead letters. Absent: the message's own."
                     maxLength: 255
                     type: string
+                  strategy:
+                    description: >-
+                      With AtLeastOnce the queue keeps a dead letter until a destination has
+                      confirmed it. Quorum only.
+                    enum:
+                    - AtMostOnce
+                    - AtLeastOnce
+                    - null
+                    type: string
                 required:
                 - exchange
                 type: object
               deletionPolicy:
                 description: |-
-                  What happens to the queue and its messages when this resource is deleted. Absent: Delete if
+                  What happens to the queue and its messages when this resource is deleted. DeleteIfEmpty waits until
+                  the queue has no messages, DeleteIfUnused until it has no consumers. Absent: Delete if
                   this resource created the queue, Retain if it was there before.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
                 - null
                 type: string
               deliveryLimit:
                 description: >-
-                  Deliveries of one message before it is dead-lettered or dropped. Quorum only.
-                  Immutable.
+                  Deliveries of one message before it is dead-lettered or dropped; -1 is no
+                  limit. Quorum only.
                 format: int64
                 maximum: 1000000
-                minimum: 1
+                minimum: -1
                 type: integer
+              driftPolicy:
+                description: |-
+                  What to do when the queue is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
               durable:
                 default: true
                 description: Whether the queue outlives a restart of its broker. Immutable.
@@ -147,20 +186,47 @@ spec:
                 x-kubernetes-validations:
                 - message: durable is fixed when the queue is declared
                   rule: self == oldSelf
-              maxLength:
-                description: Ready messages kept; the oldest go first. Immutable.
-                format: int64
-                maximum: 1000000000000
-                minimum: 1
-                type: integer
-              messageTtl:
-                description: Age at which a message expires. Immutable.
+              expires:
+                description: |-
+                  Time without use after which the brokers delete the queue and its messages. The operator then declares it
+                  again, unless driftPolicy is Report.
                 maxLength: 32
                 pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
                 type: string
                 x-kubernetes-validations:
-                - message: messageTtl must be at least 1ms and below 292 years, like 90s, 168h or 1h30m
-                  rule: duration(self) >= duration('1ms') && duration(self) <= duration('2562047h')
+                - message: expires must be at least 1s and below 292 years, like 90s, 168h or 1h30m
+                  rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+              maxLength:
+                description: Ready messages kept; see overflow.
+                format: int64
+                maximum: 1000000000000
+                minimum: 0
+                type: integer
+              maxLengthBytes:
+                description: Bytes of ready messages kept; see overflow.
+                maxLength: 32
+                pattern: >-
+                  ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: maxLengthBytes must be above 0, like 1048576, 500M or 10Gi
+                  rule: quantity(string(self)).isGreaterThan(quantity('0'))
+              maxPriority:
+                description: Highest message priority that the queue tells apart. Classic only. Immutable.
+                format: int32
+                maximum: 255
+                minimum: 1
+                type: integer
+              messageTtl:
+                description: >-
+                  Age at which a message expires. With 0s a message expires unless a consumer
+                  takes it at once.
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: messageTtl must be below 292 years, like 90s, 168h or 1h30m
+                  rule: duration(self) >= duration('0s') && duration(self) <= duration('2562047h')
               name:
                 description: >-
                   Name of the queue in the brokers, where it differs from metadata.name.
@@ -171,6 +237,21 @@ spec:
                 x-kubernetes-validations:
                 - message: names that begin with 'amq.' belong to the broker
                   rule: "!self.startsWith('amq.')"
+              overflow:
+                description: |-
+                  What a full queue does. DropHead: drops or dead-letters its oldest message. RejectPublish: refuses the new
+                  one. RejectPublishDlx (Classic only): refuses and dead-letters the new one. Absent: DropHead.
+                enum:
+                - DropHead
+                - RejectPublish
+                - RejectPublishDlx
+                - null
+                type: string
+              singleActiveConsumer:
+                description: >-
+                  One consumer gets all messages, and the next takes over when it leaves.
+                  Immutable.
+                type: boolean
               type:
                 default: Quorum
                 description: |-
@@ -213,31 +294,51 @@ spec:
               rule: >-
                 self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength) &&
                 !has(self.messageTtl))
+            - fieldPath: .type
+              message: "a Stream has no expires, overflow or singleActiveConsumer: remove them, or use type Quorum"
+              rule: >-
+                self.type != 'Stream' || (!has(self.expires) && !has(self.overflow) &&
+                !(has(self.singleActiveConsumer) && self.singleActiveConsumer))
+            - fieldPath: .maxPriority
+              message: >-
+                maxPriority needs type Classic; a Quorum queue has the priorities 0 to 31
+                without it
+              rule: self.type == 'Classic' || !has(self.maxPriority)
+            - fieldPath: .overflow
+              message: overflow RejectPublishDlx needs type Classic; use RejectPublish
+              rule: >-
+                self.type == 'Classic' || !has(self.overflow) || self.overflow !=
+                'RejectPublishDlx'
             - fieldPath: .deadLetter
-              message: deadLetter is fixed when the queue is declared
-              rule: >-
-                has(self.deadLetter) == has(oldSelf.deadLetter) && (!has(self.deadLetter) ||
-                self.deadLetter == oldSelf.deadLetter)
-            - fieldPath: .deliveryLimit
-              message: deliveryLimit is fixed when the queue is declared
-              rule: >-
-                has(self.deliveryLimit) == has(oldSelf.deliveryLimit) &&
-                (!has(self.deliveryLimit) || self.deliveryLimit == oldSelf.deliveryLimit)
-            - fieldPath: .maxLength
-              message: maxLength is fixed when the queue is declared
-              rule: >-
-                has(self.maxLength) == has(oldSelf.maxLength) && (!has(self.maxLength) ||
-                self.maxLength == oldSelf.maxLength)
-            - fieldPath: .messageTtl
-              message: messageTtl is fixed when the queue is declared
-              rule: >-
-                has(self.messageTtl) == has(oldSelf.messageTtl) && (!has(self.messageTtl) ||
-                duration(self.messageTtl) == duration(oldSelf.messageTtl))
+              message: deadLetter.strategy needs type Quorum
+              rule: self.type == 'Quorum' || !has(self.deadLetter) || !has(self.deadLetter.strategy)
+            - fieldPath: .maxPriority
+              message: "maxPriority (x-max-priority) is fixed when the queue is declared: create another queue"
+              rule: "[has(self.maxPriority) ? dyn(self.maxPriority) : (has(dyn(self).arguments) ? optional.of(dyn(self).arguments)['x-max-priority'].orValue(dyn(0)) : dyn(0))] == [has(oldSelf.maxPriority) ? dyn(oldSelf.maxPriority) : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)['x-max-priority'].orValue(dyn(0)) : dyn(0))]"
+            - fieldPath: .singleActiveConsumer
+              message: "singleActiveConsumer (x-single-active-consumer) is fixed when the queue is declared: create another queue"
+              rule: "[has(self.singleActiveConsumer) ? dyn(self.singleActiveConsumer) : (has(dyn(self).arguments) ? optional.of(dyn(self).arguments)['x-single-active-consumer'].orValue(dyn(false)) : dyn(false))] == [has(oldSelf.singleActiveConsumer) ? dyn(oldSelf.singleActiveConsumer) : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)['x-single-active-consumer'].orValue(dyn(false)) : dyn(false))]"
             - fieldPath: .arguments
-              message: arguments are fixed when the queue is declared
-              rule: >-
-                has(dyn(self).arguments) == has(dyn(oldSelf).arguments) &&
-                (!has(dyn(self).arguments) || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+              message: "arguments are fixed when the queue is declared, except x-expires, x-max-length-bytes, x-overflow and x-dead-letter-strategy: create another queue"
+              rule: "['x-consumer-disconnected-timeout', 'x-consumer-timeout', 'x-delayed-retry-jitter', 'x-delayed-retry-max', 'x-delayed-retry-min', 'x-delayed-retry-multiplier', 'x-delayed-retry-type', 'x-group-key', 'x-initial-cluster-size', 'x-max-age', 'x-max-in-memory-bytes', 'x-max-in-memory-length', 'x-max-parked', 'x-nack-counts', 'x-queue-leader-locator', 'x-queue-master-locator', 'x-queue-mode', 'x-queue-version', 'x-quorum-initial-group-size', 'x-retain', 'x-retain-bytes', 'x-source-headers', 'x-source-key', 'x-source-offset', 'x-source-topic', 'x-stream-filter-size-bytes', 'x-stream-max-segment-size-bytes', 'x-topic'].all(k, [(has(dyn(self).arguments) ? optional.of(dyn(self).arguments)[k].orValue(dyn('absent')) : dyn('absent'))] == [(has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[k].orValue(dyn('absent')) : dyn('absent'))])"
+            - fieldPath: .arguments
+              message: state either spec.expires or the argument x-expires
+              rule: "!(has(self.expires)) || !has(dyn(self).arguments) || !['x-expires'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.maxLengthBytes or the argument x-max-length-bytes
+              rule: "!(has(self.maxLengthBytes)) || !has(dyn(self).arguments) || !['x-max-length-bytes'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.overflow or the argument x-overflow
+              rule: "!(has(self.overflow)) || !has(dyn(self).arguments) || !['x-overflow'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.maxPriority or the argument x-max-priority
+              rule: "!(has(self.maxPriority)) || !has(dyn(self).arguments) || !['x-max-priority'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.singleActiveConsumer or the argument x-single-active-consumer
+              rule: "!(has(self.singleActiveConsumer)) || !has(dyn(self).arguments) || !['x-single-active-consumer'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.deadLetter.strategy or the argument x-dead-letter-strategy
+              rule: "!(has(self.deadLetter) && has(self.deadLetter.strategy)) || !has(dyn(self).arguments) || !['x-dead-letter-strategy'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
             - fieldPath: .arguments
               message: >-
                 type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their
@@ -248,6 +349,12 @@ spec:
               observedGeneration: -1
             description: What the operator last saw and did.
             properties:
+              appliedGeneration:
+                description: >-
+                  Generation of the spec that was last applied. A difference from that spec is
+                  drift.
+                format: int64
+                type: integer
               conditions:
                 items:
                   description: >-
@@ -301,6 +408,38 @@ spec:
               consumers:
                 format: int64
                 type: integer
+              effectiveArguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: The arguments in effect, without those that a policy in the brokers adds.
+                type: object
               name:
                 description: Name in the brokers.
                 type: string
@@ -314,6 +453,13 @@ spec:
                 - Created
                 - Adopted
                 type: string
+              overriddenArguments:
+                description: >-
+                  Arguments that were changed after the queue was declared. Applications may
+                  declare any value for them.
+                items:
+                  type: string
+                type: array
               ready:
                 description: Messages ready to be delivered.
                 format: int64

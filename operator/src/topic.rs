@@ -117,8 +117,7 @@ impl Seen for Topic {
             replication_factor: i32::try_from(topic.replication_factor()).ok(),
             health: Some(health(topic)),
             managed_configs: self.spec.configs().into_keys().collect(),
-            observed_generation: before.observed_generation,
-            conditions: before.conditions.clone(),
+            ..before.clone()
         }
     }
 }

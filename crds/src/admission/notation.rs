@@ -14,19 +14,20 @@ pub(super) fn advice(schema: &Value, value: &Value) -> Option<String> {
     if pattern == argument::ONE_LINE_PATTERN {
         return Some("a config's value is a single line".to_owned());
     }
-    let (what, examples, meant) = if pattern == quantity::PATTERN {
-        let examples = "1048576, 500M or 10Gi, below 8000Pi";
-        ("an amount of bytes", examples, amount(&text))
-    } else if pattern == duration::pattern() {
-        ("a duration", "90s, 168h or 1h30m", time(&text))
-    } else if pattern == duration::limit_pattern() {
-        let unlimited = text == "-1" || text.eq_ignore_ascii_case("unlimited");
-        let meant = unlimited.then(|| "write Unlimited".to_owned());
-        let examples = "90s, 168h or 1h30m, or Unlimited";
-        ("a duration", examples, meant.or_else(|| time(&text)))
-    } else {
-        return None;
-    };
+    let (what, examples, meant) =
+        if pattern == quantity::PATTERN || pattern == quantity::limit_pattern() {
+            let examples = "1048576, 500M or 10Gi, below 8000Pi";
+            ("an amount of bytes", examples, amount(&text))
+        } else if pattern == duration::pattern() {
+            ("a duration", "90s, 168h or 1h30m", time(&text))
+        } else if pattern == duration::limit_pattern() {
+            let unlimited = text == "-1" || text.eq_ignore_ascii_case("unlimited");
+            let meant = unlimited.then(|| "write Unlimited".to_owned());
+            let examples = "90s, 168h or 1h30m, or Unlimited";
+            ("a duration", examples, meant.or_else(|| time(&text)))
+        } else {
+            return None;
+        };
     let mut advice = format!("{value} is not {what} like {examples}");
     if let Some(meant) = meant {
         advice = format!("{advice}; {meant}");

@@ -20,3 +20,5 @@ cases:
   - { name: deleted with the resource, update: { deletionPolicy: Delete } }
   - { name: objective with a long fraction, create: { slo: { maxLagTime: 0.3333333333h } } }
   - { name: objective of a thousand years, create: { slo: { maxLagTime: 8760000h } }, refused: below 292 years }
+  - { name: deleted if unused, create: { deletionPolicy: DeleteIfUnused } }
+  - { name: deleted if empty, create: { deletionPolicy: DeleteIfEmpty }, refused: use DeleteIfUnused }

@@ -13,7 +13,7 @@ cases:
   - { name: durability changes, update: { durable: false }, refused: durable is fixed }
   - { name: vhost changes, update: { vhost: other }, refused: vhost is immutable }
   - { name: name changes, create: { name: a }, update: { name: b }, refused: name is immutable }
-  - { name: name of the broker, create: { name: amq.topic }, refused: belong to the broker }
+  - { name: name of the broker, create: { name: amq.rabbitmq.trace }, refused: belong to the broker }
   - { name: empty name, create: { name: "" }, refused: at least 1 }
   - { name: alternate exchange, create: { alternateExchange: rest } }
   - { name: alternate exchange appears, update: { alternateExchange: rest }, refused: alternateExchange is fixed }
@@ -55,3 +55,27 @@ cases:
     update: { bindings: [{ name: all, destination: { queue: other }, routingKey: "#" }] }
   - { name: bindings go, update: { bindings: null } }
   - { name: bindings of others go, update: { bindingPolicy: Exclusive } }
+  - { name: predefined exchange, create: { name: amq.topic } }
+  - { name: flags, create: { autoDelete: true, internal: true } }
+  - { name: defaults of the flags are stated, update: { autoDelete: false, internal: false } }
+  - { name: autoDelete appears, update: { autoDelete: true }, refused: autoDelete is fixed }
+  - { name: internal goes, create: { internal: true }, update: { internal: null }, refused: internal is fixed }
+  - { name: delayed, create: { type: DelayedMessage, delayedType: Topic } }
+  - { name: delayed without a type, create: { type: DelayedMessage }, refused: needs delayedType }
+  - { name: delayed type of a topic exchange, create: { delayedType: Topic }, refused: needs delayedType }
+  - { name: delayed type changes, create: { type: DelayedMessage, delayedType: Topic }, update: { delayedType: Direct }, refused: delayedType is fixed }
+  - name: headers at a delayed headers exchange
+    create: { type: DelayedMessage, delayedType: Headers, bindings: [{ name: a, destination: { queue: q }, headers: { values: { kind: big } } }] }
+  - { name: history, create: { type: RecentHistory, historyLength: 5 } }
+  - { name: no history, create: { type: RecentHistory, historyLength: 0 }, refused: at least 1 }
+  - { name: history of a topic exchange, create: { historyLength: 5 }, refused: only an exchange of type RecentHistory }
+  - { name: history changes, create: { type: RecentHistory }, update: { historyLength: 5 }, refused: historyLength is fixed }
+  - { name: arguments stay, create: { arguments: { team: shop } }, update: { bindings: null } }
+  - { name: arguments change, create: { arguments: { team: shop } }, update: { arguments: { team: mail } }, refused: arguments are fixed }
+  - { name: argument of a typed field, create: { arguments: { alternate-exchange: rest } }, refused: fields of their own }
+  - { name: arguments of a binding, create: { bindings: [{ name: a, destination: { queue: q }, arguments: { x-stream-partition-order: 0 } }] } }
+  - name: headers and arguments of a binding
+    create: { type: Headers, bindings: [{ name: a, destination: { queue: q }, headers: { values: { kind: big } }, arguments: { size: 3 } }] }
+    refused: either headers or arguments
+  - { name: deleted if unused, create: { deletionPolicy: DeleteIfUnused } }
+  - { name: deleted if empty, create: { deletionPolicy: DeleteIfEmpty }, refused: use DeleteIfUnused }

@@ -24,31 +24,63 @@ cases:
   - { name: dead letters, create: { deadLetter: { exchange: dlx, routingKey: dead } } }
   - { name: dead letters by the default exchange, create: { deadLetter: { exchange: "", routingKey: dead } } }
   - { name: dead letters without an exchange, create: { deadLetter: { routingKey: dead } }, refused: required }
-  - { name: dead letters change, create: { deadLetter: { exchange: a } }, update: { deadLetter: { exchange: b } }, refused: deadLetter is fixed }
-  - { name: dead letters appear, update: { deadLetter: { exchange: b } }, refused: deadLetter is fixed }
+  - { name: dead letters change, create: { deadLetter: { exchange: a } }, update: { deadLetter: { exchange: b } } }
+  - { name: dead letters appear, update: { deadLetter: { exchange: b } } }
   - { name: delivery limit, create: { deliveryLimit: 5 } }
-  - { name: no delivery, create: { deliveryLimit: 0 }, refused: at least 1 }
+  - { name: unlimited deliveries, create: { deliveryLimit: -1 } }
+  - { name: fewer deliveries than none, create: { deliveryLimit: -2 }, refused: at least -1 }
   - { name: delivery limit of a classic queue, create: { type: Classic, deliveryLimit: 5 }, refused: deliveryLimit needs type Quorum }
-  - { name: delivery limit changes, create: { deliveryLimit: 5 }, update: { deliveryLimit: 6 }, refused: deliveryLimit is fixed }
+  - { name: delivery limit changes, create: { deliveryLimit: 5 }, update: { deliveryLimit: 6 } }
   - { name: length, create: { maxLength: 1000 } }
-  - { name: no length, create: { maxLength: 0 }, refused: at least 1 }
-  - { name: length changes, create: { maxLength: 1000 }, update: { maxLength: 10 }, refused: maxLength is fixed }
+  - { name: negative length, create: { maxLength: -1 }, refused: at least 0 }
+  - { name: length changes, create: { maxLength: 1000 }, update: { maxLength: 10 } }
   - { name: time to live, create: { messageTtl: 10m } }
-  - { name: no time to live, create: { messageTtl: 0s }, refused: at least 1ms }
-  - { name: time to live changes, create: { messageTtl: 10m }, update: { messageTtl: 5m }, refused: messageTtl is fixed }
+  - { name: no time to live, create: { messageTtl: 0s } }
+  - { name: time to live changes, create: { messageTtl: 10m }, update: { messageTtl: 5m } }
   - { name: the same time to live in other words, create: { messageTtl: 60m }, update: { messageTtl: 1h } }
   - { name: arguments, create: { arguments: { x-max-priority: 5, x-overflow: reject-publish } } }
-  - { name: arguments change, create: { arguments: { x-max-priority: 5 } }, update: { arguments: { x-max-priority: 6 } }, refused: arguments are fixed }
+  - { name: arguments change, create: { arguments: { x-max-priority: 5 } }, update: { arguments: { x-max-priority: 6 } }, refused: (x-max-priority) is fixed }
   - { name: arguments of every type, create: { arguments: { a: true, b: 0.5, c: [1, x], d: { e: [f], g: { h: 1 } } } } }
-  - { name: arguments stay, create: { arguments: { a: true, b: 0.5, d: { e: [f] } } }, update: { deletionPolicy: Retain } }
-  - { name: boolean changes, create: { arguments: { a: true } }, update: { arguments: { a: false } }, refused: arguments are fixed }
-  - { name: table changes, create: { arguments: { a: { b: 1 } } }, update: { arguments: { a: { b: 2 } } }, refused: arguments are fixed }
-  - { name: argument is renamed, create: { arguments: { a: 1 } }, update: { arguments: { a: null, b: 1 } }, refused: arguments are fixed }
-  - { name: arguments appear, update: { arguments: { a: 1 } }, refused: arguments are fixed }
-  - { name: arguments go, create: { arguments: { a: 1 } }, update: { arguments: null }, refused: arguments are fixed }
+  - { name: arguments stay, create: { arguments: { x-nack-counts: true, x-delayed-retry-jitter: 0.5, x-source-headers: { e: [f] } } }, update: { deletionPolicy: Retain } }
+  - { name: boolean changes, create: { arguments: { x-nack-counts: true } }, update: { arguments: { x-nack-counts: false } }, refused: arguments are fixed }
+  - { name: table changes, create: { arguments: { x-source-headers: { b: 1 } } }, update: { arguments: { x-source-headers: { b: 2 } } }, refused: arguments are fixed }
+  - { name: argument is renamed, create: { arguments: { x-retain: 1h } }, update: { arguments: { x-retain: null, x-max-age: 1h } }, refused: arguments are fixed }
+  - { name: arguments appear, update: { arguments: { x-group-key: user } }, refused: arguments are fixed }
+  - { name: arguments go, create: { arguments: { x-group-key: user } }, update: { arguments: null }, refused: arguments are fixed }
   - { name: tables nest too deep, create: { arguments: { a: { b: { c: { d: 1 } } } } }, refused: nest at most 2 deep }
   - { name: lists nest too deep, create: { arguments: { a: [[[1]]] } }, refused: nest at most 2 deep }
   - { name: time to live in days, create: { messageTtl: 7d }, refused: "like 90s, 168h or 1h30m" }
   - { name: time to live of a thousand years, create: { messageTtl: 8760000h }, refused: below 292 years }
   - { name: argument of a typed field, create: { arguments: { x-max-length: 5 } }, refused: fields of their own }
   - { name: policy changes, update: { deletionPolicy: Retain } }
+  - { name: limits, create: { expires: 1h, maxLengthBytes: 1Gi, overflow: RejectPublish, deadLetter: { exchange: a, strategy: AtLeastOnce } } }
+  - { name: limits change, create: { expires: 1h, maxLengthBytes: 1Gi }, update: { expires: null, maxLengthBytes: 1000, overflow: DropHead } }
+  - { name: limits change as arguments, create: { arguments: { x-expires: 5000, x-group-key: user } }, update: { arguments: { x-expires: null, x-overflow: reject-publish } } }
+  - { name: overflow moves to its field, create: { arguments: { x-overflow: reject-publish } }, update: { arguments: null, overflow: RejectPublish } }
+  - { name: no bytes, create: { maxLengthBytes: 0 }, refused: maxLengthBytes must be above 0 }
+  - { name: expiry below a second, create: { expires: 10ms }, refused: expires must be at least 1s }
+  - { name: bytes of a stream, create: { type: Stream, maxLengthBytes: 1Gi } }
+  - { name: expiry of a stream, create: { type: Stream, expires: 1h }, refused: a Stream has no expires }
+  - { name: overflow of a stream, create: { type: Stream, overflow: DropHead }, refused: a Stream has no expires }
+  - { name: single consumer of a stream, create: { type: Stream, singleActiveConsumer: true }, refused: a Stream has no expires }
+  - { name: refused publishes of a classic queue are dead letters, create: { type: Classic, overflow: RejectPublishDlx } }
+  - { name: refused publishes of a quorum queue are dead letters, create: { overflow: RejectPublishDlx }, refused: RejectPublishDlx needs type Classic }
+  - { name: strategy of a classic queue, create: { type: Classic, deadLetter: { exchange: a, strategy: AtLeastOnce } }, refused: strategy needs type Quorum }
+  - { name: priorities, create: { type: Classic, maxPriority: 10 } }
+  - { name: too many priorities, create: { type: Classic, maxPriority: 256 }, refused: at most 255 }
+  - { name: priorities of a quorum queue, create: { maxPriority: 10 }, refused: maxPriority needs type Classic }
+  - { name: priorities change, create: { type: Classic, maxPriority: 10 }, update: { maxPriority: 5 }, refused: (x-max-priority) is fixed }
+  - { name: priorities appear, create: { type: Classic }, update: { maxPriority: 5 }, refused: (x-max-priority) is fixed }
+  - { name: priorities move to their field, create: { type: Classic, arguments: { x-max-priority: 5 } }, update: { arguments: null, maxPriority: 5 } }
+  - { name: priorities change as they move, create: { type: Classic, arguments: { x-max-priority: 5 } }, update: { arguments: null, maxPriority: 6 }, refused: (x-max-priority) is fixed }
+  - { name: single consumer appears, update: { singleActiveConsumer: true }, refused: (x-single-active-consumer) is fixed }
+  - { name: the default of single consumer is stated, update: { singleActiveConsumer: false } }
+  - { name: single consumer moves to its field, create: { arguments: { x-single-active-consumer: true } }, update: { arguments: null, singleActiveConsumer: true } }
+  - { name: expiry twice, create: { expires: 1h, arguments: { x-expires: 5 } }, refused: either spec.expires or }
+  - { name: bytes twice, create: { maxLengthBytes: 1Gi, arguments: { x-max-length-bytes: 5 } }, refused: either spec.maxLengthBytes or }
+  - { name: overflow twice, create: { overflow: DropHead, arguments: { x-overflow: drop-head } }, refused: either spec.overflow or }
+  - { name: priorities twice, create: { type: Classic, maxPriority: 5, arguments: { x-max-priority: 5 } }, refused: either spec.maxPriority or }
+  - { name: single consumer twice, create: { singleActiveConsumer: false, arguments: { x-single-active-consumer: true } }, refused: either spec.singleActiveConsumer or }
+  - { name: strategy twice, create: { deadLetter: { exchange: a, strategy: AtMostOnce }, arguments: { x-dead-letter-strategy: at-least-once } }, refused: either spec.deadLetter.strategy or }
+  - { name: strategy as an argument, create: { deadLetter: { exchange: a }, arguments: { x-dead-letter-strategy: at-least-once } } }
+  - { name: careful policies, create: { deletionPolicy: DeleteIfUnused, adoptionPolicy: Fail, driftPolicy: Report } }

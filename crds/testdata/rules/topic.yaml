@@ -55,3 +55,32 @@ cases:
   - { name: policy changes, create: { deletionPolicy: Retain }, update: { deletionPolicy: Delete } }
   - { name: unknown policy, create: { deletionPolicy: Keep }, refused: unsupported value }
   - { name: null is absent, create: { retention: { time: 1h } }, update: { retention: null } }
+  - { name: cluster of another namespace, create: { clusterRef: { namespace: kafka } } }
+  - { name: illegal namespace, create: { clusterRef: { namespace: Kafka } }, refused: does not match }
+  - { name: namespace appears, update: { clusterRef: { namespace: kafka } }, refused: clusterRef is immutable }
+  - { name: unlimited bytes, create: { retention: { bytes: Unlimited } } }
+  - { name: replicas change, update: { replicationFactor: 2 } }
+  - { name: compaction, create: { cleanup: CompactDelete, compaction: { minLag: 0s, maxLag: 24h, deleteRetention: 1h, minDirtyPercent: 10 } } }
+  - { name: cleanup changes, create: { cleanup: Delete }, update: { cleanup: Compact } }
+  - { name: cleanup in Kafka's spelling, create: { cleanup: compact }, refused: unsupported value }
+  - { name: cleanup twice, create: { cleanup: Compact, config: { cleanup.policy: compact } }, refused: either spec.cleanup or }
+  - { name: cleanup moves to its field, create: { config: { cleanup.policy: compact } }, update: { config: null, cleanup: Compact } }
+  - { name: compaction twice, create: { compaction: { minLag: 1m }, config: { delete.retention.ms: 1 } }, refused: either spec.compaction or }
+  - { name: typed cleanup with a compaction config, create: { cleanup: Compact, config: { delete.retention.ms: 1 } } }
+  - { name: compaction that never runs, create: { cleanup: Delete, compaction: { minLag: 1m } }, refused: compaction has no effect }
+  - { name: lags in the wrong order, create: { compaction: { minLag: 2h, maxLag: 90m } }, refused: minLag cannot be above }
+  - { name: no greatest lag, create: { compaction: { maxLag: 0s } }, refused: maxLag must be at least 1ms }
+  - { name: least lag of a thousand years, create: { compaction: { minLag: 8760000h } }, refused: minLag must be below 292 years }
+  - { name: tombstones for a thousand years, create: { compaction: { deleteRetention: 8760000h } }, refused: deleteRetention must be below 292 years }
+  - { name: more than all dirty, create: { compaction: { minDirtyPercent: 101 } }, refused: at most 100 }
+  - { name: placement, create: { placement: { requiredZones: [a, b, eu-west-1c], avoidedZones: [d], leaderZones: [a] } } }
+  - { name: placement twice, create: { placement: { leaderZones: [a] }, config: { millrace.placement.avoided.zones: b } }, refused: either spec.placement or }
+  - { name: zone required and avoided, create: { placement: { requiredZones: [a, b], avoidedZones: [b] } }, refused: both required and avoided }
+  - { name: leaders in an avoided zone, create: { placement: { leaderZones: [b], avoidedZones: [b] } }, refused: no replica that could lead }
+  - { name: more zones than replicas, create: { placement: { requiredZones: [a, b, c, d] } }, refused: each required zone needs a replica }
+  - { name: replicas fall below the zones, create: { placement: { requiredZones: [a, b, c] } }, update: { replicationFactor: 2 }, refused: each required zone needs a replica }
+  - { name: two zones in one entry, create: { placement: { requiredZones: ["a,b"] } }, refused: does not match }
+  - { name: one zone twice, create: { placement: { requiredZones: [a, a] } }, refused: uplicate value }
+  - { name: careful policies, create: { deletionPolicy: DeleteIfEmpty, adoptionPolicy: AdoptIfIdentical, driftPolicy: Report } }
+  - { name: unknown adoption policy, create: { adoptionPolicy: Steal }, refused: unsupported value }
+  - { name: unknown drift policy, create: { driftPolicy: Ignore }, refused: unsupported value }

@@ -4,7 +4,7 @@
 //! none.
 
 use api::admin;
-use crds::exchange::{Binding, BindingPolicy, ExchangeSpec, ExchangeType, HashProperty};
+use crds::exchange::{Binding, BindingPolicy, DelayedType, ExchangeSpec, ExchangeType, HashProperty};
 
 use super::{Refusal, differences, json, unlike};
 
@@ -82,10 +82,12 @@ pub fn declaration(spec: &ExchangeSpec) -> admin::ExchangeSpec {
             ExchangeType::ModulusHash => admin::ExchangeKind::ModulusHash,
             ExchangeType::Random => admin::ExchangeKind::Random,
             ExchangeType::LocalRandom => admin::ExchangeKind::LocalRandom,
+            ExchangeType::DelayedMessage => admin::ExchangeKind::DelayedMessage,
+            ExchangeType::RecentHistory => admin::ExchangeKind::RecentHistory,
         },
         durable: spec.durable,
-        auto_delete: false,
-        internal: false,
+        auto_delete: spec.auto_delete,
+        internal: spec.internal,
         arguments: arguments(spec),
     }
 }
@@ -97,15 +99,26 @@ fn arguments(spec: &ExchangeSpec) -> admin::Arguments {
         HashProperty::MessageId => "message_id",
         HashProperty::Timestamp => "timestamp",
     });
-    let arguments = [
+    let delayed = spec.delayed_type.map(|routing| match routing {
+        DelayedType::Direct => "direct",
+        DelayedType::Fanout => "fanout",
+        DelayedType::Topic => "topic",
+        DelayedType::Headers => "headers",
+    });
+    let texts = [
+        ("x-delayed-type", delayed),
         ("alternate-exchange", spec.alternate_exchange.as_deref()),
         ("hash-header", hash_on.and_then(|on| on.header.as_deref())),
         ("hash-property", property),
     ];
-    let given = arguments.into_iter();
-    given
-        .filter_map(|(name, value)| Some((name.to_owned(), value?.into())))
-        .collect()
+    let texts = texts
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
+    let length = spec.history_length;
+    let length = length.map(|length| ("x-recent-history-length".to_owned(), length.into()));
+    let untyped = spec.arguments.iter();
+    let untyped = untyped.map(|(name, value)| (name.clone(), json(value)));
+    untyped.chain(texts).chain(length).collect()
 }
 
 /// The binding as the brokers know it; `None` without a destination, which admission refuses.
@@ -131,12 +144,8 @@ fn same(have: &admin::Exchange, want: &admin::ExchangeSpec) -> Result<(), Refusa
     let mut wrong = Vec::new();
     wrong.extend(unlike("type", have.kind, want.kind));
     wrong.extend(unlike("durable", have.durable, want.durable));
-    if have.auto_delete {
-        wrong.push("it is auto-delete".to_owned());
-    }
-    if have.internal {
-        wrong.push("it is internal".to_owned());
-    }
+    wrong.extend(unlike("autoDelete", have.auto_delete, want.auto_delete));
+    wrong.extend(unlike("internal", have.internal, want.internal));
     wrong.extend(differences(&have.arguments, &want.arguments));
     if wrong.is_empty() {
         return Ok(());

@@ -57,12 +57,20 @@ spec:
             description: A consumer group that is watched.
             properties:
               clusterRef:
-                description: The BrokerCluster, in this namespace, that serves the group. Immutable.
+                description: The BrokerCluster that serves the group. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -73,12 +81,17 @@ spec:
               deletionPolicy:
                 default: Retain
                 description: |-
-                  What happens to the group and its offsets when this resource is deleted. Delete waits until
-                  the group has no members.
+                  What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
+                  both wait until the group has no members.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
                 type: string
+                x-kubernetes-validations:
+                - message: "DeleteIfEmpty is for topics and queues: use DeleteIfUnused"
+                  rule: self != 'DeleteIfEmpty'
               groupId:
                 description: The group's id, where it differs from metadata.name. Immutable.
                 maxLength: 249

@@ -1,24 +1,15 @@
 use super::*;
 use crds::argument::Argument;
-use crds::cluster_ref::ClusterRef;
 use crds::duration::{Duration, Limit};
 use crds::topic::Retention;
 
 const THREE: Facts = Facts { brokers: 3 };
 
 fn spec(partitions: Option<i32>, rf: Option<i32>, min: Option<i32>) -> TopicSpec {
-    TopicSpec {
-        cluster_ref: ClusterRef {
-            name: "main".into(),
-        },
-        name: None,
-        partitions,
-        replication_factor: rf,
-        min_in_sync: min,
-        retention: None,
-        config: BTreeMap::new(),
-        deletion_policy: None,
-    }
+    serde_json::from_value(serde_json::json!({
+        "clusterRef": { "name": "main" }, "partitions": partitions, "replicationFactor": rf, "minInSync": min,
+    }))
+    .unwrap()
 }
 
 fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic {
