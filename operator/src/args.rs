@@ -2,6 +2,8 @@
 
 use std::net::SocketAddr;
 
+use clap::value_parser;
+
 /// Watches resources of millrace.dev and reconciles them.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Args {
@@ -23,6 +25,16 @@ pub struct Args {
     /// the brokers stays.
     #[arg(long)]
     pub release: bool,
+    /// Topics, queues and groups with data that may be deleted in one cluster within the window. Further deletions
+    /// wait for the annotation millrace.dev/confirm-deletion. 0 turns the guard off.
+    #[arg(long, env = "MILLRACE_DELETION_LIMIT", default_value_t = 10, value_parser = value_parser!(u16).range(..=10_000))]
+    pub deletion_limit: u16,
+    /// The window of --deletion-limit.
+    #[arg(long, env = "MILLRACE_DELETION_WINDOW_MINUTES", default_value_t = 10, value_parser = value_parser!(u16).range(1..))]
+    pub deletion_window_minutes: u16,
+    /// Time for which the ownership record of a deleted resource stays, so that a restored resource inherits it.
+    #[arg(long, env = "MILLRACE_OWNER_GRACE_SECONDS", default_value_t = 3600, value_parser = value_parser!(u32).range(1..))]
+    pub owner_grace_seconds: u32,
     /// This operator among several; its pod's name.
     #[arg(long, env = "POD_NAME", default_value = "operator")]
     pub identity: String,

@@ -1,82 +1,146 @@
 //! `ConsumerGroup` resources: lag into status, compared with its objective.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use api::admin;
+use api::admin::{self, OwnedKind};
 use api::client::Admin;
-use crds::condition::{Finding, Summary};
+use crds::cluster_ref::ClusterRef;
+use crds::condition::Finding;
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus, LAG_WITHIN_SLO, Lag, Slo};
-use crds::deletion::{DeletionPolicy, Origin};
+use crds::deletion::Origin;
+use crds::policy::{AdoptionPolicy, DriftPolicy};
 
-use crate::declared::{Declaration, Declared};
+use crate::declared::{Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report};
 use crate::error::{Doing, Error, found};
+use crate::plan::topic::Facts;
 
+mod health;
 #[cfg(test)]
 mod tests;
 
-/// Between two looks. Lag in status is for people and pipelines; alerts read the brokers' metrics.
-const LOOK: Duration = Duration::from_secs(30);
+/// The topic that holds the offsets of all groups.
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
+pub(crate) struct Observation {
+    group: Option<admin::Group>,
+    offsets: Option<admin::Topic>,
+    /// Those of `spec.topics` that exist.
+    topics: Vec<admin::Topic>,
+}
+
+/// Clients make a group and change it. The resource only observes it, and may delete it.
 impl Declared for ConsumerGroup {
-    fn cluster(&self) -> &str {
-        &self.spec.cluster_ref.name
+    type Seen = Observation;
+    const OWNED: OwnedKind = OwnedKind::Group;
+    const NOUN: &'static str = "group";
+
+    fn cluster_ref(&self) -> &ClusterRef {
+        &self.spec.cluster_ref
     }
 
     fn identity(&self) -> (&str, &str) {
         ("", self.id())
     }
 
-    fn policy(&self) -> Option<DeletionPolicy> {
-        Some(self.spec.deletion_policy)
+    fn policies(&self) -> Policies {
+        Policies {
+            deletion: Some(self.spec.deletion_policy),
+            adoption: AdoptionPolicy::Adopt,
+            drift: DriftPolicy::Correct,
+        }
     }
 
-    fn origin(&self) -> Option<Origin> {
-        None
+    fn history(&self) -> History {
+        History {
+            origin: Some(Origin::Adopted),
+            applied_generation: None,
+        }
     }
 
-    async fn declare(&self, brokers: &Admin) -> Result<Declaration<ConsumerGroupStatus>, Error> {
-        let group = found(brokers.group(self.id()).await).doing("describe the group")?;
-        let before = self.status.clone().unwrap_or_default();
-        let seen = observe(&self.spec.topics, group.as_ref());
-        let finding = self
-            .spec
-            .slo
-            .as_ref()
-            .map(|slo| within(slo, seen.lag.as_ref()));
-        let status = ConsumerGroupStatus {
-            group_id: Some(self.id().to_owned()),
-            lag: seen.lag.map(|l| steady(l, before.lag.as_ref())),
-            state: seen.state,
-            members: seen.members,
-            uncommitted: seen.uncommitted,
-            ..before
-        };
-        let summary = match &status.state {
-            Some(state) => Summary::Ready {
-                reason: "Observed",
-                message: format!(
-                    "group is {state} with {} members",
-                    status.members.unwrap_or_default()
-                ),
-            },
-            // Nobody has joined yet. The declaration itself is complete.
-            None => Summary::Ready {
-                reason: "NoMembersYet",
-                message: "no client has joined or committed yet".to_owned(),
-            },
-        };
-        Ok(Declaration {
-            status,
-            summary,
-            findings: finding.into_iter().collect(),
-            notes: Vec::new(),
-            again: Some(LOOK),
+    fn set_history(_: &mut ConsumerGroupStatus, _: History) {}
+
+    async fn look(&self, brokers: &Admin) -> Result<Observation, Error> {
+        let mut topics = Vec::new();
+        for name in &self.spec.topics {
+            topics.extend(found(brokers.topic(name).await).doing("describe a topic")?);
+        }
+        Ok(Observation {
+            group: found(brokers.group(self.id()).await).doing("describe the group")?,
+            offsets: found(brokers.topic(OFFSETS_TOPIC).await).doing("describe a topic")?,
+            topics,
         })
     }
 
-    async fn remove(&self, brokers: &Admin) -> Result<(), api::client::Error> {
-        brokers.delete_group(self.id()).await
+    fn gap(&self, _: &Observation, _: &Facts) -> Gap {
+        Gap::default()
+    }
+
+    async fn apply(&self, _: &Admin, _: &mut Observation, _: &Facts) -> Result<Applied, Error> {
+        Ok(Applied::default())
+    }
+
+    fn report(&self, observation: &Observation, _: bool) -> Report<ConsumerGroupStatus> {
+        let before = self.status.clone().unwrap_or_default();
+        let health = health::of(self.id(), observation.offsets.as_ref(), &observation.topics);
+        let slo = self.spec.slo.as_ref();
+        // The brokers do not list a group while it has no coordinator.
+        if observation.group.is_none() && health.available == Some(false) {
+            let unknown = slo.map(|_| health.cause.finding(LAG_WITHIN_SLO, None));
+            return Report {
+                status: before,
+                ready: Err(health.cause.clone()),
+                health,
+                findings: unknown.into_iter().collect(),
+                again: None,
+            };
+        }
+        let seen = observe(&self.spec.topics, observation.group.as_ref());
+        let lag = seen.lag.clone().map(|l| steady(l, before.lag.as_ref()));
+        // The message quotes the lag of the status, so that it changes no more often than that.
+        let finding = slo.map(|slo| {
+            let (exact, shown) = (within(slo, seen.lag.as_ref()), within(slo, lag.as_ref()));
+            if exact.reason == shown.reason {
+                shown
+            } else {
+                exact
+            }
+        });
+        let ready = match &seen.state {
+            Some(state) => {
+                let members = seen.members.unwrap_or_default();
+                Cause::new(
+                    "Observed",
+                    format!("group is {state} with {members} members"),
+                )
+            }
+            // Nobody has joined yet. The declaration itself is complete.
+            None => Cause::new("NoMembersYet", "no client has joined or committed yet"),
+        };
+        Report {
+            status: ConsumerGroupStatus {
+                group_id: Some(self.id().to_owned()),
+                lag,
+                state: seen.state,
+                members: seen.members,
+                uncommitted: seen.uncommitted,
+                ..before
+            },
+            health,
+            ready: Ok(ready),
+            findings: finding.into_iter().collect(),
+            again: None,
+        }
+    }
+
+    /// The brokers never delete a group with members.
+    async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
+        if only_if.empty {
+            let group = found(brokers.group(self.id()).await).doing("describe the group")?;
+            if group.is_some_and(|group| !group.partitions.is_empty()) {
+                return Ok(Removal::InUse("the group has committed offsets".to_owned()));
+            }
+        }
+        Removal::of(brokers.delete_group(self.id()).await)
     }
 }
 

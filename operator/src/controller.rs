@@ -41,6 +41,9 @@ pub(crate) trait Reconciler: Send + Sync + 'static {
         &self,
         object: Arc<Parsed<Self::Kind>>,
     ) -> impl Future<Output = Result<Option<Duration>, Error>> + Send;
+
+    /// Drops what is remembered of a resource.
+    fn forget(&self, _name: &Name) {}
 }
 
 /// Reconciles the requested resources until `shutdown`, and then ends the reconciles under way.
@@ -66,7 +69,9 @@ pub(crate) async fn run<R: Reconciler>(
     )
     .for_each(|outcome| {
         if let Err(controller::Error::ObjectNotFound(gone)) = outcome {
-            context.failed((gone.namespace.unwrap_or_default(), gone.name), false);
+            let name = (gone.namespace.unwrap_or_default(), gone.name);
+            context.reconciler.forget(&name);
+            context.failed(name, false);
         }
         std::future::ready(())
     })

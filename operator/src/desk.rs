@@ -1,6 +1,9 @@
 //! What the reconcilers of all kinds share: clients, and the way to tell people what happened.
 
-use crds::condition::{Finding, RECONCILING, STALLED, Summary, WARNINGS};
+use crds::condition::{
+    AVAILABLE, DEGRADED, DRIFTED, Finding, PROGRESSING, RECONCILING, STALLED, Summary, WARNINGS,
+};
+use crds::topic::PARTITIONS_ADDED;
 use k8s_openapi::api::core::v1::{ObjectReference, Pod};
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
 use kube::{Client, Resource};
@@ -9,7 +12,7 @@ use crate::directory::Directory;
 use crate::error::{API_SERVER_REFUSED, Error};
 use crate::metrics::Metrics;
 use crate::parsed::{Invalid, Parsed};
-use crate::status::{self, Changed, Kind};
+use crate::status::{self, Kind, Written};
 
 /// The API server refuses an event with a longer note.
 const NOTE_BYTES_MAX: usize = 1024;
@@ -78,6 +81,20 @@ impl Desk {
         send(&self.recorder, &object.object_ref(&()), note).await;
     }
 
+    /// For an event that is no repeat of an earlier one. The shared recorder would keep the earlier message, and it
+    /// scans all events of the last minutes for each new one.
+    pub(crate) async fn publish_once(
+        &self,
+        object: &(impl Resource<DynamicType = ()> + Sync),
+        note: Note,
+    ) {
+        send(&self.fresh_recorder(), &object.object_ref(&()), note).await;
+    }
+
+    fn fresh_recorder(&self) -> Recorder {
+        Recorder::new(self.client.clone(), self.reporter.clone())
+    }
+
     /// Writes the status. A new refusal or warning becomes an event.
     pub(crate) async fn conclude<K: Kind>(
         &self,
@@ -86,6 +103,19 @@ impl Desk {
         summary: &Summary,
         findings: Vec<Finding>,
     ) -> Result<(), Error> {
+        self.write(object, status, summary, findings)
+            .await
+            .map(drop)
+    }
+
+    /// As [`Self::conclude`]. Returns the new resource version if the status has changed.
+    pub(crate) async fn write<K: Kind>(
+        &self,
+        object: &K,
+        status: K::Status,
+        summary: &Summary,
+        findings: Vec<Finding>,
+    ) -> Result<Option<String>, Error> {
         let mut all = summary.findings();
         all.extend(findings);
         let written = status::write(&self.client, object, status, &all).await;
@@ -98,18 +128,25 @@ impl Desk {
             reason: "Unreadable".to_owned(),
             message: object.error.clone(),
         };
-        let written = status::write_invalid::<K>(&self.client, object, &summary.findings()).await;
+        let mut findings = summary.findings();
+        findings.extend([AVAILABLE, DEGRADED, PROGRESSING].map(|kind| Finding {
+            kind,
+            holds: None,
+            reason: "Unreadable".to_owned(),
+            message: "the operator cannot read the resource".to_owned(),
+        }));
+        let written = status::write_invalid::<K>(&self.client, object, &findings).await;
         let reference = Parsed::<K>::Invalid(Box::new(object.clone())).object_ref(&());
-        self.announce(&reference, written).await
+        self.announce(&reference, written).await.map(drop)
     }
 
     async fn announce(
         &self,
         object: &ObjectReference,
-        written: Result<Changed, Error>,
-    ) -> Result<(), Error> {
-        let changed = match written {
-            Ok(changed) => changed,
+        written: Result<Written, Error>,
+    ) -> Result<Option<String>, Error> {
+        let Written { changed, version } = match written {
+            Ok(written) => written,
             Err(error) => {
                 if error.answer().is_some() {
                     let note = Note::warning(API_SERVER_REFUSED, error.chain());
@@ -121,14 +158,14 @@ impl Desk {
         for finding in changed {
             let reason = match finding.kind {
                 RECONCILING if finding.reason == API_SERVER_REFUSED => API_SERVER_REFUSED,
-                kind if kind == STALLED || WARNINGS.contains(&kind) => kind,
+                kind @ (STALLED | DRIFTED | PARTITIONS_ADDED) => kind,
+                kind if WARNINGS.contains(&kind) => kind,
                 _ => continue,
             };
-            // The shared recorder would count it as a repeat of the last one, and keep that message.
-            let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
-            send(&recorder, object, Note::warning(reason, finding.message)).await;
+            let note = Note::warning(reason, finding.message);
+            send(&self.fresh_recorder(), object, note).await;
         }
-        Ok(())
+        Ok(version)
     }
 }
 

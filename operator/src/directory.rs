@@ -86,6 +86,14 @@ impl Directory {
     }
 }
 
+/// Whether resources of `namespace` may use the cluster. An unreadable cluster allows only its own namespace.
+pub(crate) fn allows(cluster: &Parsed<BrokerCluster>, namespace: &str) -> bool {
+    match cluster {
+        Parsed::Valid(cluster) => cluster.allows_namespace(namespace),
+        Parsed::Invalid(invalid) => invalid.metadata.namespace.as_deref() == Some(namespace),
+    }
+}
+
 /// The cluster's label does not suffice: an application's pod may carry it.
 pub(crate) fn is_broker_of(pod: &Pod, cluster: &str) -> bool {
     let mut owners = pod.owner_references().iter();

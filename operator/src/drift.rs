@@ -2,7 +2,7 @@
 //!
 //! One task per cluster follows the brokers' change stream. After a change it lists topics, queues and
 //! exchanges from the brokers, and asks for a reconcile of each resource whose [view](view::Viewed)
-//! differs from the last one. It sends nothing to the API server.
+//! differs from the last one. Groups are not in the metadata, so it lists them at an interval. It sends nothing to the API server.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,9 +15,10 @@ use crds::queue::Queue;
 use crds::topic::Topic;
 use kube::ResourceExt;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use crate::declared::Declared;
-use crate::directory::{Directory, Name};
+use crate::directory::{Directory, Name, allows};
 use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
 use crate::watch::Watched;
@@ -31,6 +32,9 @@ use view::{Snapshot, Viewed};
 const GATHER: Duration = Duration::from_secs(2);
 /// Failed polls in a row after which the cluster counts as unreachable. A broker that stops fails one.
 const FAILURES_MAX: u32 = 3;
+
+/// Between two lists of groups. Lag in a status is for people and pipelines; alerts read the brokers' metrics.
+const GROUPS_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The resources of every kind. Cheap to clone.
 #[derive(Clone)]
@@ -58,6 +62,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     name,
                     index: None,
                     queues_digest: None,
+                    groups_due: Instant::now(),
                     snapshot: Snapshot::default(),
                     views: HashMap::new(),
                 };
@@ -68,8 +73,8 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
     }
 }
 
-/// The last view of each resource, by uid and generation.
-type Views = HashMap<(String, i64), u64>;
+/// The last view of each resource, by uid and generation. A resource in a namespace that is not allowed has none.
+type Views = HashMap<(String, i64), Option<u64>>;
 
 struct Follower {
     resources: Resources,
@@ -79,6 +84,7 @@ struct Follower {
     index: Option<u64>,
     /// Digest of the queues in the snapshot.
     queues_digest: Option<u64>,
+    groups_due: Instant,
     snapshot: Snapshot,
     views: Views,
 }
@@ -117,20 +123,35 @@ impl Follower {
             || self.has_new(&queues)
             || self.has_new(&exchanges)
             || self.has_new(&groups);
+        let lists_groups = !groups.is_empty() && Instant::now() >= self.groups_due;
+        if lists_groups {
+            let all = admin.groups().await.doing("list the groups")?;
+            self.snapshot.set_groups(&all);
+            self.groups_due = Instant::now() + GROUPS_INTERVAL;
+        }
         // An index that went back is a cluster that lost its data: a change, too.
         if self.index == Some(changes.index) && !has_new {
+            if lists_groups {
+                let mut views = Views::new();
+                self.compare(&self.resources.groups, &groups, &mut views);
+                self.views.extend(views);
+            }
             return Ok(());
         }
 
         let cluster = admin.cluster().await.doing("describe the cluster")?;
-        self.snapshot.set_cluster(&cluster);
-        if !topics.is_empty() {
+        let brokers_changed = self.snapshot.set_cluster(&cluster);
+        if !topics.is_empty() || !groups.is_empty() {
             let all = admin.topics().await.doing("list the topics")?;
             self.snapshot.set_topics(&all);
         }
         let exchange_vhosts = vhosts(&exchanges);
         // Listing queues asks the host of each for its depth, so the digest spares most of these lists.
-        if has_new || changes.queues.is_none() || changes.queues != self.queues_digest {
+        if brokers_changed
+            || has_new
+            || changes.queues.is_none()
+            || changes.queues != self.queues_digest
+        {
             self.queues_digest = None;
             self.snapshot.queues.clear();
             for vhost in vhosts(&queues).union(&exchange_vhosts) {
@@ -159,10 +180,13 @@ impl Follower {
 
     /// Asks for a reconcile of each resource with another view than before.
     fn compare<K: Viewed>(&self, kind: &Watched<K>, of: &[Arc<Parsed<K>>], views: &mut Views) {
+        let cluster = self.directory.cluster(&self.name.0, &self.name.1);
         for object in of.iter().filter_map(|object| object.valid()) {
-            let (key, view) = (key(object), object.view(&self.snapshot));
+            let namespace = object.meta().namespace.as_deref().unwrap_or_default();
+            let is_allowed = cluster.as_ref().is_some_and(|c| allows(c, namespace));
+            let (key, view) = (key(object), is_allowed.then(|| object.view(&self.snapshot)));
             if self.views.get(&key) != Some(&view) {
-                kind.request(&self.name.0, &object.name_any());
+                kind.request(namespace, &object.name_any());
             }
             views.insert(key, view);
         }
@@ -180,7 +204,7 @@ impl Follower {
 
     fn request_all<K: Declared>(&self, kind: &Watched<K>) {
         for object in self.members(kind) {
-            kind.request(&self.name.0, &object.name_any());
+            kind.request(&object.namespace().unwrap_or_default(), &object.name_any());
         }
     }
 
@@ -193,11 +217,8 @@ impl Follower {
     fn members<K: Declared>(&self, kind: &Watched<K>) -> Vec<Arc<Parsed<K>>> {
         let (namespace, cluster) = &self.name;
         let mut all = kind.store.state();
-        all.retain(|parsed| {
-            parsed.valid().is_some_and(|object| {
-                object.meta().namespace.as_ref() == Some(namespace) && object.cluster() == cluster
-            })
-        });
+        let wanted = (namespace.as_str(), cluster.as_str());
+        all.retain(|parsed| parsed.valid().is_some_and(|o| o.cluster() == wanted));
         all
     }
 }

@@ -1,115 +1,203 @@
 //! `Exchange` resources and their bindings.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use api::admin;
+use api::admin::{self, OwnedKind};
 use api::client::Admin;
-use crds::deletion::Origin;
 use crds::exchange::{Binding, BindingState, BindingStatus, Exchange, ExchangeStatus};
 
-use crate::declared::{Declaration, Declared, make_vhost, told_by_its_fields};
+use crate::declared::{
+    Applied, Cause, Declared, Gap, Health, OnlyIf, Removal, Report, make_vhost,
+    managed_by_its_fields,
+};
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
-use crate::plan::exchange::{binding, plan};
+use crate::plan::Refusal;
+use crate::plan::exchange::{Plan, binding, plan};
+use crate::plan::topic::Facts;
+
+/// Wait for absent destinations; the drift detection usually comes first.
+const DESTINATION_INTERVAL: Duration = Duration::from_secs(15);
+
+pub(crate) struct Seen {
+    exchange: Option<admin::Exchange>,
+    /// The destinations of the spec's bindings that exist.
+    destinations: BTreeSet<admin::Destination>,
+}
 
 impl Declared for Exchange {
-    told_by_its_fields!(|self| (&self.spec.vhost, self.broker_name()));
+    type Seen = Seen;
+    const OWNED: OwnedKind = OwnedKind::Exchange;
+    const NOUN: &'static str = "exchange";
 
-    async fn declare(&self, brokers: &Admin) -> Result<Declaration<ExchangeStatus>, Error> {
-        let (vhost, name) = (self.spec.vhost.as_str(), self.broker_name());
-        let before = self.status.clone().unwrap_or_default();
-        let observed = found(brokers.exchange(vhost, name).await).doing("describe the exchange")?;
-        let there = destinations(&self.spec.bindings, vhost, brokers).await?;
-        let remembered: Vec<Binding> = before.bindings.iter().map(|b| b.binding.clone()).collect();
-        let exists = |d: &admin::Destination| there.contains(d);
-        let plan = match plan(&self.spec, observed.as_ref(), &remembered, &exists) {
-            Ok(plan) => plan,
-            Err(refusal) => return Ok(Declaration::refused(before, &refusal)),
+    managed_by_its_fields!(default adoption: Adopt);
+
+    fn identity(&self) -> (&str, &str) {
+        (&self.spec.vhost, self.broker_name())
+    }
+
+    async fn look(&self, brokers: &Admin) -> Result<Seen, Error> {
+        let (vhost, name) = self.identity();
+        Ok(Seen {
+            exchange: found(brokers.exchange(vhost, name).await).doing("describe the exchange")?,
+            destinations: destinations(&self.spec.bindings, vhost, brokers).await?,
+        })
+    }
+
+    fn gap(&self, seen: &Seen, _: &Facts) -> Gap {
+        let mut gap = Gap {
+            is_absent: seen.exchange.is_none(),
+            ..Gap::default()
         };
-        let mut notes = Vec::new();
+        match planned(self, seen) {
+            Ok(plan) => gap.changes = plan.changes(),
+            Err(refusal) => gap.refusals.push(refusal),
+        }
+        gap
+    }
+
+    async fn apply(&self, brokers: &Admin, seen: &mut Seen, _: &Facts) -> Result<Applied, Error> {
+        let (vhost, name) = self.identity();
+        let mut applied = Applied::default();
+        let mut plan = match planned(self, seen) {
+            Ok(plan) => plan,
+            Err(refusal) => {
+                applied.refusals.push(refusal);
+                return Ok(applied);
+            }
+        };
+        applied.is_partial = !plan.waiting.is_empty();
+        if plan.is_nothing() {
+            return Ok(applied);
+        }
         if let Some(spec) = &plan.declare {
             make_vhost(brokers, vhost).await?;
+            let put = brokers.put_exchange(vhost, name, spec).await;
+            put.doing("declare the exchange")?;
+        }
+        for wanted in &plan.bind {
+            let Err(error) = brokers.bind(vhost, name, wanted).await else {
+                continue;
+            };
+            let mut refusal = Refusal::by_brokers("bindings", error).doing("bind")?;
+            let mut entries = self.spec.bindings.iter();
+            if let Some(entry) = entries.find(|entry| binding(entry).as_ref() == Some(wanted)) {
+                refusal.message = format!("{}: {}", entry.name, refusal.message);
+                // The entry keeps its old binding until the new one is accepted.
+                let old = remembered(self)
+                    .find(|old| old.name == entry.name)
+                    .and_then(binding);
+                plan.unbind
+                    .retain(|unwanted| Some(unwanted) != old.as_ref());
+            }
+            applied.refusals.push(refusal);
+        }
+        for unwanted in &plan.unbind {
             brokers
-                .put_exchange(vhost, name, spec)
+                .unbind(vhost, name, unwanted)
                 .await
-                .doing("declare the exchange")?;
-            notes.push(Note::made("exchange", name, before.name.is_some()));
+                .doing("unbind")?;
         }
-        for b in &plan.bind {
-            brokers.bind(vhost, name, b).await.doing("bind")?;
+        let (made, removed) = (plan.bind.len() - applied.refusals.len(), plan.unbind.len());
+        if made + removed > 0 {
+            let message = format!("{made} bindings made, {removed} removed");
+            applied.notes.push(Note::normal("Bound", message));
         }
-        for b in &plan.unbind {
-            brokers.unbind(vhost, name, b).await.doing("unbind")?;
+        seen.exchange =
+            found(brokers.exchange(vhost, name).await).doing("describe the exchange")?;
+        Ok(applied)
+    }
+
+    fn report(&self, seen: &Seen, applied: bool) -> Report<ExchangeStatus> {
+        let mut status = self.status.clone().unwrap_or_default();
+        let Some(exchange) = &seen.exchange else {
+            status.bound = None;
+            return Report::absent(status, Self::NOUN);
+        };
+        let is_bound =
+            |entry: &Binding| binding(entry).is_some_and(|b| exchange.bindings.contains(&b));
+        let is_waiting = |entry: &Binding| {
+            !is_bound(entry)
+                && binding(entry).is_some_and(|b| !seen.destinations.contains(&b.destination))
+        };
+        let entries = &self.spec.bindings;
+        if applied && planned(self, seen).is_ok() {
+            let state = |entry: &Binding| {
+                let (entry, state) = match entry {
+                    _ if is_bound(entry) => (entry, BindingState::Bound),
+                    _ if is_waiting(entry) => (entry, BindingState::DestinationAbsent),
+                    _ => (
+                        remembered(self).find(|old| old.name == entry.name && is_bound(old))?,
+                        BindingState::Bound,
+                    ),
+                };
+                Some(BindingStatus {
+                    name: entry.name.clone(),
+                    state,
+                    binding: entry.clone(),
+                })
+            };
+            status.bindings = entries.iter().filter_map(state).collect();
         }
-        if !plan.bind.is_empty() || !plan.unbind.is_empty() {
+        let names = |select: &dyn Fn(&Binding) -> bool| -> Vec<&str> {
+            let selected = entries.iter().filter(|entry| select(entry));
+            selected.map(|entry| entry.name.as_str()).collect()
+        };
+        let (missing, waiting) = (names(&|entry| !is_bound(entry)), names(&is_waiting));
+        let bound = entries.len() - missing.len();
+        status.name = Some(exchange.name.clone());
+        status.bound = i32::try_from(bound).ok();
+        let health = if missing.is_empty() {
+            Health::sound("all bindings are in place")
+        } else {
+            let message = format!("these bindings are not in place: {}", missing.join(", "));
+            Health::degraded(Cause::new("BindingsMissing", message))
+        };
+        let mut report = Report::declared(status, health, format!("{bound} bindings in place"));
+        if !waiting.is_empty() {
             let message = format!(
-                "{} bindings made, {} removed",
-                plan.bind.len(),
-                plan.unbind.len()
-            );
-            notes.push(Note::normal("Bound", message));
-        }
-        let created = plan.declare.is_some();
-        let status = ExchangeStatus {
-            name: Some(name.to_owned()),
-            origin: if created {
-                Some(Origin::Created)
-            } else {
-                before.origin.or(Some(Origin::Adopted))
-            },
-            bound: i32::try_from(self.spec.bindings.len() - plan.waiting.len()).ok(),
-            bindings: self
-                .spec
-                .bindings
-                .iter()
-                .map(|b| state(b, &plan.waiting))
-                .collect(),
-            ..before
-        };
-        let mut declaration = if plan.waiting.is_empty() {
-            let message = format!("{} bindings in place", self.spec.bindings.len());
-            Declaration::ready(status, message)
-        } else {
-            waiting(status, &plan.waiting)
-        };
-        declaration.notes = notes;
-        Ok(declaration)
-    }
-
-    async fn remove(&self, brokers: &Admin) -> Result<(), api::client::Error> {
-        brokers
-            .delete_exchange(&self.spec.vhost, self.broker_name(), false)
-            .await
-    }
-}
-
-fn state(entry: &Binding, waiting: &[String]) -> BindingStatus {
-    BindingStatus {
-        name: entry.name.clone(),
-        state: if waiting.contains(&entry.name) {
-            BindingState::DestinationAbsent
-        } else {
-            BindingState::Bound
-        },
-        binding: entry.clone(),
-    }
-}
-
-/// Goes on by itself once the destinations are declared.
-fn waiting(status: ExchangeStatus, names: &[String]) -> Declaration<ExchangeStatus> {
-    Declaration {
-        status,
-        summary: crds::condition::Summary::Reconciling {
-            reason: "DestinationAbsent",
-            message: format!(
                 "the destinations of these bindings are not there yet: {}",
-                names.join(", ")
-            ),
-        },
-        findings: Vec::new(),
-        notes: Vec::new(),
-        again: Some(std::time::Duration::from_secs(15)),
+                waiting.join(", ")
+            );
+            report.ready = Err(Cause::new("DestinationAbsent", message));
+            report.again = Some(DESTINATION_INTERVAL);
+        }
+        report
     }
+
+    /// The resource's own bindings are no use of the exchange. A predefined exchange only loses those.
+    async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
+        let (vhost, name) = self.identity();
+        let exchange = found(brokers.exchange(vhost, name).await).doing("describe the exchange")?;
+        let entries = remembered(self).chain(&self.spec.bindings);
+        let declared: Vec<admin::Binding> = entries.filter_map(binding).collect();
+        let bound = exchange.into_iter().flat_map(|exchange| exchange.bindings);
+        let (own, others): (Vec<_>, Vec<_>) = bound.partition(|b| declared.contains(b));
+        if name.starts_with("amq.") {
+            for binding in &own {
+                brokers.unbind(vhost, name, binding).await.doing("unbind")?;
+            }
+            return Ok(Removal::Done);
+        }
+        if only_if.unused && !others.is_empty() {
+            let why = format!("exchange '{name}' has {} bindings of others", others.len());
+            return Ok(Removal::InUse(why));
+        }
+        Removal::of(brokers.delete_exchange(vhost, name, false).await)
+    }
+}
+
+/// The bindings that this resource has made.
+fn remembered(exchange: &Exchange) -> impl Iterator<Item = &Binding> {
+    let states = exchange.status.iter().flat_map(|status| &status.bindings);
+    states.map(|state| &state.binding)
+}
+
+fn planned(exchange: &Exchange, seen: &Seen) -> Result<Plan, Refusal> {
+    let remembered: Vec<Binding> = remembered(exchange).cloned().collect();
+    let exists = |d: &admin::Destination| seen.destinations.contains(d);
+    plan(&exchange.spec, seen.exchange.as_ref(), &remembered, &exists)
 }
 
 /// Which of the destinations of `entries` are there.

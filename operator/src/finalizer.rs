@@ -17,13 +17,14 @@ pub(crate) fn is_set(object: &impl Resource) -> bool {
 }
 
 /// Adds or removes it. The resource version goes along, so that an edit in between is not undone.
+/// Returns the new resource version if it wrote one.
 pub(crate) async fn set<K: Kind>(
     client: &Client,
     object: &Parsed<K>,
     wanted: bool,
-) -> Result<(), Error> {
+) -> Result<Option<String>, Error> {
     if is_set(object) == wanted {
-        return Ok(());
+        return Ok(None);
     }
     let mut finalizers: Vec<&str> = object
         .finalizers()
@@ -47,7 +48,7 @@ pub(crate) async fn set<K: Kind>(
         )
         .await
     {
-        Err(kube::Error::Api(e)) if e.code == 404 => Ok(()),
-        answer => answer.doing("set the finalizer").map(drop),
+        Err(kube::Error::Api(e)) if e.code == 404 => Ok(None),
+        answer => Ok(answer.doing("set the finalizer")?.resource_version()),
     }
 }

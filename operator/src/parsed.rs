@@ -63,18 +63,32 @@ impl<K: Kind> Parsed<K> {
     }
 }
 
-impl<'de, K: DeserializeOwned> Deserialize<'de> for Parsed<K> {
+impl<'de, K: DeserializeOwned + Resource> Deserialize<'de> for Parsed<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         // Raw text has no limit of nesting, which a `serde_json::Value` would apply to the whole list.
         let raw = Box::<RawValue>::deserialize(deserializer)?;
         let mut json = serde_json::Deserializer::from_str(raw.get());
-        match serde_path_to_error::deserialize(&mut json) {
-            Ok(object) => Ok(Self::Valid(object)),
+        match serde_path_to_error::deserialize::<_, Box<K>>(&mut json) {
+            Ok(mut object) => {
+                slim(object.meta_mut());
+                Ok(Self::Valid(object))
+            }
             Err(error) => Invalid::read(raw.get(), &error)
                 .map(|invalid| Self::Invalid(Box::new(invalid)))
                 .map_err(D::Error::custom),
         }
     }
+}
+
+/// Drops the metadata that the operator never reads. It would be most of a resource's memory.
+fn slim(metadata: &mut ObjectMeta) {
+    metadata.managed_fields = None;
+    if let Some(annotations) = &mut metadata.annotations {
+        annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
+    }
+    metadata
+        .annotations
+        .take_if(|annotations| annotations.is_empty());
 }
 
 impl Invalid {

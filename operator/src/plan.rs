@@ -5,9 +5,15 @@
 //! A plan is made from a fresh observation each time: carrying out half of one and planning again
 //! gives the other half.
 
+use api::admin::ErrorCode;
+use api::client;
+
 pub mod exchange;
 pub mod queue;
 pub mod topic;
+
+/// Reason of a refusal that ends when the cluster's feature level is raised.
+pub(crate) const NEEDS_LEVEL: &str = "NeedsFeatureLevel";
 
 /// Why a spec cannot be brought about. Trying again changes nothing; somebody has to change the
 /// resource or the cluster.
@@ -20,6 +26,49 @@ pub struct Refusal {
     pub reason: &'static str,
     /// Says what is there, what was asked for, and why that cannot be.
     pub message: String,
+}
+
+impl Refusal {
+    /// `what` is a change that the brokers cannot make yet.
+    fn below_level_9(field: &'static str, what: &str) -> Self {
+        Self {
+            field,
+            reason: NEEDS_LEVEL,
+            message: format!(
+                "{what} needs feature level 9: upgrade the brokers, then raise the level"
+            ),
+        }
+    }
+
+    /// Turns the brokers' refusal of a change of `field` into a value.
+    ///
+    /// # Errors
+    /// `error`, if sending the request again may succeed.
+    pub(crate) fn by_brokers(
+        field: &'static str,
+        error: client::Error,
+    ) -> Result<Self, client::Error> {
+        let reason = match &error {
+            error if needs_level(error) => NEEDS_LEVEL,
+            error if is_refusal(error) => "Refused",
+            _ => return Err(error),
+        };
+        Ok(Self {
+            field,
+            reason,
+            message: error.to_string(),
+        })
+    }
+}
+
+/// Whether the brokers will give the same answer until the request or the cluster changes.
+pub(crate) fn is_refusal(error: &client::Error) -> bool {
+    matches!(error.code(), Some(ErrorCode::Invalid | ErrorCode::Conflict))
+}
+
+/// The API has no error code for a feature level that is too low.
+pub(crate) fn needs_level(error: &client::Error) -> bool {
+    is_refusal(error) && error.to_string().contains("level 9")
 }
 
 /// JSON for the brokers: each value keeps its type.

@@ -1,71 +1,139 @@
 //! `Queue` resources.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use api::admin::{self, OwnedKind};
 use api::client::Admin;
-use crds::deletion::Origin;
+use crds::argument::Argument;
 use crds::queue::{Queue, QueueStatus};
 
-use crate::declared::{Declaration, Declared, make_vhost, told_by_its_fields};
+use crate::declared::{
+    Applied, Declared, Gap, OnlyIf, Removal, Report, make_vhost, managed_by_its_fields,
+};
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
-use crate::plan::queue::{Plan, plan};
+use crate::plan::queue::{alteration, declaration, effective};
+use crate::plan::topic::Facts;
+
+pub(crate) mod alter;
+mod health;
+
+/// Depths change without the metadata changing.
+const DEPTH_INTERVAL: Duration = Duration::from_secs(60);
+/// More than a spec can state.
+const ARGUMENTS_MAX: usize = 128;
 
 impl Declared for Queue {
-    told_by_its_fields!(|self| (&self.spec.vhost, self.broker_name()));
+    type Seen = Option<admin::Queue>;
+    const OWNED: OwnedKind = OwnedKind::Queue;
+    const NOUN: &'static str = "queue";
 
-    async fn declare(&self, brokers: &Admin) -> Result<Declaration<QueueStatus>, Error> {
-        let (vhost, name) = (self.spec.vhost.as_str(), self.broker_name());
-        let observed = found(brokers.queue(vhost, name).await).doing("describe the queue")?;
-        let before = self.status.clone().unwrap_or_default();
-        let plan = match plan(&self.spec, observed.as_ref()) {
-            Ok(plan) => plan,
-            Err(refusal) => return Ok(Declaration::refused(before, &refusal)),
-        };
-        let is_fed = self
-            .spec
-            .declared_arguments()
-            .contains_key("x-source-topic");
-        let (queue, origin, note) = match (plan, observed) {
-            // The declare fails until the queue knows its start offsets, and so keeps the resource from being ready.
-            (Plan::Nothing, Some(_)) if is_fed && before.name.is_none() => {
-                let spec = crate::plan::queue::declaration(&self.spec);
+    // A lower limit or TTL would drop messages of a queue that the resource did not create.
+    managed_by_its_fields!(default adoption: AdoptIfIdentical);
+
+    fn identity(&self) -> (&str, &str) {
+        (&self.spec.vhost, self.broker_name())
+    }
+
+    async fn look(&self, brokers: &Admin) -> Result<Self::Seen, Error> {
+        let queue = brokers.queue(&self.spec.vhost, self.broker_name()).await;
+        found(queue).doing("describe the queue")
+    }
+
+    fn gap(&self, seen: &Self::Seen, _: &Facts) -> Gap {
+        let plan = seen
+            .as_ref()
+            .map(|queue| alteration(&self.spec, queue, &[]));
+        let plan = plan.unwrap_or_default();
+        Gap {
+            is_absent: seen.is_none(),
+            changes: plan.changes,
+            refusals: plan.refusals,
+        }
+    }
+
+    async fn apply(
+        &self,
+        brokers: &Admin,
+        seen: &mut Self::Seen,
+        _: &Facts,
+    ) -> Result<Applied, Error> {
+        let (vhost, name) = self.identity();
+        let mut spec = declaration(&self.spec);
+        // The declare of a fed queue fails until it knows its start offsets, and so keeps the resource from being ready.
+        let may_lack_offsets =
+            spec.arguments.contains_key("x-source-topic") && self.history().origin.is_none();
+        let queue = match seen.take() {
+            Some(queue) if !may_lack_offsets => queue,
+            found => {
+                match found {
+                    Some(queue) => spec.arguments = queue.arguments,
+                    None => make_vhost(brokers, vhost).await?,
+                }
                 let put = brokers.put_queue(vhost, name, &spec).await;
-                let queue = put.doing("declare the queue")?.object;
-                (queue, Some(Origin::Adopted), None)
+                put.doing("declare the queue")?.object
             }
-            (Plan::Nothing, Some(queue)) => (queue, before.origin.or(Some(Origin::Adopted)), None),
-            (Plan::Create(spec), _) => {
-                make_vhost(brokers, vhost).await?;
-                let put = brokers
-                    .put_queue(vhost, name, &spec)
-                    .await
-                    .doing("declare the queue")?;
-                let note = Note::made("queue", name, before.name.is_some());
-                (put.object, Some(Origin::Created), Some(note))
-            }
-            (Plan::Nothing, None) => return Err(Error::Incomplete("queue")),
         };
-        let signed = |n: Option<u64>| n.and_then(|n| i64::try_from(n).ok());
-        let status = QueueStatus {
-            name: Some(queue.name),
-            origin,
-            ready: signed(queue.ready),
-            unacked: signed(queue.unacked),
-            consumers: queue.consumers.map(i64::from),
-            ..before
-        };
-        let message = format!("{:?} queue in virtual host {vhost}", self.spec.type_);
-        let mut declaration = Declaration::ready(status, message);
-        // Depths change without the metadata changing.
-        declaration.again = Some(std::time::Duration::from_secs(60));
-        Ok(match note {
-            Some(note) => declaration.note(note),
-            None => declaration,
+        let queue = seen.insert(queue);
+        let overridden = self
+            .status
+            .as_ref()
+            .map_or(&[][..], |s| &s.overridden_arguments);
+        let altered = alter::run(brokers, &self.spec, queue, overridden).await;
+        let altered = altered.doing("change the queue")?;
+        let note = (!altered.changes.is_empty()).then(|| {
+            let message = format!("changed queue {name}: {}", altered.changes.join(", "));
+            Note::normal("Corrected", message)
+        });
+        Ok(Applied {
+            notes: note.into_iter().collect(),
+            refusals: altered.refusals,
+            is_partial: false,
         })
     }
 
-    async fn remove(&self, brokers: &Admin) -> Result<(), api::client::Error> {
-        brokers
-            .delete_queue(&self.spec.vhost, self.broker_name(), false, false)
-            .await
+    fn report(&self, seen: &Self::Seen, _: bool) -> Report<QueueStatus> {
+        let before = self.status.clone().unwrap_or_default();
+        let signed = |n: u64| i64::try_from(n).ok();
+        let queue = seen.as_ref();
+        let overridden = queue.into_iter().flat_map(|queue| queue.overrides.keys());
+        let overridden: BTreeSet<&String> =
+            overridden.chain(&before.overridden_arguments).collect();
+        let status = QueueStatus {
+            name: Some(self.broker_name().to_owned()),
+            ready: queue.and_then(|queue| signed(queue.ready?)),
+            unacked: queue.and_then(|queue| signed(queue.unacked?)),
+            consumers: queue.and_then(|queue| queue.consumers.map(i64::from)),
+            effective_arguments: queue.map(shown_arguments).unwrap_or_default(),
+            overridden_arguments: overridden.into_iter().cloned().collect(),
+            ..before
+        };
+        let Some(queue) = queue else {
+            return Report::absent(status, Self::NOUN);
+        };
+        let message = format!("{:?} queue in virtual host {}", queue.kind, queue.vhost);
+        Report {
+            again: Some(DEPTH_INTERVAL),
+            ..Report::declared(status, health::of(queue), message)
+        }
     }
+
+    async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
+        let (vhost, name) = self.identity();
+        Removal::of(
+            brokers
+                .delete_queue(vhost, name, only_if.unused, only_if.empty)
+                .await,
+        )
+    }
+}
+
+/// Leaves out the values of a client's declare that the status's schema would refuse.
+fn shown_arguments(queue: &admin::Queue) -> BTreeMap<String, Argument> {
+    let entries = effective(queue).into_iter().filter_map(|(name, value)| {
+        let value: Argument = serde_json::from_value(value).ok()?;
+        value.fits_schema().then_some((name, value))
+    });
+    entries.take(ARGUMENTS_MAX).collect()
 }

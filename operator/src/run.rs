@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -17,12 +18,13 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::runtime::events::{Recorder, Reporter};
 use kube::runtime::reflector::{self, store::Writer};
+use kube::runtime::watcher::Event;
 use kube::{Api, Client, Resource};
 use prometheus_client::registry::Registry;
 
 use crate::args::Args;
 use crate::controller::{self, Reconciler};
-use crate::declared::{Declared, Declarer};
+use crate::declared::{Claimants, Declared, Declarer, Installation, sweep};
 use crate::desk::Desk;
 use crate::directory::Directory;
 use crate::drift::{self, Resources};
@@ -137,17 +139,31 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
             "reconciling"
         );
         let declared = async {
-            if clusters.store.wait_until_ready().await.is_ok() {
+            let own = tokio::select! {
+                own = Installation::identify(desk.client.clone(), args) => Arc::new(own),
+                () = stop.clone() => return,
+            };
+            if clusters.store.wait_until_ready().await.is_err() {
+                return;
+            }
+            let all = async {
                 tokio::join!(
-                    kinds.topics.declare(&scope, &desk, stop.clone()),
-                    kinds.queues.declare(&scope, &desk, stop.clone()),
-                    kinds.exchanges.declare(&scope, &desk, stop.clone()),
-                    kinds.groups.declare(&scope, &desk, stop.clone()),
-                );
+                    kinds.topics.declare(&scope, &desk, &own, stop.clone()),
+                    kinds.queues.declare(&scope, &desk, &own, stop.clone()),
+                    kinds.exchanges.declare(&scope, &desk, &own, stop.clone()),
+                    kinds.groups.declare(&scope, &desk, &own, stop.clone()),
+                )
+            };
+            let grace = Duration::from_secs(args.owner_grace_seconds.into());
+            tokio::select! {
+                _ = all => {}
+                () = sweep::run(&resources, &desk.directory, &own, grace) => {}
             }
         };
         tokio::join!(
-            kinds.clusters.run(brokers, &scope, &desk, stop.clone()),
+            kinds
+                .clusters
+                .run(brokers, |_| {}, &scope, &desk, stop.clone()),
             declared
         );
     };
@@ -202,6 +218,7 @@ impl<K: Kind> Controller<K> {
     async fn run(
         self,
         reconciler: impl Reconciler<Kind = K>,
+        index: impl Fn(&Event<Parsed<K>>),
         scope: &Scope,
         desk: &Desk,
         stop: Stop,
@@ -209,16 +226,18 @@ impl<K: Kind> Controller<K> {
         let (store, metrics) = (self.watched.store.clone(), desk.metrics.clone());
         tokio::select! {
             () = Box::pin(controller::run(reconciler, store, self.requests, metrics, stop)) => {}
-            () = Box::pin(self.watched.fill(scope.api(), self.writer)) => {}
+            () = Box::pin(self.watched.fill(scope.api(), self.writer, index)) => {}
         }
         tracing::debug!(kind = %K::kind(&()), "stopped");
     }
 }
 
 impl<K: Declared> Controller<K> {
-    async fn declare(self, scope: &Scope, desk: &Desk, stop: Stop) {
-        let declarer = Declarer::new(desk.clone(), self.watched.store.clone());
-        self.run(declarer, scope, desk, stop).await;
+    async fn declare(self, scope: &Scope, desk: &Desk, own: &Arc<Installation>, stop: Stop) {
+        let claimants = Claimants::new(self.watched.clone());
+        let declarer = Declarer::new(desk.clone(), claimants.clone(), own.clone());
+        let index = |event: &Event<Parsed<K>>| claimants.note(event);
+        self.run(declarer, index, scope, desk, stop).await;
     }
 }
 

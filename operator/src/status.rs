@@ -12,7 +12,7 @@ use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta, Time};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
-use kube::{Api, Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::to_raw_value;
@@ -66,8 +66,14 @@ kind!(Queue, QueueStatus);
 kind!(Exchange, ExchangeStatus);
 kind!(ConsumerGroup, ConsumerGroupStatus);
 
-/// Conditions that have changed: what is worth an event.
-pub(crate) type Changed = Vec<Finding>;
+/// The effect of a write. Both fields are empty if nothing was written.
+#[derive(Default)]
+pub(crate) struct Written {
+    /// Conditions that have changed: what is worth an event.
+    pub(crate) changed: Vec<Finding>,
+    /// The new resource version.
+    pub(crate) version: Option<String>,
+}
 
 /// Writes `status` with `findings` merged into the object's conditions, if that changes anything.
 pub(crate) async fn write<K: Kind>(
@@ -75,17 +81,16 @@ pub(crate) async fn write<K: Kind>(
     object: &K,
     mut status: K::Status,
     findings: &[Finding],
-) -> Result<Changed, Error> {
+) -> Result<Written, Error> {
     let old = object.status().map_or(&[][..], K::conditions);
     let generation = object.meta().generation.unwrap_or_default();
     let conditions = condition::merge(old, findings, generation, &Time(Timestamp::now()));
     let changed = changed(findings, old, &conditions);
     K::observe(&mut status, generation, conditions);
     if object.status() == Some(&status) {
-        return Ok(Vec::new());
+        return Ok(Written::default());
     }
-    let written = apply::<K>(client, object.meta(), &status).await?;
-    Ok(if written { changed } else { Vec::new() })
+    apply::<K>(client, object.meta(), &status, changed).await
 }
 
 /// Replaces the conditions of an unreadable resource, and keeps the rest of its status.
@@ -93,23 +98,22 @@ pub(crate) async fn write_invalid<K: Kind>(
     client: &Client,
     object: &Invalid,
     findings: &[Finding],
-) -> Result<Changed, Error> {
+) -> Result<Written, Error> {
     let old = &object.conditions;
     let generation = object.metadata.generation.unwrap_or_default();
     let conditions = condition::merge(old, findings, generation, &Time(Timestamp::now()));
     if conditions == *old {
-        return Ok(Vec::new());
+        return Ok(Written::default());
     }
     let mut status = object.status.clone();
     status.insert("observedGeneration".to_owned(), to_raw_value(&generation)?);
     status.insert("conditions".to_owned(), to_raw_value(&conditions)?);
-    let written = apply::<K>(client, &object.metadata, &status).await?;
     let changed = changed(findings, old, &conditions);
-    Ok(if written { changed } else { Vec::new() })
+    apply::<K>(client, &object.metadata, &status, changed).await
 }
 
 /// Findings with another status or reason than before, or with another message for a new spec.
-fn changed(findings: &[Finding], old: &[Condition], new: &[Condition]) -> Changed {
+fn changed(findings: &[Finding], old: &[Condition], new: &[Condition]) -> Vec<Finding> {
     let is_known = |new: &Condition| {
         old.iter().any(|old| {
             (&old.type_, &old.status, &old.reason) == (&new.type_, &new.status, &new.reason)
@@ -133,12 +137,13 @@ struct StatusPatch<S> {
     status: S,
 }
 
-/// False if the resource is gone.
+/// A resource that is gone is no error.
 async fn apply<K: Kind>(
     client: &Client,
     metadata: &ObjectMeta,
     status: &(impl Serialize + Debug + Sync),
-) -> Result<bool, Error> {
+    changed: Vec<Finding>,
+) -> Result<Written, Error> {
     let name = metadata.name.as_deref().ok_or(Error::Incomplete("name"))?;
     let patch = StatusPatch {
         api_version: K::api_version(&()).into_owned(),
@@ -154,8 +159,11 @@ async fn apply<K: Kind>(
         .patch_status(name, &params, &Patch::Apply(&patch))
         .await
     {
-        Err(kube::Error::Api(e)) if e.code == 404 => Ok(false),
-        answer => answer.doing("write the status").map(|_| true),
+        Err(kube::Error::Api(e)) if e.code == 404 => Ok(Written::default()),
+        answer => Ok(Written {
+            changed,
+            version: answer.doing("write the status")?.resource_version(),
+        }),
     }
 }
 

@@ -1,155 +1,121 @@
 //! `Topic` resources.
 
-use api::admin;
+use api::admin::{self, OwnedKind};
 use api::client::Admin;
-use crds::deletion::Origin;
-use crds::topic::{Health, Topic, TopicStatus};
+use crds::topic::{Topic, TopicStatus};
 
-use crate::declared::{Declaration, Declared, told_by_its_fields};
+use crate::declared::{Applied, Declared, Gap, OnlyIf, Removal, Report, managed_by_its_fields};
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
+use crate::plan::NEEDS_LEVEL;
 use crate::plan::topic::{Facts, Plan, plan};
 
-impl Declared for Topic {
-    told_by_its_fields!(|self| ("", self.broker_name()));
+pub(crate) mod alter;
+mod report;
 
-    async fn declare(&self, brokers: &Admin) -> Result<Declaration<TopicStatus>, Error> {
-        let name = self.broker_name();
-        let cluster = brokers.cluster().await.doing("describe the cluster")?;
-        let observed = found(brokers.topic(name).await).doing("describe the topic")?;
-        let facts = Facts {
-            brokers: cluster.brokers.len(),
-        };
-        let before = self.status.clone().unwrap_or_default();
-        let plan = match plan(
-            &self.spec,
-            observed.as_ref(),
-            &facts,
-            &before.managed_configs,
-        ) {
-            Ok(plan) => plan,
-            Err(refusal) => {
-                let status = observed
-                    .map_or_else(|| before.clone(), |t| self.seen(&before, &t, before.origin));
-                return Ok(Declaration::refused(status, &refusal));
-            }
-        };
-        let (topic, origin, note) = match (plan, observed) {
-            (Plan::Nothing, Some(topic)) => (topic, before.origin.or(Some(Origin::Adopted)), None),
-            (Plan::Create(spec), _) => {
-                let put = brokers
-                    .declare_topic(name, &spec)
-                    .await
-                    .doing("create the topic")?;
-                let note = Note::made("topic", name, before.topic_id.is_some());
-                (put.object, Some(Origin::Created), Some(note))
-            }
-            (
-                Plan::Alter {
-                    spec,
-                    grows,
-                    changes,
-                },
-                _,
-            ) => {
-                let put = brokers
-                    .put_topic(name, &spec)
-                    .await
-                    .doing("alter the topic")?;
-                let note = match grows {
-                    Some((from, to)) => Note::warning(
-                        "PartitionsAdded",
-                        format!(
-                            "grew topic {name} from {from} to {to} partitions: keys written from now on may go to other partitions than before"
-                        ),
-                    ),
-                    None => Note::normal(
-                        "Corrected",
-                        format!("set configs of topic {name}: {}", changes.join(", ")),
-                    ),
-                };
-                (
-                    put.object,
-                    before.origin.or(Some(Origin::Adopted)),
-                    Some(note),
-                )
-            }
-            (Plan::Nothing, None) => return Err(Error::Incomplete("topic")),
-        };
-        let message = format!(
-            "{} partitions, {} replicas each",
-            topic.partitions.len(),
-            topic.replication_factor()
-        );
-        let declaration = Declaration::ready(self.seen(&before, &topic, origin), message);
-        Ok(match note {
-            Some(note) => declaration.note(note),
-            None => declaration,
+pub(crate) struct Seen {
+    topic: Option<admin::Topic>,
+    /// The number of partitions before this reconcile added some.
+    grown_from: Option<usize>,
+}
+
+impl Declared for Topic {
+    type Seen = Seen;
+    const OWNED: OwnedKind = OwnedKind::Topic;
+    const NOUN: &'static str = "topic";
+
+    managed_by_its_fields!(default adoption: Adopt);
+
+    fn identity(&self) -> (&str, &str) {
+        ("", self.broker_name())
+    }
+
+    async fn look(&self, brokers: &Admin) -> Result<Seen, Error> {
+        let topic = brokers.topic(self.broker_name()).await;
+        Ok(Seen {
+            topic: found(topic).doing("describe the topic")?,
+            grown_from: None,
         })
     }
 
-    async fn remove(&self, brokers: &Admin) -> Result<(), api::client::Error> {
-        brokers.delete_topic(self.broker_name()).await
-    }
-}
-
-trait Seen {
-    fn seen(
-        &self,
-        before: &TopicStatus,
-        topic: &admin::Topic,
-        origin: Option<Origin>,
-    ) -> TopicStatus;
-}
-
-impl Seen for Topic {
-    fn seen(
-        &self,
-        before: &TopicStatus,
-        topic: &admin::Topic,
-        origin: Option<Origin>,
-    ) -> TopicStatus {
-        TopicStatus {
-            name: Some(topic.name.clone()),
-            topic_id: Some(topic.id.clone()),
-            origin,
-            partitions: i32::try_from(topic.partitions.len()).ok(),
-            replication_factor: i32::try_from(topic.replication_factor()).ok(),
-            health: Some(health(topic)),
-            managed_configs: self.spec.configs().into_keys().collect(),
-            ..before.clone()
+    fn gap(&self, seen: &Seen, facts: &Facts) -> Gap {
+        match plan(&self.spec, seen.topic.as_ref(), facts, managed(self)) {
+            Ok(Plan::Alter(alteration)) => Gap {
+                is_absent: false,
+                changes: alteration.changes(),
+                refusals: alteration.refusals,
+            },
+            creation => Gap {
+                is_absent: true,
+                changes: Vec::new(),
+                refusals: creation.err().into_iter().collect(),
+            },
         }
     }
-}
 
-fn health(topic: &admin::Topic) -> Health {
-    let count = |f: &dyn Fn(&admin::Partition) -> bool| {
-        i32::try_from(topic.partitions.iter().filter(|p| f(p)).count()).unwrap_or(i32::MAX)
-    };
-    let min = usize::try_from(topic.min_insync_replicas).unwrap_or_default();
-    // Brokers require no more in-sync replicas than a partition has replicas.
-    Health {
-        offline: count(&|p| p.leader.is_none()),
-        under_min_in_sync: count(&|p| p.isr.len() < min.min(p.replicas.len())),
-        under_replicated: count(&|p| p.isr.len() < p.replicas.len()),
+    async fn apply(
+        &self,
+        brokers: &Admin,
+        seen: &mut Seen,
+        facts: &Facts,
+    ) -> Result<Applied, Error> {
+        let name = self.broker_name();
+        if let Plan::Create(spec) = plan(&self.spec, seen.topic.as_ref(), facts, managed(self))? {
+            let put = brokers.declare_topic(name, &spec).await;
+            seen.topic = Some(put.doing("create the topic")?.object);
+            return Ok(Applied::default());
+        }
+        let topic = seen.topic.as_mut().ok_or(Error::Incomplete("topic"))?;
+        let altered = alter::run(brokers, &self.spec, topic, facts, managed(self)).await;
+        let altered = altered.doing("alter the topic")?;
+        seen.grown_from = altered.grown_from;
+        let note = (!altered.changes.is_empty()).then(|| {
+            let message = format!("changed topic {name}: {}", altered.changes.join(", "));
+            Note::normal("Corrected", message)
+        });
+        Ok(Applied {
+            notes: note.into_iter().collect(),
+            refusals: altered.refusals,
+            is_partial: altered.is_partial,
+        })
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
+    fn report(&self, seen: &Seen, applied: bool) -> Report<TopicStatus> {
+        let before = self.status.clone().unwrap_or_default();
+        match &seen.topic {
+            Some(topic) => report::of(&self.spec, before, topic, seen.grown_from, applied),
+            None => Report::absent(before, Self::NOUN),
+        }
+    }
 
-    #[test]
-    fn a_partition_with_all_its_replicas_in_sync_is_not_under_min_in_sync() {
-        let under = |replicas: &[i32]| {
-            let partition = json!({ "partition": 0, "replicas": replicas, "isr": [0], "leader": 0, "leader_epoch": 0 });
-            let topic = json!({
-                "name": "t", "id": "1", "internal": false, "configs": {}, "min_insync_replicas": 2,
-                "partitions": [partition],
+    async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
+        let name = self.broker_name();
+        if !only_if.empty && !only_if.unused {
+            return Removal::of(brokers.delete_topic(name).await);
+        }
+        let answer = brokers
+            .delete_topic_if(name, only_if.unused, only_if.empty)
+            .await;
+        // Brokers that lack the route give the same answer as for a topic that is gone.
+        if answer.as_ref().is_err_and(api::client::Error::is_not_found)
+            && self.look(brokers).await?.topic.is_some()
+        {
+            return Err(Error::Stalled {
+                reason: NEEDS_LEVEL,
+                message: "spec.deletionPolicy: a conditional deletion of a topic needs brokers that support \
+                          feature level 9: upgrade them, or set the policy to Delete or Retain"
+                    .to_owned(),
             });
-            health(&serde_json::from_value(topic).unwrap()).under_min_in_sync
-        };
-        assert_eq!((under(&[0]), under(&[0, 1])), (0, 1));
+        }
+        Removal::of(answer)
     }
+}
+
+/// `min.insync.replicas` in effect.
+pub(crate) fn min_in_sync(topic: &admin::Topic) -> usize {
+    usize::try_from(topic.min_insync_replicas).unwrap_or_default()
+}
+
+fn managed(topic: &Topic) -> &[String] {
+    topic.status.as_ref().map_or(&[], |s| &s.managed_configs)
 }

@@ -39,13 +39,18 @@ impl<K: Kind> Watched<K> {
             .unbounded_send(ObjectRef::new(name).within(namespace));
     }
 
-    /// Runs the watch for ever.
-    pub(crate) async fn fill(&self, api: Api<Parsed<K>>, writer: Writer<Parsed<K>>) {
+    /// Runs the watch for ever. `index` gets each event before the reconciles that it causes are requested.
+    pub(crate) async fn fill(
+        &self,
+        api: Api<Parsed<K>>,
+        writer: Writer<Parsed<K>>,
+        index: impl Fn(&watcher::Event<Parsed<K>>),
+    ) {
         let request = |object: &Parsed<K>| {
             self.request(&object.namespace().unwrap_or_default(), &object.name_any());
         };
         let config = watcher::Config::default();
-        follow(api, config, writer, request).await;
+        follow(api, config, writer, index, request).await;
     }
 
     /// Watches the objects that carry a cluster's label, and asks for a reconcile of that cluster.
@@ -59,18 +64,26 @@ impl<K: Kind> Watched<K> {
             }
         };
         let config = watcher::Config::default().labels(CLUSTER_LABEL);
-        follow(api, config, writer, request).await;
+        follow(api, config, writer, |_| {}, request).await;
     }
 }
 
 /// Calls `changed` for each object after the store has its change.
-async fn follow<O>(api: Api<O>, config: watcher::Config, writer: Writer<O>, changed: impl Fn(&O))
-where
+async fn follow<O>(
+    api: Api<O>,
+    config: watcher::Config,
+    writer: Writer<O>,
+    index: impl Fn(&watcher::Event<O>),
+    changed: impl Fn(&O),
+) where
     O: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
 {
     let store = writer.as_reader();
     reflector::reflector(writer, watcher(api, config).default_backoff())
         .for_each(|event| {
+            if let Ok(event) = &event {
+                index(event);
+            }
             match event {
                 Ok(watcher::Event::Apply(object) | watcher::Event::Delete(object)) => {
                     changed(&object);

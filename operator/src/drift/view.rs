@@ -10,8 +10,10 @@ use crds::exchange::{BindingPolicy, Exchange};
 use crds::queue::Queue;
 use crds::topic::Topic;
 
+use crate::consumer_group::OFFSETS_TOPIC;
 use crate::plan::exchange::binding;
 use crate::status::Kind;
+use crate::topic::min_in_sync;
 
 #[cfg(test)]
 mod tests;
@@ -27,12 +29,17 @@ pub(super) struct Snapshot {
     /// Hash of the rest of a BrokerCluster's status.
     health: u64,
     topics: HashMap<String, u64>,
+    /// Hash of the partitions that are offline or refuse `acks=all`, for each topic that has some.
+    faults: HashMap<String, u64>,
+    groups: HashMap<String, u64>,
     pub(super) queues: HashMap<Key, u64>,
     pub(super) exchanges: HashMap<Key, admin::Exchange>,
 }
 
 impl Snapshot {
-    pub(super) fn set_cluster(&mut self, cluster: &admin::Cluster) {
+    /// Returns whether the state of a broker has changed.
+    pub(super) fn set_cluster(&mut self, cluster: &admin::Cluster) -> bool {
+        let before = self.brokers;
         let state = |b: &admin::Broker| (b.id, b.epoch, b.fenced, b.draining);
         let brokers: Vec<_> = cluster.brokers.iter().map(state).collect();
         self.brokers = hash((brokers, cluster.controller));
@@ -43,6 +50,7 @@ impl Snapshot {
             counts.under_replicated,
             counts.under_min_isr,
         ));
+        self.brokers != before
     }
 
     /// Leaves out which broker leads: no status shows it.
@@ -51,18 +59,43 @@ impl Snapshot {
             let health = |p: &admin::Partition| (p.replicas.len(), p.isr.len(), p.leader.is_some());
             let partitions: Vec<_> = topic.partitions.iter().map(health).collect();
             let settings = (&topic.configs, topic.min_insync_replicas);
-            (topic.name.clone(), hash((&topic.id, settings, partitions)))
+            let placement = topic.placement.as_ref().map(|p| {
+                let factor = (p.replication_factor, p.factor_pending);
+                (factor, p.moving > 0, p.misplaced, &p.zones)
+            });
+            let view = hash((&topic.id, settings, partitions, placement));
+            (topic.name.clone(), view)
         };
         self.topics = topics.iter().map(entry).collect();
+        let faults = |topic: &admin::Topic| {
+            let faulty = topic.partitions.iter().filter_map(|p| {
+                let is_offline = p.leader.is_none();
+                let is_faulty =
+                    is_offline || p.isr.len() < min_in_sync(topic).min(p.replicas.len());
+                is_faulty.then_some((p.partition, is_offline))
+            });
+            let faulty: Vec<_> = faulty.collect();
+            (!faulty.is_empty()).then(|| (topic.name.clone(), hash(faulty)))
+        };
+        self.faults = topics.iter().filter_map(faults).collect();
+    }
+
+    pub(super) fn set_groups(&mut self, groups: &[admin::GroupSummary]) {
+        let entry = |group: &admin::GroupSummary| {
+            let lag = (group.lag_records, group.lag_seconds.map(f64::to_bits));
+            (group.id.clone(), hash((&group.state, group.members, lag)))
+        };
+        self.groups = groups.iter().map(entry).collect();
     }
 
     /// Leaves out the depths, which a Queue's periodic reconcile reads.
     pub(super) fn add_queues(&mut self, queues: &[admin::Queue]) {
         for queue in queues {
             let flags = (queue.durable, queue.auto_delete, queue.exclusive);
-            let declared = format!("{:?}", (queue.kind, flags, &queue.arguments));
-            self.queues
-                .insert(key(&queue.vhost, &queue.name), hash(declared));
+            let arguments = (&queue.arguments, &queue.overrides);
+            let declared = format!("{:?}", (queue.kind, flags, arguments));
+            let view = hash((declared, &queue.members, &queue.online));
+            self.queues.insert(key(&queue.vhost, &queue.name), view);
         }
     }
 
@@ -128,9 +161,12 @@ impl Viewed for Exchange {
 }
 
 impl Viewed for ConsumerGroup {
-    /// Groups are not in the metadata; their reconcile is periodic.
-    fn view(&self, _: &Snapshot) -> u64 {
-        0
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        let topics = self.spec.topics.iter().map(String::as_str);
+        let faults = topics
+            .chain([OFFSETS_TOPIC])
+            .map(|t| snapshot.faults.get(t));
+        hash((snapshot.groups.get(self.id()), faults.collect::<Vec<_>>()))
     }
 }
 

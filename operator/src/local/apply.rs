@@ -2,6 +2,9 @@
 //!
 //! Each resource is looked at, planned and carried out by itself; one that is refused stops no
 //! other. Nothing is deleted: what left the manifests stays, as when a manifest is no longer applied.
+//!
+//! Nothing is remembered between runs, so an edit looks like drift and like an adoption. A resource whose policies
+//! forbid either change leaves an existing object as it is.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -10,6 +13,7 @@ use std::time::Duration;
 use api::admin;
 use api::client::{self, Admin};
 use crds::exchange::Exchange;
+use crds::policy::{AdoptionPolicy, DriftPolicy};
 use crds::queue::Queue;
 use crds::topic::Topic;
 use kube::ResourceExt;
@@ -17,21 +21,32 @@ use tokio::time::{Instant, sleep};
 
 use super::manifest::{Located, Manifests, Problem};
 use super::report::Report;
+use crate::declared::is_paused;
 use crate::error::found;
-use crate::plan::{self, Refusal, topic::Facts};
+use crate::plan::topic::{Facts, Plan};
+use crate::plan::{self, Refusal};
+use crate::{queue, topic};
 
 /// Pause before a request is sent again that found no controller or no broker.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Time after which a request is not sent again. One attempt may itself wait 20 s for a controller.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+/// One wait for a change of the metadata while new replicas catch up.
+const REPLICAS_POLL: Duration = Duration::from_secs(5);
 
 /// Why one resource is not as asked.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    #[error(transparent)]
-    Refused(#[from] Refusal),
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    Refused(Vec<Refusal>),
     #[error(transparent)]
     Admin(#[from] client::Error),
+}
+
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(vec![refusal])
+    }
 }
 
 /// Applies everything; the problems carry the lines of the manifests.
@@ -45,6 +60,7 @@ pub(super) async fn apply(
         admin,
         report,
         problems: Vec::new(),
+        new_exchanges: Vec::new(),
     };
     if let Some(Located { resource, .. }) = &manifests.cluster {
         let detail = format!("{brokers} brokers");
@@ -76,6 +92,8 @@ struct Run<'a, W> {
     admin: &'a Admin,
     report: &'a mut Report<W>,
     problems: Vec<Problem>,
+    /// Virtual host and name of each exchange that this run has declared.
+    new_exchanges: Vec<(String, String)>,
 }
 
 /// Result and detail of a row.
@@ -94,79 +112,128 @@ impl<W: Write> Run<'_, W> {
             Err(failure) => failure,
         };
         self.report.row(kind, name, "refused", &failure.to_string());
-        let problem = match failure {
-            Failure::Refused(refusal) => located
-                .document
-                .problem(&format!("spec.{}", refusal.field), refusal.message),
-            Failure::Admin(error) => located.document.problem("", error.to_string()),
-        };
-        self.problems.push(problem);
+        let document = &located.document;
+        match failure {
+            Failure::Refused(refusals) => {
+                let problem =
+                    |r: Refusal| document.problem(&format!("spec.{}", r.field), r.message);
+                self.problems.extend(refusals.into_iter().map(problem));
+            }
+            Failure::Admin(error) => self.problems.push(document.problem("", error.to_string())),
+        }
     }
 
     async fn topic(&self, topic: &Topic, brokers: usize) -> Result<Row, Failure> {
-        let name = topic.broker_name();
+        if is_paused(topic) {
+            return Ok(paused());
+        }
+        let (name, spec, facts) = (topic.broker_name(), &topic.spec, Facts { brokers });
         let observed = found(retry(|| self.admin.topic(name)).await)?;
-        let facts = Facts { brokers };
-        match plan::topic::plan(&topic.spec, observed.as_ref(), &facts, &[])? {
-            plan::topic::Plan::Nothing => {
-                Ok(("unchanged", observed.map(shape).unwrap_or_default()))
-            }
-            plan::topic::Plan::Create(spec) => {
+        match plan::topic::plan(spec, observed.as_ref(), &facts, &[])? {
+            Plan::Create(spec) => {
                 let made = retry(|| self.admin.declare_topic(name, &spec)).await?;
-                Ok(("created", shape(made.object)))
+                return Ok(("created", shape(&made.object)));
             }
-            plan::topic::Plan::Alter { spec, changes, .. } => {
-                let made = retry(|| self.admin.put_topic(name, &spec)).await?;
-                let mut detail = shape(made.object);
-                for change in changes {
-                    detail.push_str("; ");
-                    detail.push_str(&change);
+            Plan::Alter(plan) => {
+                if let Some(row) =
+                    protected(spec.adoption_policy, spec.drift_policy, &plan.changes())
+                {
+                    return Ok(row);
                 }
-                Ok(("altered", detail))
             }
+        }
+        let alter = || async {
+            let mut topic = self.admin.topic(name).await?;
+            let altered = topic::alter::run(self.admin, spec, &mut topic, &facts, &[]).await?;
+            Ok((topic, altered))
+        };
+        let (mut changes, mut index) = (Vec::new(), 0);
+        let deadline = Instant::now() + RETRY_TIMEOUT;
+        loop {
+            let (topic, altered) = retry(alter).await?;
+            changes.extend(altered.changes);
+            let grown = altered.grown_from;
+            changes
+                .extend(grown.map(|from| plan::topic::split_warning(from, topic.partitions.len())));
+            if altered.is_partial && Instant::now() < deadline {
+                index = retry(|| self.admin.changes(index, REPLICAS_POLL))
+                    .await?
+                    .index;
+                continue;
+            }
+            if altered.is_partial {
+                changes.push(
+                    "minInSync waits for the new replicas and is set at the next start".to_owned(),
+                );
+            }
+            return altered_row(shape(&topic), &changes, altered.refusals);
         }
     }
 
     async fn queue(&self, queue: &Queue) -> Result<Row, Failure> {
-        let (vhost, name) = (queue.spec.vhost.as_str(), queue.broker_name());
-        self.vhost(vhost).await?;
-        let observed = found(retry(|| self.admin.queue(vhost, name)).await)?;
-        match plan::queue::plan(&queue.spec, observed.as_ref())? {
-            plan::queue::Plan::Nothing => {
-                Ok(("unchanged", observed.map(place).unwrap_or_default()))
-            }
-            plan::queue::Plan::Create(spec) => {
-                let made = retry(|| self.admin.put_queue(vhost, name, &spec)).await?;
-                Ok(("created", place(made.object)))
-            }
+        if is_paused(queue) {
+            return Ok(paused());
         }
+        let (vhost, name, spec) = (queue.spec.vhost.as_str(), queue.broker_name(), &queue.spec);
+        self.vhost(vhost).await?;
+        let Some(observed) = found(retry(|| self.admin.queue(vhost, name)).await)? else {
+            let spec = plan::queue::declaration(spec);
+            let made = retry(|| self.admin.put_queue(vhost, name, &spec)).await?;
+            return Ok(("created", place(&made.object)));
+        };
+        let changes = plan::queue::alteration(spec, &observed, &[]).changes;
+        if let Some(row) = protected(spec.adoption_policy, spec.drift_policy, &changes) {
+            return Ok(row);
+        }
+        let alter = || async {
+            let mut queue = observed.clone();
+            queue::alter::run(self.admin, spec, &mut queue, &[]).await
+        };
+        let altered = retry(alter).await?;
+        altered_row(place(&observed), &altered.changes, altered.refusals)
     }
 
     /// First all exchanges, then their bindings: one may be bound to another that comes later.
     async fn declare_exchanges(&mut self, exchanges: &[Located<Exchange>]) {
-        for Located { resource, .. } in exchanges {
+        for Located { resource, .. } in exchanges.iter().filter(|e| !is_paused(&e.resource)) {
             let (vhost, name) = (resource.spec.vhost.as_str(), resource.broker_name());
             let declared = async {
                 self.vhost(vhost).await?;
                 if found(retry(|| self.admin.exchange(vhost, name)).await)?.is_none() {
                     let spec = plan::exchange::declaration(&resource.spec);
                     retry(|| self.admin.put_exchange(vhost, name, &spec)).await?;
+                    return Ok(true);
                 }
-                Ok::<(), client::Error>(())
+                Ok::<bool, client::Error>(false)
             };
-            if let Err(error) = declared.await {
+            match declared.await {
+                Ok(true) => self.new_exchanges.push((vhost.to_owned(), name.to_owned())),
+                Ok(false) => {}
                 // Told with its row: planning it again meets the same error.
-                tracing::debug!(exchange = name, %error, "exchange not declared");
+                Err(error) => tracing::debug!(exchange = name, %error, "exchange not declared"),
             }
         }
     }
 
     async fn exchange(&self, exchange: &Exchange) -> Result<Row, Failure> {
+        if is_paused(exchange) {
+            return Ok(paused());
+        }
         let (vhost, name) = (exchange.spec.vhost.as_str(), exchange.broker_name());
         let observed = found(retry(|| self.admin.exchange(vhost, name)).await)?;
         let there = self.destinations(vhost).await?;
         let exists = |d: &admin::Destination| there.contains(d);
         let plan = plan::exchange::plan(&exchange.spec, observed.as_ref(), &[], &exists)?;
+        let (adoption, drift) = (exchange.spec.adoption_policy, exchange.spec.drift_policy);
+        let is_new = self
+            .new_exchanges
+            .contains(&(vhost.to_owned(), name.to_owned()));
+        if observed.is_some()
+            && !is_new
+            && let Some(row) = protected(adoption, drift, &plan.changes())
+        {
+            return Ok(row);
+        }
         if let Some(spec) = &plan.declare {
             retry(|| self.admin.put_exchange(vhost, name, spec)).await?;
         }
@@ -227,12 +294,48 @@ where
     }
 }
 
-fn shape(topic: admin::Topic) -> String {
-    let replicas = topic.replication_factor();
+fn paused() -> Row {
+    (
+        "paused",
+        format!("the annotation {} is set", crds::condition::PAUSE),
+    )
+}
+
+/// The row of an existing object that differs, if the resource's policies forbid changing it.
+fn protected(
+    adoption: Option<AdoptionPolicy>,
+    drift: Option<DriftPolicy>,
+    changes: &[String],
+) -> Option<Row> {
+    let field = match (adoption, drift) {
+        _ if changes.is_empty() => return None,
+        (Some(AdoptionPolicy::AdoptIfIdentical | AdoptionPolicy::Fail), _) => "adoptionPolicy",
+        (_, Some(DriftPolicy::Report)) => "driftPolicy",
+        _ => return None,
+    };
+    Some((
+        "differs",
+        format!(
+            "{}; not changed because of spec.{field}",
+            changes.join(", ")
+        ),
+    ))
+}
+
+fn altered_row(state: String, changes: &[String], refusals: Vec<Refusal>) -> Result<Row, Failure> {
+    match changes {
+        _ if !refusals.is_empty() => Err(Failure::Refused(refusals)),
+        [] => Ok(("unchanged", state)),
+        _ => Ok(("altered", format!("{state}; {}", changes.join("; ")))),
+    }
+}
+
+fn shape(topic: &admin::Topic) -> String {
+    let replicas = plan::topic::target_factor(topic);
     format!("{} partitions, {replicas} replicas", topic.partitions.len())
 }
 
-fn place(queue: admin::Queue) -> String {
+fn place(queue: &admin::Queue) -> String {
     let kind = format!("{:?}", queue.kind).to_lowercase();
     let members: Vec<String> = queue.members.iter().map(ToString::to_string).collect();
     format!("{kind}, on broker {}", members.join(", "))

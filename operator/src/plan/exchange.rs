@@ -4,7 +4,9 @@
 //! none.
 
 use api::admin;
-use crds::exchange::{Binding, BindingPolicy, DelayedType, ExchangeSpec, ExchangeType, HashProperty};
+use crds::exchange::{
+    Binding, BindingPolicy, DelayedType, ExchangeSpec, ExchangeType, HashProperty,
+};
 
 use super::{Refusal, differences, json, unlike};
 
@@ -25,6 +27,21 @@ impl Plan {
     #[must_use]
     pub fn is_nothing(&self) -> bool {
         self.declare.is_none() && self.bind.is_empty() && self.unbind.is_empty()
+    }
+
+    /// Each change of a binding as `what: have -> want`.
+    #[must_use]
+    pub fn changes(&self) -> Vec<String> {
+        let describe = |binding: &admin::Binding, change: &str| {
+            let (kind, name) = match &binding.destination {
+                admin::Destination::Queue(name) => ("queue", name),
+                admin::Destination::Exchange(name) => ("exchange", name),
+            };
+            format!("{kind} {name} by key '{}': {change}", binding.routing_key)
+        };
+        let bind = self.bind.iter().map(|b| describe(b, "none -> bound"));
+        let unbind = self.unbind.iter().map(|b| describe(b, "bound -> none"));
+        bind.chain(unbind).collect()
     }
 }
 

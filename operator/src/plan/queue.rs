@@ -1,46 +1,130 @@
-//! Queues: declare, or say why the one that is there is another.
+//! Queues: declare one, or override the arguments of the one that is there.
+//!
+//! A live queue keeps the arguments that it was declared with. An override takes the place of one of them, and the
+//! brokers then accept any value for it in a redeclare. An argument therefore stays overridden for good, even when the
+//! spec returns to the declared value: applications may declare any value that the spec ever had.
 
-use api::admin;
-use crds::queue::{QueueSpec, QueueType};
+use api::admin::{self, Arguments, OVERRIDABLE_ARGUMENTS};
+use crds::queue::{MAX_PRIORITY, QueueSpec, QueueType, SINGLE_ACTIVE_CONSUMER};
+use serde_json::Value;
 
 use super::{Refusal, differences, json, unlike};
 
 #[cfg(test)]
 mod tests;
 
-#[derive(Clone, Debug, PartialEq)]
-pub enum Plan {
-    Nothing,
-    Create(admin::QueueSpec),
+/// Arguments that change together or not at all, and their spec field. A lower limit without its overflow rule would
+/// drop messages.
+pub const UNITS: [(&str, &[&str]); 5] = [
+    (
+        "deadLetter",
+        &[
+            "x-dead-letter-exchange",
+            "x-dead-letter-routing-key",
+            "x-dead-letter-strategy",
+        ],
+    ),
+    (
+        "maxLength",
+        &["x-max-length", "x-max-length-bytes", "x-overflow"],
+    ),
+    ("messageTtl", &["x-message-ttl"]),
+    ("expires", &["x-expires"]),
+    ("deliveryLimit", &["x-delivery-limit"]),
+];
+
+/// The changes of an existing queue.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Alteration {
+    /// All overrides that the queue is to have, if it has others.
+    pub overrides: Option<Arguments>,
+    /// Arguments whose value in effect changes, as `name: have -> want`.
+    pub changes: Vec<String>,
+    pub refusals: Vec<Refusal>,
 }
 
-/// # Errors
-/// A queue of that name with other properties: they are fixed when a queue is declared, and
-/// deleting it would lose its messages.
-pub fn plan(spec: &QueueSpec, observed: Option<&admin::Queue>) -> Result<Plan, Refusal> {
+/// `overridden_before` names the overrides of an earlier queue of this resource.
+#[must_use]
+pub fn alteration(
+    spec: &QueueSpec,
+    have: &admin::Queue,
+    overridden_before: &[String],
+) -> Alteration {
     let want = declaration(spec);
-    let Some(have) = observed else {
-        return Ok(Plan::Create(want));
-    };
+    let mut plan = Alteration::default();
     let mut wrong = Vec::new();
     wrong.extend(unlike("type", have.kind, want.kind));
     wrong.extend(unlike("durable", have.durable, want.durable));
     if have.exclusive {
         wrong.push("it is exclusive to a connection".to_owned());
     }
-    wrong.extend(differences(&have.arguments, &want.arguments));
-    if wrong.is_empty() {
-        return Ok(Plan::Nothing);
+    let is_another_queue = !wrong.is_empty();
+    wrong.extend(differences(
+        &fixed(&have.arguments),
+        &fixed(&want.arguments),
+    ));
+    if !wrong.is_empty() {
+        plan.refusals.push(Refusal {
+            field: "arguments",
+            reason: "Conflict",
+            message: format!(
+                "a queue of this name was declared otherwise ({}); these are fixed when a queue is \
+                 declared: change the resource, or delete the queue once its messages are done",
+                wrong.join("; ")
+            ),
+        });
     }
-    Err(Refusal {
-        field: "arguments",
-        reason: "Conflict",
-        message: format!(
-            "a queue of this name was declared otherwise ({}); these are fixed when a queue is \
-             declared: change the resource, or delete the queue once its messages are done",
-            wrong.join("; ")
-        ),
-    })
+    if is_another_queue {
+        return plan;
+    }
+    let (in_effect, mut overrides) = (effective(have), Arguments::new());
+    for name in OVERRIDABLE_ARGUMENTS {
+        let (now, wanted) = (in_effect.get(name), want.arguments.get(name));
+        if now != wanted {
+            let [now, wanted] =
+                [now, wanted].map(|v| v.map_or_else(|| "none".to_owned(), Value::to_string));
+            plan.changes.push(format!("{name}: {now} -> {wanted}"));
+        }
+        let was_overridden =
+            have.overrides.contains_key(name) || overridden_before.iter().any(|n| n == name);
+        if now != wanted || was_overridden {
+            overrides.insert(name.to_owned(), wanted.cloned().unwrap_or_default());
+        }
+    }
+    // Only brokers that report the online members know overrides.
+    if have.online.is_some() {
+        plan.overrides = (overrides != have.overrides).then_some(overrides);
+    } else if !plan.changes.is_empty() {
+        let changes = std::mem::take(&mut plan.changes).join(", ");
+        let what = format!("changing a live queue ({changes})");
+        plan.refusals
+            .push(Refusal::below_level_9("arguments", &what));
+    }
+    plan
+}
+
+/// The declared arguments with the overrides applied.
+#[must_use]
+pub fn effective(queue: &admin::Queue) -> Arguments {
+    let mut arguments = queue.arguments.clone();
+    for (name, value) in &queue.overrides {
+        match value {
+            Value::Null => arguments.remove(name),
+            _ => arguments.insert(name.clone(), value.clone()),
+        };
+    }
+    arguments
+}
+
+/// The arguments that cannot be overridden, without those that only state a default.
+fn fixed(arguments: &Arguments) -> Arguments {
+    let mut fixed = arguments.clone();
+    fixed.retain(|name, value| match name.as_str() {
+        SINGLE_ACTIVE_CONSUMER => *value != false,
+        MAX_PRIORITY => *value != 0,
+        name => !OVERRIDABLE_ARGUMENTS.contains(&name),
+    });
+    fixed
 }
 
 /// What the queue is declared with.

@@ -1,86 +1,94 @@
-//! Topics: create, grow, set configs.
+//! Topics: create, grow, set configs, change the replication factor.
+//!
+//! A field that cannot be applied is refused by itself, and the other changes of the edit go on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::admin;
-use crds::topic::TopicSpec;
+use crds::topic::{
+    AVOIDED_ZONES, CLEANUP_POLICY, COMPACTION_CONFIGS, LEADER_ZONES, REQUIRED_ZONES, TopicSpec,
+};
 
 use super::Refusal;
 
 #[cfg(test)]
 mod tests;
 
+const MIN_IN_SYNC: &str = "min.insync.replicas";
+
 /// What the cluster is, as far as topics care.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Facts {
-    /// Registered brokers, dead ones included: a topic may be created while one restarts.
+    /// Brokers, dead ones included: a topic may be created while one restarts.
     pub brokers: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plan {
-    Nothing,
     Create(admin::TopicSpec),
-    Alter {
-        spec: admin::TopicSpec,
-        /// Old and new number of partitions, where it changes: keys move from there on.
-        grows: Option<(usize, i32)>,
-        /// Configs to change, as `key: have -> want`.
-        changes: Vec<String>,
-    },
+    Alter(Alteration),
+}
+
+/// The changes of an existing topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Alteration {
+    /// Old and new replication factor.
+    pub factor: Option<(usize, usize)>,
+    /// Each unit is set whole or not at all.
+    pub configs: BTreeMap<String, Vec<ConfigChange>>,
+    /// Old and new number of partitions: keys move from there on.
+    pub grows: Option<(usize, i32)>,
+    /// `minInSync` waits for new replicas. Set now, it would fail every write with `acks=all`.
+    pub deferred: Option<ConfigChange>,
+    pub refusals: Vec<Refusal>,
+}
+
+/// `None` is the default.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConfigChange {
+    pub key: String,
+    pub have: Option<String>,
+    pub want: Option<String>,
+}
+
+impl ConfigChange {
+    #[must_use]
+    pub fn describe(&self) -> String {
+        let [have, want] = [&self.have, &self.want].map(|v| v.as_deref().unwrap_or("default"));
+        format!("{}: {have} -> {want}", self.key)
+    }
+}
+
+impl Alteration {
+    /// Each change as `what: have -> want`.
+    #[must_use]
+    pub fn changes(&self) -> Vec<String> {
+        let factor = self.factor.iter();
+        let factor = factor.map(|(from, to)| format!("replicationFactor: {from} -> {to}"));
+        let configs = self.configs.values().flatten().chain(&self.deferred);
+        let grows = self.grows.iter();
+        let grows = grows.map(|(from, to)| format!("partitions: {from} -> {to}"));
+        let configs = configs.map(ConfigChange::describe);
+        factor.chain(configs).chain(grows).collect()
+    }
 }
 
 /// `managed_before` names the configs that this resource has set earlier; those that left the spec
 /// go back to their defaults. Configs that the spec never named are somebody else's.
 ///
 /// # Errors
-/// A replication factor above the number of brokers or other than the topic has, fewer partitions
-/// than the topic has, `minInSync` above the topic's replicas.
+/// A new topic with a replication factor above the number of brokers.
 pub fn plan(
     spec: &TopicSpec,
     observed: Option<&admin::Topic>,
     facts: &Facts,
     managed_before: &[String],
 ) -> Result<Plan, Refusal> {
-    let configs = spec.configs();
     // The brokers replace the settings of a topic that a stream queue has made in its place.
-    let observed = observed.filter(|topic| !topic.provisional || topic.configs == configs);
-    let Some(topic) = observed else {
-        fits_the_cluster(spec, facts)?;
-        return Ok(Plan::Create(creation(spec)));
-    };
-    replicas_stay(spec, topic, facts)?;
-    let grows = grows(spec, topic)?;
-    let mut changed: BTreeMap<String, Option<String>> = managed_before
-        .iter()
-        .filter(|key| !configs.contains_key(*key) && topic.configs.contains_key(*key))
-        .map(|key| (key.clone(), None))
-        .collect();
-    changed.extend(
-        configs
-            .into_iter()
-            .filter(|(key, want)| topic.configs.get(key) != Some(want))
-            .map(|(key, want)| (key, Some(want))),
-    );
-    if grows.is_none() && changed.is_empty() {
-        return Ok(Plan::Nothing);
+    match observed.filter(|topic| !topic.provisional || topic.configs == spec.configs()) {
+        Some(topic) => Ok(Plan::Alter(alteration(spec, topic, facts, managed_before))),
+        None => fits_the_cluster(spec, facts).map(|()| Plan::Create(creation(spec))),
     }
-    let changes = changed
-        .iter()
-        .map(|(key, want)| {
-            let have = topic.configs.get(key).map_or("default", String::as_str);
-            format!("{key}: {have} -> {}", want.as_deref().unwrap_or("default"))
-        })
-        .collect();
-    Ok(Plan::Alter {
-        spec: admin::TopicSpec {
-            partitions: grows.map(|(_, to)| to),
-            replication_factor: None,
-            configs: changed,
-        },
-        grows,
-        changes,
-    })
 }
 
 /// What a new topic is created with.
@@ -89,51 +97,191 @@ pub fn creation(spec: &TopicSpec) -> admin::TopicSpec {
     let configs = spec.configs().into_iter();
     admin::TopicSpec {
         partitions: spec.partitions,
-        replication_factor: replication_factor(spec),
+        replication_factor: spec.replication_factor.and_then(|n| n.try_into().ok()),
         configs: configs.map(|(k, v)| (k, Some(v))).collect(),
     }
 }
 
-fn fits_the_cluster(spec: &TopicSpec, facts: &Facts) -> Result<(), Refusal> {
-    match spec.replication_factor {
-        Some(rf) if usize::try_from(rf).is_ok_and(|rf| rf > facts.brokers) => Err(Refusal {
-            field: "replicationFactor",
-            reason: "TooFewBrokers",
-            message: format!(
-                "{rf} replicas need {rf} brokers, the cluster has {}",
-                facts.brokers
-            ),
-        }),
-        _ => Ok(()),
+#[must_use]
+pub fn alteration(
+    spec: &TopicSpec,
+    topic: &admin::Topic,
+    facts: &Facts,
+    managed_before: &[String],
+) -> Alteration {
+    let mut plan = Alteration::default();
+    match factor(spec, topic, facts) {
+        Ok(factor) => plan.factor = factor,
+        Err(refusal) => plan.refusals.push(refusal),
     }
-}
-
-fn replicas_stay(spec: &TopicSpec, topic: &admin::Topic, facts: &Facts) -> Result<(), Refusal> {
-    let have = topic.replication_factor();
-    if let Some(want) = spec.replication_factor
-        && usize::try_from(want) != Ok(have)
-    {
-        fits_the_cluster(spec, facts)?;
-        return Err(Refusal {
-            field: "replicationFactor",
-            reason: "ReplicationFactorFixed",
-            message: format!(
-                "the topic has {have} replicas of each partition and {want} are asked for; it is \
-                 fixed when the topic is created"
-            ),
-        });
+    match grows(spec, topic) {
+        Ok(grows) => plan.grows = grows,
+        Err(refusal) => plan.refusals.push(refusal),
     }
-    match spec.min_in_sync {
-        Some(min) if usize::try_from(min).is_ok_and(|min| min > have) => Err(Refusal {
+    for change in config_changes(spec, topic, managed_before) {
+        let unit = unit(&change.key).to_owned();
+        plan.configs.entry(unit).or_default().push(change);
+    }
+    let target = plan
+        .factor
+        .map_or_else(|| target_factor(topic), |(_, to)| to);
+    let min = count(spec.min_in_sync);
+    let is_changing = plan.factor.is_some() || factor_pending(topic) > 0;
+    if min > target {
+        plan.configs.remove(MIN_IN_SYNC);
+        plan.refusals.push(Refusal {
             field: "minInSync",
             reason: "TooFewReplicas",
             message: format!(
-                "{min} in-sync replicas are asked for, the topic has {have}: every write with \
+                "{min} in-sync replicas are asked for, the topic has {target}: every write with \
                  acks=all would fail"
             ),
-        }),
-        _ => Ok(()),
+        });
+    } else if is_changing
+        && min > fewest_in_sync(topic)
+        && min >= count(Some(topic.min_insync_replicas))
+    {
+        plan.deferred = plan.configs.remove(MIN_IN_SYNC).and_then(|mut c| c.pop());
     }
+    if let Err(refusal) = placeable(spec, topic, target) {
+        plan.configs.remove(unit(REQUIRED_ZONES));
+        plan.refusals.push(refusal);
+    }
+    plan
+}
+
+/// The replication factor that the topic has once its moves are complete.
+#[must_use]
+pub fn target_factor(topic: &admin::Topic) -> usize {
+    let placement = topic.placement.as_ref();
+    placement.map_or_else(|| topic.replication_factor(), |p| p.replication_factor)
+}
+
+/// Partitions that do not have [`target_factor`] complete replicas yet.
+#[must_use]
+pub fn factor_pending(topic: &admin::Topic) -> usize {
+    topic.placement.as_ref().map_or(0, |p| p.factor_pending)
+}
+
+#[must_use]
+pub fn fewest_in_sync(topic: &admin::Topic) -> usize {
+    let sizes = topic.partitions.iter().map(|p| p.isr.len());
+    sizes.min().unwrap_or_default()
+}
+
+/// The spec field that states a config.
+#[must_use]
+pub fn field_of(spec: &TopicSpec, key: &str) -> &'static str {
+    match key {
+        _ if spec.config.contains_key(key) => "config",
+        MIN_IN_SYNC => "minInSync",
+        CLEANUP_POLICY => "cleanup",
+        "retention.ms" | "retention.bytes" => "retention",
+        REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES => "placement",
+        _ if COMPACTION_CONFIGS.contains(&key) => "compaction",
+        _ => "config",
+    }
+}
+
+/// Whether two values of a config mean the same. The order of a list of policies or zones has no meaning.
+#[must_use]
+pub fn is_same(key: &str, a: &str, b: &str) -> bool {
+    fn items(list: &str) -> BTreeSet<&str> {
+        list.split(',').map(str::trim).collect()
+    }
+    let is_set = matches!(
+        key,
+        CLEANUP_POLICY | REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES
+    );
+    a == b || (is_set && items(a) == items(b))
+}
+
+/// The warning that goes with added partitions.
+#[must_use]
+pub fn split_warning(from: usize, to: usize) -> String {
+    format!(
+        "the topic grew from {from} to {to} partitions, which splits the history of a key: its new records may go \
+         to another partition than its old ones, and neither order nor compaction spans the two"
+    )
+}
+
+/// Configs that only make sense together share a unit. The cleanup policy and the retention decide together what is
+/// deleted.
+fn unit(key: &str) -> &str {
+    match key {
+        CLEANUP_POLICY | "retention.ms" | "retention.bytes" => CLEANUP_POLICY,
+        REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES => "placement",
+        _ if COMPACTION_CONFIGS.contains(&key) => "compaction",
+        _ => key,
+    }
+}
+
+fn config_changes(spec: &TopicSpec, topic: &admin::Topic, managed: &[String]) -> Vec<ConfigChange> {
+    let configs = spec.configs();
+    let keys: BTreeSet<&String> = configs.keys().chain(managed).collect();
+    let change = |key: &String| match (topic.configs.get(key), configs.get(key)) {
+        (None, None) => None,
+        (Some(have), Some(want)) if is_same(key, have, want) => None,
+        (have, want) => Some(ConfigChange {
+            key: key.clone(),
+            have: have.cloned(),
+            want: want.cloned(),
+        }),
+    };
+    keys.into_iter().filter_map(change).collect()
+}
+
+fn fits_the_cluster(spec: &TopicSpec, facts: &Facts) -> Result<(), Refusal> {
+    let factor = count(spec.replication_factor);
+    if factor <= facts.brokers {
+        return Ok(());
+    }
+    Err(Refusal {
+        field: "replicationFactor",
+        reason: "TooFewBrokers",
+        message: format!(
+            "{factor} replicas need {factor} brokers, the cluster has {}",
+            facts.brokers
+        ),
+    })
+}
+
+fn factor(
+    spec: &TopicSpec,
+    topic: &admin::Topic,
+    facts: &Facts,
+) -> Result<Option<(usize, usize)>, Refusal> {
+    let (have, want) = (target_factor(topic), count(spec.replication_factor));
+    if spec.replication_factor.is_none() || have == want {
+        return Ok(None);
+    }
+    fits_the_cluster(spec, facts)?;
+    if topic.placement.is_none() {
+        let change = format!("changing {have} replicas to {want}");
+        return Err(Refusal::below_level_9("replicationFactor", &change));
+    }
+    Ok(Some((have, want)))
+}
+
+fn placeable(spec: &TopicSpec, topic: &admin::Topic, factor: usize) -> Result<(), Refusal> {
+    let Some(placement) = &spec.placement else {
+        return Ok(());
+    };
+    if topic.placement.is_none() {
+        return Err(Refusal::below_level_9("placement", "a zone rule"));
+    }
+    let zones = placement.required_zones.len();
+    if zones <= factor {
+        return Ok(());
+    }
+    Err(Refusal {
+        field: "placement",
+        reason: "TooFewReplicas",
+        message: format!(
+            "{zones} zones are required and the topic has {factor} replicas: raise replicationFactor or require \
+             fewer zones"
+        ),
+    })
 }
 
 fn grows(spec: &TopicSpec, topic: &admin::Topic) -> Result<Option<(usize, i32)>, Refusal> {
@@ -141,7 +289,7 @@ fn grows(spec: &TopicSpec, topic: &admin::Topic) -> Result<Option<(usize, i32)>,
     let Some(want) = spec.partitions else {
         return Ok(None);
     };
-    match usize::try_from(want).unwrap_or_default() {
+    match count(Some(want)) {
         n if n == have => Ok(None),
         n if n > have => Ok(Some((have, want))),
         _ => Err(Refusal {
@@ -155,7 +303,6 @@ fn grows(spec: &TopicSpec, topic: &admin::Topic) -> Result<Option<(usize, i32)>,
     }
 }
 
-fn replication_factor(spec: &TopicSpec) -> Option<i16> {
-    spec.replication_factor
-        .and_then(|rf| i16::try_from(rf).ok())
+fn count(stated: Option<i32>) -> usize {
+    stated.and_then(|n| n.try_into().ok()).unwrap_or_default()
 }

@@ -1,54 +1,65 @@
-use super::*;
 use crds::topic::Topic;
-use kube::runtime::{reflector, watcher};
+use kube::ResourceExt;
 use serde_json::json;
 
+use super::*;
+
 fn topic(uid: &str, second: u32, name: Option<&str>) -> Topic {
-    let mut topic = json!({
+    serde_json::from_value(json!({
         "apiVersion": "millrace.dev/v1alpha1", "kind": "Topic",
         "metadata": {
             "name": uid, "namespace": "shop", "uid": uid,
             "creationTimestamp": format!("2026-01-01T00:00:{second:02}Z"),
         },
-        "spec": { "clusterRef": { "name": "main" } },
-    });
-    if let Some(name) = name {
-        topic["spec"]["name"] = json!(name);
-    }
-    serde_json::from_value(topic).unwrap()
+        "spec": { "clusterRef": { "name": "main" }, "name": name },
+    }))
+    .unwrap()
 }
 
-fn all(topics: &[&Topic]) -> Store<Parsed<Topic>> {
-    let (store, mut writer) = reflector::store();
-    for topic in topics {
-        writer.apply_watcher_event(&watcher::Event::Apply(Parsed::Valid(Box::new(
-            (*topic).clone(),
-        ))));
+fn valid(topic: &Topic) -> Parsed<Topic> {
+    Parsed::Valid(Box::new(topic.clone()))
+}
+
+/// The index after these events, and the names of the resources that it has asked to reconcile.
+fn after(events: Vec<Event<Parsed<Topic>>>) -> (Claimants<Topic>, Vec<String>) {
+    let (watched, mut writer, mut requests) = Watched::new();
+    let claimants = Claimants::new(watched);
+    for event in events {
+        writer.apply_watcher_event(&event);
+        claimants.note(&event);
     }
-    store
+    requests.close();
+    let requested = futures::executor::block_on_stream(requests);
+    (claimants, requested.map(|r| r.name).collect())
+}
+
+fn all(topics: &[&Topic]) -> Claimants<Topic> {
+    after(topics.iter().map(|t| Event::Apply(valid(t))).collect()).0
+}
+
+fn elder_of(all: &Claimants<Topic>, object: &Topic) -> Option<String> {
+    elder(&all.rivals(object), object).map(ResourceExt::name_any)
 }
 
 #[test]
-fn of_two_that_stand_for_one_topic_the_older_one_counts() {
+fn of_two_that_declare_one_topic_the_older_one_counts() {
     let (first, second) = (topic("orders", 1, None), topic("twin", 2, Some("orders")));
     let all = all(&[&first, &second, &topic("other", 0, None)]);
-    assert!(elder(&all, &first).is_none());
-    assert_eq!(elder(&all, &second).unwrap().name_any(), "orders");
-    // Neither takes the topic along as long as the other one is there.
-    assert_eq!(others(&all, &first).count(), 1);
-    assert_eq!(others(&all, &second).count(), 1);
+    assert_eq!(elder_of(&all, &first), None);
+    assert_eq!(elder_of(&all, &second).unwrap(), "orders");
+    assert_eq!(all.rivals(&first).len(), 1);
 }
 
 #[test]
 fn of_two_of_one_second_one_counts() {
     let (a, b) = (topic("a", 1, Some("orders")), topic("b", 1, Some("orders")));
     let all = all(&[&a, &b]);
-    assert!(elder(&all, &a).is_none());
-    assert!(elder(&all, &b).is_some());
+    assert_eq!(elder_of(&all, &a), None);
+    assert_eq!(elder_of(&all, &b).unwrap(), "a");
 }
 
 #[test]
-fn one_that_goes_or_is_of_another_cluster_or_namespace_stands_in_nobodys_way() {
+fn a_resource_that_is_being_deleted_or_names_another_cluster_is_no_rival() {
     let mut going = topic("going", 0, Some("orders"));
     going.metadata.deletion_timestamp = going.metadata.creation_timestamp.clone();
     let mut elsewhere = topic("elsewhere", 0, Some("orders"));
@@ -56,17 +67,35 @@ fn one_that_goes_or_is_of_another_cluster_or_namespace_stands_in_nobodys_way() {
     let mut foreign = topic("foreign", 0, Some("orders"));
     foreign.metadata.namespace = Some("other".to_owned());
     let object = topic("orders", 1, None);
-    let all = all(&[&object, &going, &elsewhere, &foreign]);
-    assert_eq!(others(&all, &object).count(), 0);
+    let claimants = all(&[&object, &going, &elsewhere, &foreign]);
+    assert!(claimants.rivals(&object).is_empty());
+
+    foreign.spec.cluster_ref.namespace = Some("shop".to_owned());
+    let claimants = all(&[&object, &foreign]);
+    assert_eq!(elder_of(&claimants, &object).unwrap(), "foreign");
 }
 
 #[test]
 fn an_unreadable_resource_keeps_its_topic_from_a_younger_one() {
     let spec = json!({ "clusterRef": { "name": "main" }, "partitions": "many" });
     let unreadable = crate::parsed::tests::resource("orders", &spec, &json!({}));
-    let (all, mut writer) = reflector::store::<Parsed<Topic>>();
-    let unreadable = serde_json::from_str(&unreadable).unwrap();
-    writer.apply_watcher_event(&watcher::Event::Apply(unreadable));
-    assert!(elder(&all, &topic("twin", 2, Some("orders"))).is_some());
-    assert!(elder(&all, &topic("other", 2, None)).is_none());
+    let (all, _) = after(vec![Event::Apply(
+        serde_json::from_str(&unreadable).unwrap(),
+    )]);
+    assert!(elder_of(&all, &topic("twin", 2, Some("orders"))).is_some());
+    assert!(elder_of(&all, &topic("other", 2, None)).is_none());
+}
+
+#[test]
+fn a_deletion_wakes_the_rival_and_a_missed_one_leaves_the_index() {
+    let (first, second) = (topic("orders", 1, None), topic("twin", 2, Some("orders")));
+    let (all, requested) = after(vec![
+        Event::Apply(valid(&first)),
+        Event::Apply(valid(&second)),
+        Event::Delete(valid(&first)),
+        Event::Init,
+        Event::InitDone,
+    ]);
+    assert_eq!(requested, ["orders", "twin"]);
+    assert!(all.index().is_empty());
 }

@@ -80,3 +80,24 @@ fn a_declared_binding_or_queue_that_comes_or_goes_concerns_its_resources() {
     assert_ne!(unbound.0, deleted.0);
     assert_ne!(unbound.1, deleted.1);
 }
+
+#[test]
+fn a_group_is_concerned_by_its_own_lag_and_by_faults_of_its_own_topics() {
+    let view = |lagging: &str, offline: &str| {
+        let mut snapshot = Snapshot::default();
+        snapshot.set_groups(&["orders", "other"].map(|id| {
+            let lag = i64::from(id == lagging);
+            from(json!({ "id": id, "state": "Stable", "protocol_type": "", "members": 1, "lag_records": lag }))
+        }));
+        snapshot.set_topics(&[from(json!({
+            "name": offline, "id": "1", "internal": false, "configs": {}, "min_insync_replicas": 1,
+            "partitions": [{ "partition": 0, "replicas": [0], "isr": [0], "leader_epoch": 0 }],
+        }))]);
+        resource::<ConsumerGroup>(json!({ "topics": ["read"] })).view(&snapshot)
+    };
+    let quiet = view("", "");
+    assert_eq!(quiet, view("other", "unread"));
+    assert_ne!(quiet, view("orders", ""));
+    assert_ne!(quiet, view("", "read"));
+    assert_ne!(quiet, view("", OFFSETS_TOPIC));
+}

@@ -133,6 +133,17 @@ impl Manifests {
                 );
                 problems.push(document.problem("spec.minInSync", reason));
             }
+            let zones = spec
+                .placement
+                .as_ref()
+                .map_or(0, |p| p.required_zones.len());
+            if spec.replication_factor.is_none() && usize::try_from(factor).is_ok_and(|f| zones > f)
+            {
+                let reason = format!(
+                    "{zones} zones are required, topics of this cluster have {factor} replicas; state replicationFactor"
+                );
+                problems.push(document.problem("spec.placement.requiredZones", reason));
+            }
         }
         problems
     }

@@ -36,7 +36,12 @@ pub(super) fn duplicates(resources: &[Resource]) -> Vec<Problem> {
 
 /// In a namespace with BrokerClusters, a resource that names none of them goes with the first, whose set refuses it.
 pub(super) fn by_cluster(resources: Vec<Resource>) -> Vec<Vec<Resource>> {
-    let namespaces = namespaces(&resources);
+    let mut namespaces = namespaces(&resources);
+    for (resource, namespace) in resources.iter().zip(&mut namespaces) {
+        if let Some(cluster) = resource.cluster_ref() {
+            *namespace = cluster.namespace_or(namespace);
+        }
+    }
     let mut declared: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (resource, namespace) in resources.iter().zip(&namespaces) {
         if matches!(resource, Resource::Cluster(_)) {

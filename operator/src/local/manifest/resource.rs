@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::admission::Admission;
 use crds::broker_cluster::BrokerCluster;
+use crds::cluster_ref::ClusterRef;
 use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
@@ -43,12 +44,17 @@ impl Resource {
 
     /// Name of the BrokerCluster that it is, or belongs to.
     pub(super) fn cluster(&self) -> &str {
+        let own = || self.document().metadata("name").unwrap_or_default();
+        self.cluster_ref().map_or_else(own, |cluster| &cluster.name)
+    }
+
+    pub(super) fn cluster_ref(&self) -> Option<&ClusterRef> {
         match self {
-            Self::Cluster(located) => located.document.metadata("name").unwrap_or_default(),
-            Self::Topic(located) => &located.resource.spec.cluster_ref.name,
-            Self::Queue(located) => &located.resource.spec.cluster_ref.name,
-            Self::Exchange(located) => &located.resource.spec.cluster_ref.name,
-            Self::Group(located) => &located.resource.spec.cluster_ref.name,
+            Self::Cluster(_) => None,
+            Self::Topic(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Queue(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Exchange(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Group(located) => Some(&located.resource.spec.cluster_ref),
         }
     }
 }

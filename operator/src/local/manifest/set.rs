@@ -14,6 +14,7 @@ use super::{Located, Manifests, Place, Problem, Seen, brokers};
 
 /// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
 pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Manifests {
+    problems.extend(uninvited(&resources));
     let mut set = Builder::default();
     for resource in resources {
         match resource {
@@ -28,6 +29,34 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
     set.doubt_destinations();
     problems.append(&mut set.problems);
     set.manifests
+}
+
+/// Resources that name a cluster of the input from a namespace that it does not allow. A resource without a namespace
+/// may be applied to any.
+fn uninvited(resources: &[Resource]) -> Vec<Problem> {
+    let cluster = resources.iter().find_map(|resource| match resource {
+        Resource::Cluster(located) => Some(&located.resource),
+        _ => None,
+    });
+    let problem = |resource: &Resource| {
+        let (cluster, named) = (cluster?, resource.cluster_ref()?);
+        let (own, target) = (
+            resource.document().metadata("namespace")?,
+            named.namespace.as_deref()?,
+        );
+        let is_meant =
+            named.name == cluster.name_any() && cluster.namespace().is_none_or(|n| n == target);
+        (is_meant && own != target && !cluster.allows_namespace(own)).then(|| {
+            let reason = format!(
+                "add '{own}' to spec.allowedNamespaces of BrokerCluster '{}'",
+                named.name
+            );
+            resource
+                .document()
+                .problem("spec.clusterRef.namespace", reason)
+        })
+    };
+    resources.iter().filter_map(problem).collect()
 }
 
 #[derive(Default)]

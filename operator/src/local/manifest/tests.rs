@@ -286,3 +286,30 @@ fn cluster_whose_name_pods_cannot_carry_is_refused() {
         "{problems:?}"
     );
 }
+
+#[test]
+fn a_topic_of_another_namespace_is_judged_with_its_cluster_and_needs_its_allowance() {
+    let check = |allowed: &str| {
+        let cluster = CLUSTER.replace("  name: market\n", "  name: market\n  namespace: kafka\n");
+        let topic = TOPIC
+            .replace("  name: orders\n", "  name: orders\n  namespace: shop\n")
+            .replace(
+                "    name: shop\n",
+                "    name: market\n    namespace: kafka\n",
+            );
+        let dir = tempfile::tempdir().unwrap();
+        let yaml = format!("{cluster}  allowedNamespaces: [{allowed}]\n---\n{topic}");
+        fs::write(dir.path().join("m.yaml"), yaml).unwrap();
+        read_clusters(&Sources {
+            paths: vec![dir.path().to_owned()],
+            recursive: false,
+        })
+    };
+    let clusters = check("shop").unwrap();
+    assert_eq!((clusters.len(), clusters[0].topics.len()), (1, 1));
+    let refusal = check("mail").unwrap_err().to_string();
+    assert!(
+        refusal.contains("spec.clusterRef.namespace: add 'shop' to"),
+        "{refusal}"
+    );
+}

@@ -122,3 +122,28 @@ fn what_is_hashed_is_an_argument() {
         assert_eq!(json!(declared.arguments), expected);
     }
 }
+
+#[test]
+fn plugin_types_and_flags_are_declared_as_amqp_names_them() {
+    for (fields, expected) in [
+        (
+            json!({ "type": "DelayedMessage", "delayedType": "Topic", "internal": true }),
+            json!({
+                "kind": "delayed_message", "durable": true, "auto_delete": false, "internal": true,
+                "arguments": { "x-delayed-type": "topic" },
+            }),
+        ),
+        (
+            json!({ "type": "RecentHistory", "historyLength": 5, "autoDelete": true, "arguments": { "team": "a" } }),
+            json!({
+                "kind": "recent_history", "durable": true, "auto_delete": true, "internal": false,
+                "arguments": { "x-recent-history-length": 5, "team": "a" },
+            }),
+        ),
+    ] {
+        let mut fields = fields;
+        fields["clusterRef"] = json!({ "name": "main" });
+        let spec: ExchangeSpec = serde_json::from_value(fields).unwrap();
+        assert_eq!(json!(declaration(&spec)), expected);
+    }
+}

@@ -1,15 +1,15 @@
 use super::*;
 use serde_json::json;
 
-fn spec(yaml: serde_json::Value) -> QueueSpec {
+fn spec(yaml: Value) -> QueueSpec {
     serde_json::from_value(yaml).unwrap()
 }
 
 fn there(spec: &QueueSpec) -> admin::Queue {
     let d = declaration(spec);
     admin::Queue {
-        overrides: admin::Arguments::new(),
-        online: None,
+        overrides: Arguments::new(),
+        online: Some(vec![0]),
         vhost: "/".into(),
         name: "q".into(),
         kind: d.kind,
@@ -34,9 +34,7 @@ fn typed_fields_become_the_arguments_that_rabbitmq_names() {
         "clusterRef": { "name": "main" }, "deadLetter": { "exchange": "", "routingKey": "dead" },
         "deliveryLimit": 3, "maxLength": 10, "messageTtl": "2s", "arguments": { "x-overflow": "reject-publish" },
     }));
-    let Plan::Create(d) = plan(&s, None).unwrap() else {
-        panic!("not created")
-    };
+    let d = declaration(&s);
     assert_eq!(d.kind, admin::QueueKind::Quorum);
     assert_eq!(
         serde_json::to_value(d.arguments).unwrap(),
@@ -47,23 +45,100 @@ fn typed_fields_become_the_arguments_that_rabbitmq_names() {
     );
 }
 
+fn queue(mut fields: Value) -> QueueSpec {
+    fields["clusterRef"] = json!({ "name": "main" });
+    spec(fields)
+}
+
 #[test]
-fn an_equal_queue_is_left_alone_and_another_one_is_refused_by_name_of_the_difference() {
-    let s = spec(json!({ "clusterRef": { "name": "main" }, "maxLength": 10 }));
-    let mut queue = there(&s);
-    assert_eq!(plan(&s, Some(&queue)).unwrap(), Plan::Nothing);
-    queue.kind = admin::QueueKind::Classic;
-    queue.arguments.insert("x-max-length".into(), json!(20));
-    let refusal = plan(&s, Some(&queue)).unwrap_err();
-    assert_eq!(refusal.reason, "Conflict");
-    assert!(
-        refusal.message.contains("type is Classic, wanted Quorum"),
-        "{refusal}"
+fn a_typed_field_declares_the_same_queue_as_its_argument() {
+    let typed = queue(json!({
+        "type": "Classic", "expires": "1m", "maxLengthBytes": "1Ki", "overflow": "RejectPublishDlx",
+        "maxPriority": 5, "singleActiveConsumer": true,
+    }));
+    let untyped = queue(json!({ "type": "Classic", "arguments": {
+        "x-expires": 60000, "x-max-length-bytes": 1024, "x-overflow": "reject-publish-dlx",
+        "x-max-priority": 5, "x-single-active-consumer": true,
+    } }));
+    assert_eq!(declaration(&typed), declaration(&untyped));
+    let stated = queue(json!({ "arguments": { "x-single-active-consumer": false } }));
+    assert_eq!(
+        alteration(&queue(json!({})), &there(&stated), &[]),
+        Alteration::default()
+    );
+}
+
+#[test]
+fn an_edit_overrides_what_differs_and_switches_off_what_left_the_spec() {
+    let live = there(&queue(
+        json!({ "maxLength": 10, "messageTtl": "1s", "deliveryLimit": 3 }),
+    ));
+    let plan = alteration(
+        &queue(json!({ "maxLength": 20, "deliveryLimit": 3 })),
+        &live,
+        &[],
+    );
+    assert_eq!(
+        json!(plan.overrides),
+        json!({ "x-max-length": 20, "x-message-ttl": null })
+    );
+    assert_eq!(
+        plan.changes,
+        ["x-max-length: 10 -> 20", "x-message-ttl: 1000 -> none"]
+    );
+}
+
+#[test]
+fn an_argument_stays_overridden_after_a_rollback_and_on_a_new_queue() {
+    let first = queue(json!({ "maxLength": 10 }));
+    let mut live = there(&first);
+    let anew = alteration(&first, &live, &["x-max-length".to_owned()]);
+    assert_eq!(json!(anew.overrides), json!({ "x-max-length": 10 }));
+    assert!(anew.changes.is_empty());
+
+    live.overrides.insert("x-max-length".into(), json!(20));
+    assert_eq!(alteration(&first, &live, &[]).overrides, anew.overrides);
+    assert_eq!(
+        alteration(&queue(json!({ "maxLength": 20 })), &live, &[]),
+        Alteration::default()
+    );
+}
+
+#[test]
+fn a_fixed_argument_is_refused_by_name_and_holds_back_no_limit() {
+    let live = there(&queue(json!({ "arguments": { "team": "a" } })));
+    let plan = alteration(
+        &queue(json!({ "arguments": { "team": "b" }, "maxLength": 5 })),
+        &live,
+        &[],
     );
     assert!(
-        refusal.message.contains("x-max-length is 20, wanted 10"),
-        "{refusal}"
+        plan.refusals[0]
+            .message
+            .contains(r#"team is "a", wanted "b""#)
     );
+    assert_eq!(json!(plan.overrides), json!({ "x-max-length": 5 }));
+}
+
+#[test]
+fn a_queue_of_another_type_or_on_brokers_of_level_8_gets_no_override() {
+    let wanted = queue(json!({ "maxLength": 5 }));
+    let classic = there(&queue(json!({ "type": "Classic" })));
+    let old = admin::Queue {
+        online: None,
+        ..there(&queue(json!({})))
+    };
+    for (live, reason) in [(classic, "Conflict"), (old, "NeedsFeatureLevel")] {
+        let plan = alteration(&wanted, &live, &[]);
+        assert_eq!((plan.overrides, plan.refusals[0].reason), (None, reason));
+    }
+}
+
+#[test]
+fn each_overridable_argument_is_in_one_unit() {
+    let mut names = UNITS.map(|(_, names)| names).concat();
+    names.sort_unstable();
+    assert_eq!(names, OVERRIDABLE_ARGUMENTS);
 }
 
 #[test]

@@ -2,6 +2,7 @@ use super::*;
 use crds::argument::Argument;
 use crds::duration::{Duration, Limit};
 use crds::topic::Retention;
+use serde_json::json;
 
 const THREE: Facts = Facts { brokers: 3 };
 
@@ -14,7 +15,10 @@ fn spec(partitions: Option<i32>, rf: Option<i32>, min: Option<i32>) -> TopicSpec
 
 fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic {
     admin::Topic {
-        placement: None,
+        placement: Some(admin::TopicPlacement {
+            replication_factor: rf,
+            ..Default::default()
+        }),
         name: "t".into(),
         id: "id".into(),
         internal: false,
@@ -23,7 +27,7 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
             .map(|n| admin::Partition {
                 partition: i32::try_from(n).unwrap(),
                 replicas: (0..i32::try_from(rf).unwrap()).collect(),
-                isr: vec![0],
+                isr: (0..i32::try_from(rf).unwrap()).collect(),
                 leader: Some(0),
                 leader_epoch: 0,
             })
@@ -36,9 +40,20 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
     }
 }
 
-fn refused(spec: &TopicSpec, observed: Option<&admin::Topic>) -> (&'static str, &'static str) {
-    let refusal = plan(spec, observed, &THREE, &[]).unwrap_err();
-    (refusal.field, refusal.reason)
+fn altered(spec: &TopicSpec, topic: &admin::Topic) -> Alteration {
+    alteration(spec, topic, &THREE, &[])
+}
+
+fn refused(plan: &Alteration) -> Vec<(&'static str, &'static str)> {
+    plan.refusals.iter().map(|r| (r.field, r.reason)).collect()
+}
+
+fn with(spec: &TopicSpec, fields: &serde_json::Value) -> TopicSpec {
+    let mut all = serde_json::json!(spec);
+    all.as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    serde_json::from_value(all).unwrap()
 }
 
 #[test]
@@ -72,51 +87,119 @@ fn a_topic_as_asked_for_is_left_alone_whatever_else_is_set_on_it() {
         &[("min.insync.replicas", "2"), ("leader.throttled", "x")],
     );
     let s = spec(Some(12), Some(3), Some(2));
-    assert_eq!(plan(&s, Some(&there), &THREE, &[]).unwrap(), Plan::Nothing);
-    let silent = spec(None, None, None);
+    assert_eq!(altered(&s, &there), Alteration::default());
     assert_eq!(
-        plan(&silent, Some(&there), &THREE, &[]).unwrap(),
-        Plan::Nothing
+        altered(&spec(None, None, None), &there),
+        Alteration::default()
     );
+}
+
+#[test]
+fn typed_fields_become_configs_and_the_order_of_a_list_is_no_difference() {
+    let fields = json!({
+        "cleanup": "CompactDelete", "retention": { "bytes": "Unlimited" },
+        "compaction": { "minLag": "1s", "maxLag": "2s", "deleteRetention": "3s", "minDirtyPercent": 10 },
+        "placement": { "requiredZones": ["b", "a"], "avoidedZones": ["c"], "leaderZones": ["a"] },
+    });
+    let s = with(&spec(None, None, None), &fields);
+    let configs = [
+        ("cleanup.policy", "delete, compact"),
+        ("retention.bytes", "-1"),
+        ("min.compaction.lag.ms", "1000"),
+        ("max.compaction.lag.ms", "2000"),
+        ("delete.retention.ms", "3000"),
+        ("min.cleanable.dirty.ratio", "0.1"),
+        ("millrace.placement.required.zones", "a,b"),
+        ("millrace.placement.avoided.zones", "c"),
+        ("millrace.placement.leader.zones", "a"),
+    ];
+    assert_eq!(altered(&s, &topic(1, 3, &configs)), Alteration::default());
+    let units = altered(&s, &topic(1, 3, &[])).configs;
+    let sizes: Vec<usize> = units.values().map(Vec::len).collect();
+    assert_eq!(sizes, [2, 4, 3]);
 }
 
 #[test]
 fn partitions_grow_and_never_shrink() {
     let there = topic(6, 3, &[]);
-    let Plan::Alter {
-        spec: put, grows, ..
-    } = plan(&spec(Some(12), None, None), Some(&there), &THREE, &[]).unwrap()
-    else {
-        panic!("not altered")
-    };
     assert_eq!(
-        (put.partitions, put.replication_factor, grows),
-        (Some(12), None, Some((6, 12)))
+        altered(&spec(Some(12), None, None), &there).grows,
+        Some((6, 12))
+    );
+    let shrunk = altered(&spec(Some(3), None, None), &there);
+    assert_eq!(refused(&shrunk), [("partitions", "PartitionsShrink")]);
+}
+
+#[test]
+fn a_new_topic_with_more_replicas_than_brokers_is_not_created() {
+    let refusal = plan(&spec(None, Some(4), None), None, &THREE, &[]).unwrap_err();
+    assert_eq!(refusal.reason, "TooFewBrokers");
+}
+
+#[test]
+fn a_refused_factor_holds_back_only_the_fields_that_need_it() {
+    let fields =
+        json!({ "retention": { "time": "1s" }, "placement": { "requiredZones": ["a", "b"] } });
+    let plan = altered(
+        &with(&spec(Some(2), Some(4), Some(2)), &fields),
+        &topic(1, 1, &[]),
     );
     assert_eq!(
-        refused(&spec(Some(3), None, None), Some(&there)),
-        ("partitions", "PartitionsShrink")
+        plan.changes(),
+        ["retention.ms: default -> 1000", "partitions: 1 -> 2"]
+    );
+    assert_eq!(
+        refused(&plan),
+        [
+            ("replicationFactor", "TooFewBrokers"),
+            ("minInSync", "TooFewReplicas"),
+            ("placement", "TooFewReplicas")
+        ]
     );
 }
 
 #[test]
-fn replicas_above_the_brokers_or_other_than_the_topics_are_refused() {
+fn min_in_sync_rises_only_when_the_new_replicas_are_in_sync() {
+    let s = spec(None, Some(3), Some(2));
+    let first = altered(&s, &topic(2, 1, &[]));
+    assert_eq!(first.factor, Some((1, 3)));
+    assert!(first.configs.is_empty() && first.deferred.is_some());
+
+    let mut copying = topic(2, 3, &[]);
+    copying.placement.as_mut().unwrap().factor_pending = 1;
+    copying.partitions[1].isr.truncate(1);
+    let second = altered(&s, &copying);
+    assert!(second.factor.is_none() && second.configs.is_empty() && second.deferred.is_some());
+
+    let last = altered(&s, &topic(2, 3, &[]));
+    assert!(last.configs.contains_key(MIN_IN_SYNC) && last.deferred.is_none());
+}
+
+#[test]
+fn min_in_sync_falls_at_once_even_while_replicas_are_down() {
+    let mut there = topic(1, 3, &[(MIN_IN_SYNC, "3")]);
+    there.min_insync_replicas = 3;
+    there.partitions[0].isr.truncate(1);
+    let plan = altered(&spec(None, Some(2), Some(2)), &there);
+    assert_eq!((plan.factor, plan.deferred), (Some((3, 2)), None));
+    assert!(plan.configs.contains_key(MIN_IN_SYNC));
+}
+
+#[test]
+fn brokers_of_level_8_take_neither_a_factor_nor_a_zone_rule() {
+    let old = admin::Topic {
+        placement: None,
+        ..topic(1, 2, &[])
+    };
+    let fields = json!({ "placement": { "leaderZones": ["a"] } });
+    let plan = altered(&with(&spec(None, Some(3), None), &fields), &old);
+    assert!(plan.changes().is_empty());
     assert_eq!(
-        refused(&spec(None, Some(4), None), None),
-        ("replicationFactor", "TooFewBrokers")
-    );
-    let there = topic(1, 2, &[]);
-    assert_eq!(
-        refused(&spec(None, Some(4), None), Some(&there)),
-        ("replicationFactor", "TooFewBrokers")
-    );
-    assert_eq!(
-        refused(&spec(None, Some(3), None), Some(&there)),
-        ("replicationFactor", "ReplicationFactorFixed")
-    );
-    assert_eq!(
-        refused(&spec(None, None, Some(3)), Some(&there)),
-        ("minInSync", "TooFewReplicas")
+        refused(&plan),
+        [
+            ("replicationFactor", "NeedsFeatureLevel"),
+            ("placement", "NeedsFeatureLevel")
+        ]
     );
 }
 
@@ -125,34 +208,15 @@ fn configs_that_drifted_are_set_again_and_those_taken_out_are_reset() {
     let mut s = spec(None, None, Some(2));
     s.config
         .insert("max.message.bytes".into(), Argument::Number(1000));
-    let there = topic(
-        1,
-        3,
-        &[
-            ("max.message.bytes", "5"),
-            ("min.insync.replicas", "2"),
-            ("retention.ms", "7"),
-        ],
-    );
+    let configs = [
+        ("max.message.bytes", "5"),
+        (MIN_IN_SYNC, "2"),
+        ("retention.ms", "7"),
+    ];
     let before = ["retention.ms".to_owned(), "retention.bytes".to_owned()];
-    let Plan::Alter {
-        spec: put,
-        grows: None,
-        changes,
-    } = plan(&s, Some(&there), &THREE, &before).unwrap()
-    else {
-        panic!("not altered")
-    };
     assert_eq!(
-        put.configs,
-        BTreeMap::from([
-            ("max.message.bytes".to_owned(), Some("1000".to_owned())),
-            ("retention.ms".to_owned(), None),
-        ])
-    );
-    assert_eq!(
-        changes,
-        ["max.message.bytes: 5 -> 1000", "retention.ms: 7 -> default"]
+        alteration(&s, &topic(1, 3, &configs), &THREE, &before).changes(),
+        ["retention.ms: 7 -> default", "max.message.bytes: 5 -> 1000"]
     );
 }
 

@@ -1,0 +1,136 @@
+//! The guard against mass deletion.
+//!
+//! A cluster's ledger lists the recent deletions of objects that held data. It is a ConfigMap, so it survives a
+//! restart of the operator. A deletion is entered before it is carried out.
+
+use std::collections::BTreeMap;
+
+use crds::broker_cluster::BrokerCluster;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::jiff::Timestamp;
+use kube::api::{ObjectMeta, Patch, PatchParams};
+use kube::{Api, Client, Resource, ResourceExt};
+use tokio::sync::Mutex;
+
+use super::{Cause, name_of};
+use crate::MANAGER;
+use crate::args::Args;
+use crate::error::{Doing, Error};
+use crate::finalizer::FORCE;
+use crate::parsed::Parsed;
+
+#[cfg(test)]
+mod tests;
+
+/// With the value `true`, the guard lets this resource's object be deleted and does not count it.
+pub(super) const CONFIRM: &str = "millrace.dev/confirm-deletion";
+/// Reason of the condition `Stalled`. The status is also the memory of a hold, which outlasts the window.
+pub(super) const HELD: &str = "DeletionHeld";
+/// Marks a ConfigMap as a ledger.
+const LEDGER_LABEL: &str = "millrace.dev/deletions-of";
+
+/// The time of each deletion in seconds since 1970, by the resource's uid.
+type Ledger = BTreeMap<String, String>;
+
+pub(super) struct Guard {
+    client: Client,
+    limit: Limit,
+    /// Makes reading and writing a ledger one step. Only the leading operator writes.
+    turn: Mutex<()>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Limit {
+    deletions: usize,
+    window_minutes: u16,
+}
+
+impl Guard {
+    pub(super) fn new(client: Client, args: &Args) -> Self {
+        Self {
+            client,
+            limit: Limit {
+                deletions: args.deletion_limit.into(),
+                window_minutes: args.deletion_window_minutes,
+            },
+            turn: Mutex::new(()),
+        }
+    }
+
+    pub(super) fn is_on(&self) -> bool {
+        self.limit.deletions > 0
+    }
+
+    /// Enters the deletion of the resource `uid`. False if the cluster has reached its limit.
+    pub(super) async fn admit(
+        &self,
+        cluster: &Parsed<BrokerCluster>,
+        uid: &str,
+    ) -> Result<bool, Error> {
+        let (namespace, cluster_name) = name_of(cluster);
+        let name = format!("{cluster_name}-deletions");
+        let api = Api::<ConfigMap>::namespaced(self.client.clone(), &namespace);
+        let _turn = self.turn.lock().await;
+        let stored = api.get_opt(&name).await.doing("read recent deletions")?;
+        if let Some(stored) = &stored
+            && !stored.labels().contains_key(LEDGER_LABEL)
+        {
+            return Err(Error::Stalled {
+                reason: "NameTaken",
+                message: format!(
+                    "the deletion guard needs the name of the ConfigMap {namespace}/{name}, which has another \
+                     owner: rename it, or annotate this resource with {CONFIRM}=true"
+                ),
+            });
+        }
+        let before = stored.and_then(|stored| stored.data).unwrap_or_default();
+        let Some(after) = self.limit.enter(&before, uid, Timestamp::now().as_second()) else {
+            return Ok(false);
+        };
+        if after != before {
+            let ledger = ConfigMap {
+                metadata: ObjectMeta {
+                    name: Some(name.clone()),
+                    labels: Some([(LEDGER_LABEL.to_owned(), cluster_name)].into()),
+                    owner_references: cluster.owner_ref(&()).map(|owner| vec![owner]),
+                    ..ObjectMeta::default()
+                },
+                data: Some(after),
+                ..ConfigMap::default()
+            };
+            let params = PatchParams::apply(MANAGER).force();
+            let written = api.patch(&name, &params, &Patch::Apply(&ledger)).await;
+            written.doing("record the deletion")?;
+        }
+        Ok(true)
+    }
+
+    pub(super) fn hold(&self, noun: &str) -> Cause {
+        let Limit {
+            deletions,
+            window_minutes,
+        } = self.limit;
+        let message = format!(
+            "more than {deletions} objects with data were to be deleted in this cluster within {window_minutes} \
+             minutes; annotate this resource with {CONFIRM}=true to delete the {noun}, or with {FORCE}=true to \
+             keep it"
+        );
+        Cause::new(HELD, message)
+    }
+}
+
+impl Limit {
+    /// The ledger with `uid` and without expired entries, or `None` if it is full.
+    fn enter(self, ledger: &Ledger, uid: &str, now: i64) -> Option<Ledger> {
+        let start = now - i64::from(self.window_minutes) * 60;
+        let mut ledger = ledger.clone();
+        ledger.retain(|_, at| at.parse::<i64>().is_ok_and(|at| at > start));
+        if !ledger.contains_key(uid) {
+            if ledger.len() >= self.deletions {
+                return None;
+            }
+            ledger.insert(uid.to_owned(), now.to_string());
+        }
+        Some(ledger)
+    }
+}

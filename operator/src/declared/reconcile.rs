@@ -1,0 +1,415 @@
+//! The reconcile of a declared resource, and the writes to the resource itself.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use api::client::Admin;
+use crds::broker_cluster::BrokerCluster;
+use crds::condition::{DRIFTED, Finding, Summary};
+use crds::deletion::Origin;
+use kube::{Resource, ResourceExt};
+
+use super::claim::Record;
+use super::mandate::{Mandate, Standing, mandate, refused};
+use super::ownership::Claim;
+use super::{
+    Cause, Claimants, Declared, Health, History, Installation, Report, conditions, is_paused,
+    name_of,
+};
+use crate::controller::Reconciler;
+use crate::desk::{Desk, Note};
+use crate::directory::{Name, allows};
+use crate::error::{API_SERVER_REFUSED, Doing, Error};
+use crate::finalizer;
+use crate::parsed::{Invalid, Parsed};
+use crate::plan::is_refusal;
+use crate::plan::topic::Facts;
+use crate::status::{self, Kind};
+
+/// Wait before a resource that is stalled by the brokers' state is looked at again.
+const STALLED: Duration = Duration::from_secs(60);
+/// Wait after a change in the brokers. If a client undoes the change at once, the drift detection
+/// sees the same state before and after.
+const CONFIRM: Duration = Duration::from_secs(5);
+/// Wait for a cluster that is not there or not up; the drift detection usually comes first.
+const CLUSTER: Duration = Duration::from_secs(15);
+
+type Reached = (Arc<Parsed<BrokerCluster>>, Admin);
+
+/// What a reconcile writes into the status.
+pub(super) struct Outcome<S> {
+    status: S,
+    summary: Summary,
+    health: Health,
+    findings: Vec<Finding>,
+    again: Option<Duration>,
+}
+
+impl<S> Outcome<S> {
+    /// `summary` takes the place of the report's own.
+    pub(super) fn of(report: Report<S>, summary: Option<Summary>) -> Self {
+        let summary = summary.unwrap_or_else(|| match report.ready {
+            Ok(Cause { reason, message }) => Summary::Ready { reason, message },
+            Err(cause) => cause.reconciling(),
+        });
+        Self {
+            status: report.status,
+            summary,
+            health: report.health,
+            findings: report.findings,
+            again: report.again,
+        }
+    }
+
+    /// Keeps the status as it is.
+    pub(super) fn unobserved<K: Kind<Status = S>>(object: &K, summary: Summary) -> Self
+    where
+        S: Clone + Default,
+    {
+        Self {
+            status: object.status().cloned().unwrap_or_default(),
+            summary,
+            health: Health::unknown(),
+            findings: Vec::new(),
+            again: Some(CLUSTER),
+        }
+    }
+}
+
+/// The reconcile of kind `K`.
+pub(crate) struct Declarer<K: Declared> {
+    pub(super) desk: Desk,
+    pub(super) claimants: Claimants<K>,
+    pub(super) installation: Arc<Installation>,
+    /// The resource version that each resource had after the last read or write of a reconcile.
+    versions: Mutex<HashMap<Name, String>>,
+}
+
+impl<K: Declared> Reconciler for Declarer<K> {
+    type Kind = K;
+
+    async fn reconcile(&self, cached: Arc<Parsed<K>>) -> Result<Option<Duration>, Error> {
+        let parsed = match self.current(&cached).await {
+            Ok(Some(parsed)) => parsed,
+            Ok(None) => return Ok(None),
+            Err(error) => {
+                // No condition: a status written from the cache could undo a newer one.
+                if error.answer().is_some() {
+                    let note = Note::warning(API_SERVER_REFUSED, error.chain());
+                    self.desk.publish(&*cached, note).await;
+                }
+                return Err(error);
+            }
+        };
+        let outcome = match &*parsed {
+            Parsed::Invalid(invalid) => self.unreadable(&parsed, invalid).await,
+            Parsed::Valid(object) if object.meta().deletion_timestamp.is_some() => {
+                Box::pin(self.clean_up(&parsed, object)).await
+            }
+            Parsed::Valid(object) => Box::pin(self.declare(&parsed, object)).await,
+        };
+        if outcome.is_err() {
+            // A write that failed may still have happened.
+            self.forget(&name_of(&*parsed));
+        }
+        outcome
+    }
+
+    fn forget(&self, name: &Name) {
+        self.versions().remove(name);
+    }
+}
+
+impl<K: Declared> Declarer<K> {
+    pub(crate) fn new(
+        desk: Desk,
+        claimants: Claimants<K>,
+        installation: Arc<Installation>,
+    ) -> Self {
+        Self {
+            desk,
+            claimants,
+            installation,
+            versions: Mutex::default(),
+        }
+    }
+
+    async fn declare(&self, parsed: &Parsed<K>, object: &K) -> Result<Option<Duration>, Error> {
+        self.set_finalizer(parsed, object, object.needs_finalizer())
+            .await?;
+        let (outcome, failure) = match self.reach(object) {
+            Err(outcome) => (*outcome, None),
+            Ok((cluster, brokers)) => match self.converge(object, &cluster, &brokers).await {
+                Ok(outcome) => (outcome, None),
+                Err(Error::Brokers { source, .. }) if is_refusal(&source) => {
+                    let summary = Cause::new("Refused", source.to_string()).stalled();
+                    (Outcome::unobserved(object, summary), None)
+                }
+                Err(error) => (Outcome::unobserved(object, error.summary()), Some(error)),
+            },
+        };
+        let again = match outcome.summary {
+            Summary::Stalled { .. } => Some(STALLED),
+            _ => outcome.again,
+        };
+        self.conclude(object, outcome).await?;
+        failure.map_or(Ok(again), Err)
+    }
+
+    /// The resource's cluster and its brokers, or the reason why it cannot use them.
+    fn reach(&self, object: &K) -> Result<Reached, Box<Outcome<K::Status>>> {
+        let stall = |reason, message: String| {
+            let summary = Cause::new(reason, message).stalled();
+            Box::new(Outcome::unobserved(object, summary))
+        };
+        let wait = |reason, message: String| {
+            let cause = Cause::new(reason, message);
+            Box::new(Outcome {
+                health: Health::absent(cause.clone()),
+                ..Outcome::unobserved(object, cause.reconciling())
+            })
+        };
+        let ((namespace, name), (own, _)) = (object.cluster(), name_of(object));
+        if !self.installation.watches(namespace) {
+            let message = format!(
+                "spec.clusterRef.namespace: this operator watches only the namespace {own}; install it with \
+                 watchAllNamespaces=true, or move the resource to {namespace}"
+            );
+            return Err(stall("NamespaceNotWatched", message));
+        }
+        let Some(cluster) = self.desk.directory.cluster(namespace, name) else {
+            let message = format!("there is no BrokerCluster {name} in the namespace {namespace}");
+            return Err(wait("ClusterNotFound", message));
+        };
+        if !allows(&cluster, &own) {
+            let message = format!(
+                "spec.clusterRef.namespace: add {own} to spec.allowedNamespaces of BrokerCluster {namespace}/{name}"
+            );
+            return Err(stall("NamespaceNotAllowed", message));
+        }
+        match self.desk.directory.admin(namespace, name) {
+            Ok(brokers) => Ok((cluster, brokers)),
+            Err(_) => Err(wait("ClusterNotReady", format!("no broker of {name} runs"))),
+        }
+    }
+
+    async fn converge(
+        &self,
+        object: &K,
+        cluster: &Parsed<BrokerCluster>,
+        brokers: &Admin,
+    ) -> Result<Outcome<K::Status>, Error> {
+        let (claim, mut record) = self.claim(object, cluster, brokers).await?;
+        let history = object.history();
+        let recorded_origin = match claim {
+            Claim::Held { created: true } => Some(Origin::Created),
+            Claim::Held { created: false } | Claim::Inherited => Some(Origin::Adopted),
+            Claim::Free => None,
+            Claim::Pending(cause) => return Ok(Outcome::unobserved(object, cause.reconciling())),
+            Claim::Refused(cause) => {
+                // Should it get the object later, it adopts what another resource has managed.
+                let mut outcome = Outcome::unobserved(object, cause.stalled());
+                K::set_history(&mut outcome.status, History::default());
+                return Ok(outcome);
+            }
+        };
+        let origin = history.origin.or(recorded_origin);
+        let replicas = cluster.valid().map(|cluster| cluster.spec.replicas);
+        let facts = Facts {
+            brokers: replicas.map_or(usize::MAX, |n| usize::try_from(n).unwrap_or_default()),
+        };
+        let seen = object.look(brokers).await?;
+        let gap = object.gap(&seen, &facts);
+        let standing = Standing {
+            is_paused: is_paused(object),
+            manages: origin.is_some(),
+            is_applied: history.applied_generation == object.meta().generation,
+        };
+        let stalled = refused(&gap.refusals).map(Cause::stalled);
+        let (summary, drift) = match mandate(standing, object.policies(), &gap, K::NOUN) {
+            Mandate::Apply => {
+                let origin = if gap.is_absent {
+                    Origin::Created
+                } else {
+                    origin.unwrap_or(Origin::Adopted)
+                };
+                if !record.take(brokers, origin == Origin::Created).await? {
+                    let cause = Cause::new("Retrying", "the ownership record has just changed");
+                    return Ok(Outcome {
+                        again: Some(CONFIRM),
+                        ..Outcome::unobserved(object, cause.reconciling())
+                    });
+                }
+                let change = Change {
+                    seen,
+                    facts,
+                    origin,
+                    creates: gap.is_absent,
+                };
+                return self.apply(object, brokers, &mut record, change).await;
+            }
+            Mandate::Observe => (stalled, None),
+            Mandate::Wait(cause) => (Some(cause.reconciling()), None),
+            Mandate::Refuse(cause) => (Some(cause.stalled()), None),
+            Mandate::ReportDrift(differences) if gap.is_absent => {
+                let message = format!(
+                    "{differences}; it is created again when the resource is not paused, after an edit of the spec \
+                     or with spec.driftPolicy Correct"
+                );
+                let summary = Cause::new("Missing", message).stalled();
+                (Some(summary), Some(differences))
+            }
+            Mandate::ReportDrift(differences) => (stalled, Some(differences)),
+        };
+        let mut outcome = Outcome::of(object.report(&seen, false), summary);
+        let drifted = drift.map(|differences| Finding::warning(DRIFTED, differences));
+        outcome.findings.extend(drifted);
+        Ok(outcome)
+    }
+
+    async fn apply(
+        &self,
+        object: &K,
+        brokers: &Admin,
+        record: &mut Record,
+        mut change: Change<K::Seen>,
+    ) -> Result<Outcome<K::Status>, Error> {
+        let before = object.history();
+        let applied = object.apply(brokers, &mut change.seen, &change.facts).await;
+        if let Err(Error::Brokers { source, .. }) = &applied
+            && is_refusal(source)
+            && change.creates
+            && before.origin.is_none()
+        {
+            // The record must not call this resource the creator of an object that a client makes later.
+            record.give_up(brokers).await?;
+        }
+        let applied = applied?;
+        let has_changed = change.creates || !applied.notes.is_empty();
+        if change.creates {
+            let (kind, (namespace, name)) = (K::NOUN, name_of(object));
+            tracing::info!(step = "Create", kind, namespace, name, "step taken");
+            let note = Note::made(K::NOUN, object.identity().1, before.origin.is_some());
+            self.desk.publish_once(object, note).await;
+        }
+        for note in applied.notes {
+            self.desk.publish(object, note).await;
+        }
+        let stalled = refused(&applied.refusals).map(Cause::stalled);
+        let mut outcome = Outcome::of(object.report(&change.seen, true), stalled);
+        let history = History {
+            origin: Some(change.origin),
+            applied_generation: if applied.is_partial {
+                before.applied_generation
+            } else {
+                object.meta().generation
+            },
+        };
+        K::set_history(&mut outcome.status, history);
+        if let Summary::Ready { message, .. } = &mut outcome.summary
+            && !record.is_kept
+        {
+            message.push_str("; recording its owner needs feature level 9");
+        }
+        if has_changed {
+            outcome.again = Some(CONFIRM);
+        }
+        Ok(outcome)
+    }
+
+    /// The deletion policy of an unreadable resource is unknown, so deleting it deletes no data.
+    async fn unreadable(
+        &self,
+        parsed: &Parsed<K>,
+        invalid: &Invalid,
+    ) -> Result<Option<Duration>, Error> {
+        self.forget(&name_of(parsed));
+        if invalid.metadata.deletion_timestamp.is_none() {
+            self.desk.refuse_invalid::<K>(invalid).await?;
+        } else if finalizer::is_set(parsed) {
+            finalizer::set(&self.desk.client, parsed, false).await?;
+            let message =
+                "the resource was unreadable, so its object in the brokers is not deleted";
+            let note = Note::warning("Retained", message);
+            self.desk.publish(parsed, note).await;
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn set_finalizer(
+        &self,
+        parsed: &Parsed<K>,
+        object: &K,
+        wanted: bool,
+    ) -> Result<(), Error> {
+        match finalizer::set(&self.desk.client, parsed, wanted).await {
+            Ok(version) => self.remember(object, version),
+            Err(error) => {
+                if !error.is_conflict() {
+                    let outcome = Outcome::unobserved(object, error.summary());
+                    self.conclude(object, outcome).await?;
+                }
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn conclude(
+        &self,
+        object: &K,
+        outcome: Outcome<K::Status>,
+    ) -> Result<(), Error> {
+        let Outcome {
+            status,
+            summary,
+            health,
+            findings,
+            ..
+        } = outcome;
+        let findings = conditions::findings(object, &summary, &health, findings);
+        let written = self.desk.write(object, status, &summary, findings).await;
+        self.remember(object, written?);
+        Ok(())
+    }
+
+    /// The resource as the API server has it. The cache may not know yet the status written a moment
+    /// ago, in which case the topic that this resource created would look like one found there; or
+    /// that the resource is gone, in which case its successor's topic would be deleted.
+    async fn current(&self, cached: &Arc<Parsed<K>>) -> Result<Option<Arc<Parsed<K>>>, Error> {
+        let metadata = cached.meta();
+        let known = self.versions().get(&name_of(&**cached)).cloned();
+        if metadata.deletion_timestamp.is_none() && known == metadata.resource_version {
+            return Ok(Some(cached.clone()));
+        }
+        let live = status::namespaced::<K>(&self.desk.client, metadata)?
+            .get_opt(&cached.name_any())
+            .await
+            .doing("read the resource")?;
+        let live = live.filter(|live| live.uid() == cached.uid());
+        if let Some(live) = &live {
+            self.remember(live, live.resource_version());
+        }
+        Ok(live.map(Arc::new))
+    }
+
+    fn remember(&self, object: &impl ResourceExt, version: Option<String>) {
+        if let Some(version) = version {
+            self.versions().insert(name_of(object), version);
+        }
+    }
+
+    fn versions(&self) -> MutexGuard<'_, HashMap<Name, String>> {
+        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A change that the resource may make.
+struct Change<S> {
+    seen: S,
+    facts: Facts,
+    /// The origin once the change is made.
+    origin: Origin,
+    creates: bool,
+}

@@ -1,0 +1,74 @@
+//! Overrides the arguments of an existing queue, for the operator and for local mode.
+
+use api::admin::{self, Arguments, QueueOverrides};
+use api::client::{Admin, Error};
+use crds::queue::QueueSpec;
+
+use crate::plan::queue::{UNITS, alteration};
+use crate::plan::{Refusal, needs_level};
+
+pub(crate) struct Altered {
+    /// What was changed, as `name: have -> want`.
+    pub(crate) changes: Vec<String>,
+    pub(crate) refusals: Vec<Refusal>,
+}
+
+/// Sets all overrides in one request. Only if the brokers refuse that, it finds the bad units by adding each alone.
+/// Updates `queue` with each answer.
+pub(crate) async fn run(
+    brokers: &Admin,
+    spec: &QueueSpec,
+    queue: &mut admin::Queue,
+    overridden_before: &[String],
+) -> Result<Altered, Error> {
+    let plan = alteration(spec, queue, overridden_before);
+    let (mut changes, mut refusals) = (plan.changes, plan.refusals);
+    if let Some(wanted) = plan.overrides
+        && let Err(error) = set(brokers, queue, wanted.clone()).await
+    {
+        let is_hopeless = needs_level(&error);
+        let whole = Refusal::by_brokers("arguments", error)?;
+        if is_hopeless {
+            refusals.push(whole);
+        } else {
+            refusals.extend(set_units(brokers, spec, queue, &wanted).await?);
+        }
+        let left = alteration(spec, queue, &[]).changes;
+        changes.retain(|change| !left.contains(change));
+    }
+    Ok(Altered { changes, refusals })
+}
+
+async fn set_units(
+    brokers: &Admin,
+    spec: &QueueSpec,
+    queue: &mut admin::Queue,
+    wanted: &Arguments,
+) -> Result<Vec<Refusal>, Error> {
+    let mut refusals = Vec::new();
+    for (field, names) in UNITS {
+        let mut overrides = queue.overrides.clone();
+        let unit = wanted
+            .iter()
+            .filter(|(name, _)| names.contains(&name.as_str()));
+        overrides.extend(unit.map(|(name, value)| (name.clone(), value.clone())));
+        if overrides != queue.overrides
+            && let Err(error) = set(brokers, queue, overrides).await
+        {
+            let is_untyped = names.iter().any(|name| spec.arguments.contains_key(*name));
+            let field = if is_untyped { "arguments" } else { field };
+            refusals.push(Refusal::by_brokers(field, error)?);
+        }
+    }
+    Ok(refusals)
+}
+
+async fn set(brokers: &Admin, queue: &mut admin::Queue, arguments: Arguments) -> Result<(), Error> {
+    let overrides = QueueOverrides { arguments };
+    *queue = brokers
+        .override_queue(&queue.vhost, &queue.name, &overrides)
+        .await?;
+    let overrides = serde_json::json!(overrides.arguments);
+    tracing::info!(step = "OverrideQueue", queue = queue.name, %overrides, "step taken");
+    Ok(())
+}
