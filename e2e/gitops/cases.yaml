@@ -125,3 +125,107 @@
   argo: Suspended
   message: "UpdatePaused: 3 brokers wait for update.strategy Auto"
   flux: Current
+
+- name: paused
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Declared, message: "as declared", observedGeneration: 1 }
+      - { type: Paused, status: "True", reason: Paused, message: "by annotation", observedGeneration: 1 }
+  argo: Suspended
+  message: "Paused: by annotation"
+  flux: Current
+
+- name: paused with an edit outstanding
+  kinds: [Topic, Queue, Exchange]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "False", reason: Paused, message: "partitions: 1 -> 2", observedGeneration: 1 }
+      - { type: Reconciling, status: "True", reason: Paused, message: "partitions: 1 -> 2", observedGeneration: 1 }
+      - { type: Paused, status: "True", reason: Paused, message: "by annotation", observedGeneration: 1 }
+  argo: Suspended
+  message: "Paused: by annotation"
+  flux: InProgress
+
+- name: under-replicated during a roll
+  kinds: [Topic]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Declared, message: "as declared", observedGeneration: 1 }
+      - { type: Available, status: "True", reason: UnderReplicated, message: "orders-1", observedGeneration: 1 }
+      - { type: Degraded, status: "True", reason: UnderReplicated, message: "orders-1", observedGeneration: 1 }
+  argo: Healthy
+  message: "Declared: as declared"
+  flux: Current
+
+- name: partitions offline
+  kinds: [Topic]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Declared, message: "as declared", observedGeneration: 1 }
+      - { type: Available, status: "False", reason: PartitionsOffline, message: "orders-1", observedGeneration: 1 }
+      - { type: Degraded, status: "True", reason: PartitionsOffline, message: "orders-1", observedGeneration: 1 }
+  argo: Degraded
+  message: "PartitionsOffline: orders-1"
+  flux: InProgress
+
+- name: no quorum
+  kinds: [Queue]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Declared, message: "as declared", observedGeneration: 1 }
+      - { type: Available, status: "False", reason: NoQuorum, message: "mail", observedGeneration: 1 }
+      - { type: Degraded, status: "True", reason: NoQuorum, message: "mail", observedGeneration: 1 }
+  argo: Degraded
+  message: "NoQuorum: mail"
+  flux: InProgress
+
+- name: unavailable because its cluster is still starting
+  kinds: [Topic, Queue, Exchange, ConsumerGroup]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "False", reason: ClusterNotReady, message: "no broker runs", observedGeneration: 1 }
+      - { type: Reconciling, status: "True", reason: ClusterNotReady, message: "no broker runs", observedGeneration: 1 }
+      - { type: Available, status: "False", reason: ClusterNotReady, message: "no broker runs", observedGeneration: 1 }
+      - { type: Degraded, status: "False", reason: ClusterNotReady, message: "no broker runs", observedGeneration: 1 }
+  argo: Progressing
+  message: "ClusterNotReady: no broker runs"
+  flux: InProgress
+
+- name: replication factor changing
+  kinds: [Topic]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "False", reason: ChangingReplicationFactor, message: "2 partitions left", observedGeneration: 1 }
+      - { type: Reconciling, status: "True", reason: ChangingReplicationFactor, message: "2 partitions left", observedGeneration: 1 }
+      - { type: Available, status: "True", reason: Serving, message: "in sync", observedGeneration: 1 }
+      - { type: Degraded, status: "False", reason: Serving, message: "in sync", observedGeneration: 1 }
+      - { type: Progressing, status: "True", reason: ChangingReplicationFactor, message: "2 partitions left", observedGeneration: 1 }
+  argo: Progressing
+  message: "ChangingReplicationFactor: 2 partitions left"
+  flux: InProgress
+
+- name: drift reported
+  kinds: [Topic, Queue, Exchange]
+  metadata: { generation: 1 }
+  status:
+    observedGeneration: 1
+    conditions:
+      - { type: Ready, status: "True", reason: Declared, message: "as declared", observedGeneration: 1 }
+      - { type: Drifted, status: "True", reason: Drifted, message: "retention.ms: 1 -> 2", observedGeneration: 1 }
+  argo: Healthy
+  message: "Declared: as declared"
+  flux: Current

@@ -63,6 +63,7 @@ start_flights() { # NAME: starts the example in a pod, returns once half of the 
 }
 manifests=$root/e2e/examples/flights/manifests.yaml
 fresh() { # the example's topics, queue, exchange and group as new; the cluster stays
+  k annotate topics.millrace.dev,queues.millrace.dev --all --overwrite millrace.dev/confirm-deletion=true >/dev/null
   k delete topics.millrace.dev,queues.millrace.dev,exchanges.millrace.dev,consumergroups.millrace.dev --all --timeout=120s >/dev/null
   declare_all
 }

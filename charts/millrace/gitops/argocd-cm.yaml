@@ -16,14 +16,23 @@ data:
     for _, condition in ipairs(status.conditions or {}) do
       conditions[condition.type] = condition
     end
-    local ready, stalled = conditions.Ready, conditions.Stalled
+    local ready = conditions.Ready
+
+    local function is(condition, value)
+      return condition ~= nil and condition.status == value
+    end
 
     local function health(state, condition)
       return { status = state, message = condition.reason .. ": " .. condition.message }
     end
 
-    if stalled ~= nil and stalled.status == "True" then
-      return health("Degraded", stalled)
+    -- A healthy roll leaves topics and queues degraded but available, which must not fail a sync.
+    if is(conditions.Paused, "True") then
+      return health("Suspended", conditions.Paused)
+    elseif is(conditions.Stalled, "True") then
+      return health("Degraded", conditions.Stalled)
+    elseif is(conditions.Degraded, "True") and is(conditions.Available, "False") then
+      return health("Degraded", conditions.Available)
     elseif ready == nil then
       return { status = "Progressing", message = "Waiting for the condition Ready" }
     elseif ready.status ~= "True" then

@@ -7,7 +7,9 @@ spec:
       kind: BrokerCluster
       inProgress: &deleting has(metadata.deletionTimestamp)
       failed: &stalled has(status.conditions) && status.conditions.exists(c, c.type == 'Stalled' && c.status == 'True')
-      current: &ready has(status.conditions) && status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+      current: &ready >-
+        has(status.conditions) && status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+        && !status.conditions.exists(c, c.type == 'Available' && c.status == 'False')
     - { apiVersion: millrace.dev/v1alpha1, kind: ConsumerGroup, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: Exchange, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: Queue, inProgress: *deleting, failed: *stalled, current: *ready }

@@ -1,0 +1,102 @@
+"""declared.py FUNCTION ARGS...: the clients of the scenarios that source declared.sh."""
+
+import json
+import os
+import select
+import sys
+import urllib.request
+from collections.abc import Callable
+
+import confluent_kafka as kafka
+import pika
+from confluent_kafka.admin import AdminClient
+from load import BOOTSTRAP, channel
+
+
+def hold(step: Callable[[], object]) -> None:
+    """Takes a step, says so, and repeats it until a line arrives on standard input."""
+    step()
+    print("holding")
+    while not select.select([sys.stdin], [], [], 0.1)[0]:
+        step()
+    step()
+
+
+def produce(*topics: str) -> None:
+    producer = kafka.Producer({**BOOTSTRAP, "acks": "all"})
+    errors: list[kafka.KafkaError | None] = []
+    for topic in topics:
+        producer.produce(topic, b"record", on_delivery=lambda error, _: errors.append(error))
+    producer.flush(60)
+    assert errors == [None] * len(topics), errors
+
+
+def truncate(topic: str) -> None:
+    admin = AdminClient({**BOOTSTRAP})
+    for deleted in admin.delete_records([kafka.TopicPartition(topic, 0, kafka.OFFSET_END)]).values():
+        deleted.result()
+
+
+def read(topic: str) -> None:
+    consumer = kafka.Consumer({**BOOTSTRAP, "group.id": topic})
+    consumer.subscribe([topic])
+    while not consumer.assignment():
+        consumer.poll(0.2)
+    hold(lambda: consumer.poll(0))
+    consumer.close()
+
+
+def commit(groups: str) -> None:
+    """Has each group gN commit an offset on the topic tN."""
+    admin = AdminClient({**BOOTSTRAP})
+    for number in range(int(groups)):
+        offsets = kafka.ConsumerGroupTopicPartitions(f"g{number}", [kafka.TopicPartition(f"t{number}", 0, 0)])
+        for altered in admin.alter_consumer_group_offsets([offsets]).values():
+            altered.result()
+
+
+def publish(queue: str, messages: str) -> None:
+    """Prints how many of the messages the queue has accepted."""
+    accepted = 0
+    with channel() as opened:
+        for _ in range(int(messages)):
+            try:
+                opened.basic_publish("", queue, b"message", mandatory=True)
+                accepted += 1
+            except pika.exceptions.NackError:
+                pass
+    print(accepted)
+
+
+def purge(queue: str) -> None:
+    with channel() as opened:
+        opened.queue_purge(queue)
+
+
+def consume(queue: str) -> None:
+    with channel() as opened:
+        opened.basic_consume(queue, lambda *_: None)
+        hold(opened.connection.process_data_events)
+
+
+def declare(queue: str, arguments: str) -> None:
+    with channel() as opened:
+        opened.queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum", **json.loads(arguments)})
+
+
+def redeclare(queue: str, arguments: str) -> None:
+    hold(lambda: declare(queue, arguments))
+
+
+def bind(queue: str, exchange: str) -> None:
+    with channel() as opened:
+        opened.queue_bind(queue, exchange, "of-a-client")
+
+
+def post(path: str, body: str) -> None:
+    url = f"http://{os.environ['CLUSTER']}-0.{os.environ['CLUSTER']}-brokers:9644{path}"
+    urllib.request.urlopen(urllib.request.Request(url, body.encode(), {"content-type": "application/json"})).close()
+
+
+if __name__ == "__main__":
+    globals()[sys.argv[1]](*sys.argv[2:])
