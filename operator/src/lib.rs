@@ -10,6 +10,7 @@
 pub mod args;
 pub mod await_rack;
 pub mod local;
+pub mod migrate;
 pub mod plan;
 pub mod roller;
 

@@ -8,6 +8,7 @@ use clap::{Parser, Subcommand};
 
 mod log;
 mod manifests;
+mod migration;
 mod output;
 mod runtime;
 mod verb;
@@ -33,6 +34,10 @@ enum Verb {
     Local(verb::local::Args),
     /// Check manifests without running anything
     Check(verb::check::Args),
+    /// Print manifests for the topics, queues, exchanges and groups of a cluster
+    Export(verb::export::Args),
+    /// Turn Strimzi's and RabbitMQ's resources, and RabbitMQ's definitions, into manifests
+    Convert(verb::convert::Args),
     /// Show the cluster; ask whether a broker may stop; drain one
     Cluster(verb::cluster::Args),
     /// List, show, create, change and delete topics
@@ -59,6 +64,8 @@ fn main() -> ExitCode {
         Verb::AwaitRack { file } => verb::operator::await_rack(&file),
         Verb::Local(args) => verb::local::run(args),
         Verb::Check(args) => verb::check::run(&args),
+        Verb::Export(args) => runtime::one_thread(verb::export::run(args)),
+        Verb::Convert(args) => verb::convert::run(args),
         Verb::Cluster(args) => runtime::one_thread(verb::cluster::run(args)),
         Verb::Topic(args) => runtime::one_thread(verb::topic::run(args)),
         Verb::Queue(args) => runtime::one_thread(verb::queue::run(args)),

@@ -10,7 +10,7 @@ use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
 use operator::plan;
 
 /// The largest replication factor that a manifest may state. `Manifests::fit` judges by the real number of brokers.
-const BROKERS: u16 = 15;
+pub(crate) const BROKERS: u16 = 15;
 
 #[derive(clap::Args)]
 pub(crate) struct Files {

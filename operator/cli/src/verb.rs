@@ -5,6 +5,8 @@ pub(crate) mod amqpctl;
 pub(crate) mod broker;
 pub(crate) mod check;
 pub(crate) mod cluster;
+pub(crate) mod convert;
+pub(crate) mod export;
 pub(crate) mod group;
 pub(crate) mod local;
 pub(crate) mod operator;

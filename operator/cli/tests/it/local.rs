@@ -1,6 +1,7 @@
 //! `millrace local` as a user runs it: the real binary, real files, real ports.
 
 mod amqpctl;
+mod migration;
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Read as _};

@@ -1,0 +1,36 @@
+//! Kinds that are not converted, and what to do about each.
+
+use super::super::Remark;
+use super::resource::Resource;
+use super::{RABBITMQ, STRIMZI};
+
+pub(super) const NO_SHOVELS: &str = "there are no shovels and no federation; run a shovel on a RabbitMQ, with this cluster at its other end";
+
+pub(super) fn remark(resource: &Resource) -> Remark {
+    let advice = match resource.kind() {
+        (STRIMZI, "Kafka" | "KafkaNodePool") | (RABBITMQ, "RabbitmqCluster") => {
+            "clusters are not converted; write a BrokerCluster with the replicas and the storage"
+        }
+        (STRIMZI, "KafkaUser") => {
+            "Kafka clients have no login, ACLs or quotas here; restrict access to the Kafka port in the network"
+        }
+        (STRIMZI, "KafkaRebalance") => "the brokers rebalance by themselves; remove it",
+        (STRIMZI, "KafkaConnect" | "KafkaConnector" | "KafkaMirrorMaker2" | "KafkaBridge") => {
+            "it runs a Kafka client; keep it under Strimzi and set its bootstrap servers to the new cluster"
+        }
+        (RABBITMQ, "Shovel" | "Federation") => NO_SHOVELS,
+        (RABBITMQ, "SuperStream") => {
+            "there are no super streams; write a Topic with as many partitions, and a Queue of type Stream with the argument x-topic"
+        }
+        (RABBITMQ, "SchemaReplication") => {
+            "there is no schema replication; apply the same manifests to each cluster"
+        }
+        (STRIMZI | RABBITMQ, _) => "this kind has no counterpart; check its spelling, or remove it",
+        _ => {
+            let version = resource.value["apiVersion"].as_str().unwrap_or_default();
+            let text = format!("{version} needs no conversion; it is not in the output");
+            return resource.origin.note("", text);
+        }
+    };
+    resource.origin.left_out("", advice)
+}

@@ -1,0 +1,167 @@
+//! What no resource can state, as a definitions file for `amqpctl import_definitions`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Result, ensure};
+use api::admin::Arguments;
+use serde_json::{Value, json};
+
+use super::super::assembly::{Part, Unstated};
+use super::super::draft::{Cluster, Entry, Object, Scoped, destination};
+use super::super::remark::Origin;
+use super::collected::Collected;
+use super::routing::{QUEUE_TYPE, exchange_type_name, queue_type_name};
+
+/// One object of a definitions file.
+pub(super) struct Definition {
+    origin: Origin,
+    cluster: Cluster,
+    list: &'static str,
+    value: Value,
+    /// Why it gets no resource.
+    reason: String,
+}
+
+/// Adds an object of a list that has no kind of resource at all.
+pub(super) fn add(
+    all: &mut Collected<'_>,
+    origin: Origin,
+    cluster: Cluster,
+    list: &'static str,
+    value: Value,
+) {
+    all.remainder.push(Definition {
+        origin,
+        cluster,
+        list,
+        value,
+        reason: format!("{} are not resources", list.replace('_', " ")),
+    });
+}
+
+/// Remarks on the keys of a policy that import and have no effect, or do not import. `field` is the definition's.
+pub(super) fn check_policy(all: &mut Collected<'_>, origin: &Origin, field: &str, of: &Arguments) {
+    for key in of.keys() {
+        let reason = match key.as_str() {
+            "ha-mode" => {
+                "classic queues are not mirrored here; give the queues that it matches the type Quorum"
+            }
+            "federation-upstream" | "federation-upstream-set" => super::foreign::NO_SHOVELS,
+            _ => continue,
+        };
+        let remark = origin.left_out(&format!("{field}.{key}"), reason);
+        all.remarks.push(remark);
+    }
+}
+
+pub(super) fn add_binding(
+    all: &mut Collected<'_>,
+    cluster: Cluster,
+    source: &Scoped,
+    entry: Entry,
+    reason: String,
+) {
+    all.remainder.push(Definition {
+        value: binding(source, &entry.binding),
+        origin: entry.origin,
+        cluster,
+        list: "bindings",
+        reason,
+    });
+}
+
+/// The operator creates a virtual host for its first queue or exchange, so only the empty ones need a definition.
+pub(super) fn add_vhosts(all: &mut Collected<'_>) {
+    let drafts = all.drafts.iter();
+    let used: BTreeSet<(&Cluster, &str)> = drafts
+        .map(|draft| (&draft.envelope.cluster, draft.object.name().0))
+        .collect();
+    let mut empty = std::mem::take(&mut all.plain_vhosts);
+    empty.retain(|(_, cluster, name)| name != "/" && !used.contains(&(cluster, name.as_str())));
+    for (origin, cluster, name) in empty {
+        add(all, origin, cluster, "vhosts", json!({ "name": name }));
+    }
+}
+
+pub(super) fn add_unstated(all: &mut Collected<'_>, unstated: Unstated) {
+    let (list, value) = match &unstated.part {
+        Part::Binding(source, of) => ("bindings", binding(source, of)),
+        Part::Object(Object::Queue(at, queue)) => {
+            let mut arguments = queue.arguments.clone();
+            arguments.insert(QUEUE_TYPE.into(), queue_type_name(queue.kind).into());
+            let value = json!({
+                "vhost": at.vhost, "name": at.name, "durable": queue.durable,
+                "auto_delete": queue.auto_delete, "arguments": arguments,
+            });
+            ("queues", value)
+        }
+        Part::Object(Object::Exchange(at, exchange)) => {
+            let value = json!({
+                "vhost": at.vhost, "name": at.name, "type": exchange_type_name(exchange.kind),
+                "durable": exchange.durable, "auto_delete": exchange.auto_delete,
+                "internal": exchange.internal, "arguments": exchange.arguments,
+            });
+            ("exchanges", value)
+        }
+        Part::Object(Object::Topic(..) | Object::Group(..)) => {
+            let advice = "correct it, or create the topic with millrace topic put";
+            let reason = format!("{}; {advice}", unstated.reason);
+            return all.remarks.push(unstated.origin.left_out("", reason));
+        }
+    };
+    all.remainder.push(Definition {
+        origin: unstated.origin,
+        cluster: unstated.cluster,
+        list,
+        value,
+        reason: unstated.reason,
+    });
+}
+
+fn binding(source: &Scoped, binding: &api::admin::Binding) -> Value {
+    let (kind, name) = destination(binding);
+    json!({
+        "vhost": source.vhost, "source": source.name, "destination": name, "destination_type": kind,
+        "routing_key": binding.routing_key, "arguments": binding.arguments,
+    })
+}
+
+/// Adds a remark for each object, and returns the file if the options ask for it.
+pub(super) fn finish(all: &mut Collected<'_>) -> Result<Option<String>> {
+    let remainder = std::mem::take(&mut all.remainder);
+    if !all.options.definitions {
+        let advice =
+            "add --definitions FILE, and import that with millrace amqpctl import_definitions";
+        let remarks = remainder.iter();
+        let remarks = remarks.map(|of| of.origin.left_out("", format!("{}; {advice}", of.reason)));
+        all.remarks.extend(remarks);
+        return Ok(None);
+    }
+    // One cluster must not get the users of another.
+    let clusters: BTreeSet<&Cluster> = remainder.iter().map(|of| &of.cluster).collect();
+    let names = clusters
+        .iter()
+        .map(|c| format!("{}/{}", c.namespace, c.name));
+    ensure!(
+        clusters.len() <= 1,
+        "--definitions writes the file of one cluster, and the input has {}; convert them one at a time, \
+         or merge them with --cluster and --namespace",
+        names.collect::<Vec<_>>().join(", ")
+    );
+    let mut lists: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
+    let (mut declared, mut needed) = (BTreeSet::from(["/".to_owned()]), BTreeSet::new());
+    for of in remainder {
+        let text = format!("{}; it is in the definitions file", of.reason);
+        all.remarks.push(of.origin.note("", text));
+        let field = |name| of.value[name].as_str().map(str::to_owned);
+        match of.list {
+            "vhosts" => declared.extend(field("name")),
+            _ => needed.extend(field("vhost")),
+        }
+        lists.entry(of.list).or_default().push(of.value);
+    }
+    // The list is there even when empty, because an import refuses a file without any list.
+    let implied = needed.difference(&declared);
+    (lists.entry("vhosts").or_default()).extend(implied.map(|name| json!({ "name": name })));
+    Ok(Some(format!("{:#}\n", json!(lists))))
+}

@@ -1,0 +1,81 @@
+use super::*;
+
+#[test]
+fn topology_becomes_retaining_resources_and_the_rest_is_passed_on() {
+    let user = json!({"name": "app", "password_hash": "h", "tags": []});
+    let policy =
+        json!({"vhost": "v", "name": "p", "pattern": "", "definition": {"ha-mode": "all"}});
+    let vhost = json!({"name": "v", "metadata": {"default_queue_type": "quorum"}});
+    let root = json!({"name": "/", "limits": [], "metadata": {"description": "Default virtual host", "tags": []}});
+    let (output, definitions) = with_definitions(&[json!({
+        "rabbit_version": "3.13.7", "queue": [],
+        "vhosts": [root, vhost], "users": [user], "policies": [policy],
+        "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
+        "parameters": [{"vhost": "v", "component": "shovel", "name": "s", "value": {}}],
+        "queues": [
+            {"vhost": "v", "name": "a", "durable": "true", "arguments": []},
+            {"vhost": "v", "name": "amq.gen-1", "durable": true},
+            {"vhost": "v", "name": "b", "durable": true, "type": "rabbit_classic_queue"},
+        ],
+        "exchanges": [
+            {"vhost": "v", "name": "plugin", "type": "x-lvc"},
+            {"vhost": "v", "name": "x", "type": "fanout", "durable": true, "internal": true},
+        ],
+        "bindings": [{"vhost": "v", "source": "x", "destination": "y", "destination_type": "exchange"}],
+    })]);
+    assert_eq!(
+        each(&output, "/spec/type"),
+        json!(["Quorum", "Classic", "Fanout"])
+    );
+    assert_eq!(
+        each(&output, "/spec/deletionPolicy"),
+        json!(["Retain", "Retain", "Retain"])
+    );
+    assert_eq!(each(&output, "/spec/internal")[2], true);
+    assert_eq!(
+        each(&output, "/spec/bindings/0/destination")[2],
+        json!({"exchange": "y"})
+    );
+    assert_eq!(
+        definitions,
+        json!({"vhosts": [vhost], "users": [user], "policies": [policy]})
+    );
+    assert_remarks(
+        &output,
+        &[
+            "in:1: left out: document: queue: unknown field",
+            "in:1: note: global parameter 'internal_cluster_id': ",
+            "in:1: left out: parameter 's' of vhost 'v': there are no shovels",
+            "in:1: left out: policy 'p' of vhost 'v': definition.ha-mode: classic queues are not mirrored",
+            "in:1: note: queue 'amq.gen-1' of vhost 'v': ",
+            "in:1: left out: exchange 'plugin' of vhost 'v': there is no exchange type 'x-lvc'",
+            "in:1: note: vhost 'v': vhosts are not resources; it is in the definitions file",
+            "in:1: note: user 'app': ",
+            "in:1: note: policy 'p' of vhost 'v': ",
+            "note: objects that name no cluster belong to 'main'",
+        ],
+    );
+}
+
+#[test]
+fn the_export_of_one_vhost_needs_its_name() {
+    let mut file = json!({"queues": [{"name": "a", "durable": true}]});
+    let text = refusal(std::slice::from_ref(&file));
+    assert_eq!(
+        text,
+        "in:1: queue 'a': vhost: it names no virtual host; give one with --vhost"
+    );
+    file["original_vhost_name"] = json!("old");
+    file["metadata"] = json!({"default_queue_type": "quorum"});
+    for (option, expected) in [(None, "old"), (Some("new"), "new")] {
+        let options = Options {
+            vhost: option.map(str::to_owned),
+            ..Options::default()
+        };
+        let output = try_convert(std::slice::from_ref(&file), &options)
+            .unwrap()
+            .output;
+        assert_eq!(each(&output, "/spec/vhost"), json!([expected]));
+        assert_eq!(each(&output, "/spec/type"), json!(["Quorum"]));
+    }
+}
