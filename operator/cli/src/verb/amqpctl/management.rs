@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::Value;
@@ -12,6 +12,8 @@ use super::change::Change;
 
 /// Time for one request: importing definitions takes long.
 const TIMEOUT: Duration = Duration::from_secs(120);
+/// A route such as `operator-policies` does not match with its hyphen encoded.
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-');
 
 pub(super) struct Management {
     http: Client,
@@ -129,7 +131,7 @@ fn written(name: &str) -> Result<String> {
         !matches!(name, "" | "." | ".."),
         "HTTP has no way to say '{name}'; use an AMQP client for what is called so"
     );
-    Ok(utf8_percent_encode(name, NON_ALPHANUMERIC).to_string())
+    Ok(utf8_percent_encode(name, ENCODED).to_string())
 }
 
 #[cfg(test)]
@@ -143,7 +145,11 @@ mod tests {
             let request = management.request(Method::DELETE, &["queues", "/", name, "contents"]);
             request.map(|request| request.build().unwrap().url().path().to_owned())
         };
-        for (name, written) in [("a b/c%?", "a%20b%2Fc%25%3F"), ("a\tb\n", "a%09b%0A")] {
+        for (name, written) in [
+            ("a b/c%?", "a%20b%2Fc%25%3F"),
+            ("a-b", "a-b"),
+            ("a\tb\n", "a%09b%0A"),
+        ] {
             let expected = format!("/below/api/queues/%2F/{written}/contents");
             assert_eq!(purge(name).unwrap(), expected);
         }
