@@ -66,9 +66,16 @@ fn explained(error: &serde_json::Error) -> String {
     if text.ends_with("expected a string") && is_scalar.iter().any(|of| text.starts_with(of)) {
         return format!("{text}; put it in quotes");
     }
-    text.replace("expected i32", "expected a whole number below 2147483648")
-        .replace("expected i16", "expected a whole number below 32768")
-        .replace("expected i64", "expected a whole number")
+    let is_integer = ["i16", "i32", "i64"].iter().any(|of| text.ends_with(of));
+    if is_integer && let Some((found, _)) = text.rsplit_once(", expected ") {
+        let fix = match found.starts_with("invalid type: string") {
+            true => "a whole number without quotes",
+            false if text.ends_with("i16") => "a whole number below 32768",
+            false => "a whole number below 2147483648",
+        };
+        return format!("{found}, expected {fix}");
+    }
+    text
 }
 
 /// A boolean. The import of definitions also takes one that a template has quoted.

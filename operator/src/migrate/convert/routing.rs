@@ -69,6 +69,11 @@ pub(super) fn add_queue(
     mut envelope: Envelope,
     mut queue: Declaration,
 ) {
+    if queue.at.name.is_empty() {
+        return all
+            .problems
+            .push(origin.problem("", "the queue has no name"));
+    }
     if is_reserved(&queue.at.name) {
         let text = "the broker named it for a client, so it gets no resource";
         return all.remarks.push(origin.note("", text));

@@ -67,7 +67,7 @@ fn converted_files_pass_the_check_alone_and_together() {
 #[test]
 fn what_is_left_out_is_listed_by_line_and_fails_only_a_strict_conversion() {
     let line =
-        "strimzi.yaml:37: left out: KafkaTopic 'orders': spec.config.message.format.version: ";
+        "strimzi.yaml:35: left out: KafkaTopic 'orders': spec.config.message.format.version: ";
     let (_, remarks) = succeeded(&mut millrace(&["convert", "-f", "strimzi.yaml"]));
     assert!(remarks.starts_with(line), "{remarks}");
     assert!(
@@ -135,6 +135,7 @@ fn the_definitions_of_a_conversion_are_private_replace_no_file_and_import_comple
         ("list_policies", "1000"),
         ("list_operator_policies", "5000"),
         ("list_permissions", "clerk"),
+        ("list_topic_permissions", "^public"),
     ] {
         let list = amqpctl(&offset, "guest:guest", &[verb, "-p", "billing"]);
         assert!(list.contains(expected), "{list}");

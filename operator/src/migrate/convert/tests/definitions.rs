@@ -79,3 +79,9 @@ fn the_export_of_one_vhost_needs_its_name() {
         assert_eq!(each(&output, "/spec/type"), json!(["Quorum"]));
     }
 }
+
+#[test]
+fn a_queue_without_a_name_is_malformed() {
+    let text = refusal(&[json!({"queues": [{"vhost": "/", "name": ""}]})]);
+    assert_eq!(text, "in:1: queue '' of vhost '/': the queue has no name");
+}

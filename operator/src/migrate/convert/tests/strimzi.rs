@@ -136,7 +136,7 @@ fn a_field_of_another_type_is_refused_with_the_fix() {
         topic("a", json!({"partitions": "3"})),
         topic("b", json!({"topicName": 7})),
     ]);
-    let expected = "in:1: KafkaTopic 'a': spec.partitions: invalid type: string \"3\", expected a whole number below 2147483648\n\
+    let expected = "in:1: KafkaTopic 'a': spec.partitions: invalid type: string \"3\", expected a whole number without quotes\n\
                     in:2: KafkaTopic 'b': spec.topicName: invalid type: integer `7`, expected a string; put it in quotes";
     assert_eq!(text, expected);
 }
