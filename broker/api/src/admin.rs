@@ -52,6 +52,7 @@
 //! | `GET /v1/restart-permit` | | [`Permit`] or `null` |
 //! | `POST /v1/restart-permit` | [`PermitRequest`] | [`Permit`]; 409 while another one is live or the verdict forbids it |
 //! | `DELETE /v1/restart-permit` | [`PermitRelease`] | 204; idempotent |
+//! | `GET /v1/pre-stop?wait_ms=N` | | one line of text, when the broker that answers may stop, at the latest after the wait |
 //! | `GET /v1/changes?since=INDEX&timeout_ms=N` | | [`Changes`], at the latest after the timeout |
 //!
 //! Every path answers from any broker. A failure is [`ErrorBody`] with a 4xx or 5xx status.

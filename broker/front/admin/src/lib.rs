@@ -22,6 +22,7 @@ mod health;
 mod opening;
 mod owner;
 mod parked;
+mod pre_stop;
 mod probe;
 mod queue;
 mod rebalance;
@@ -84,6 +85,7 @@ pub struct Parts {
 struct Api {
     parts: Parts,
     caught_up: watch::Receiver<bool>,
+    pre_stops: pre_stop::Waiting,
 }
 
 /// Serves on `listeners` until `stop`, then finishes the requests under way.
@@ -114,9 +116,12 @@ fn whole(parts: Parts) -> Router {
     health::register(&parts);
     let (caught_up, is_caught_up) = watch::channel(false);
     tokio::spawn(probe::watch_catch_up(parts.clone(), caught_up));
+    let back = pre_stop::release_when_back(parts.metadata.clone(), is_caught_up.clone());
+    tokio::spawn(back);
     routes().with_state(Api {
         parts,
         caught_up: is_caught_up,
+        pre_stops: pre_stop::Waiting::default(),
     })
 }
 
@@ -130,6 +135,7 @@ fn routes() -> Router<Api> {
             "/v1/configs",
             get(cluster::configs).patch(cluster::alter_configs),
         )
+        .route("/v1/pre-stop", get(pre_stop::wait))
         .route("/v1/changes", get(cluster::changes))
         .route("/v1/health", get(health::show))
         .route("/v1/features", get(feature::show).put(feature::raise))

@@ -22,7 +22,7 @@ pub(super) async fn ready(State(api): State<Api>) -> (StatusCode, &'static str) 
     if !*api.parts.started.borrow() {
         return (unavailable, "starting\n");
     }
-    if api.parts.stopping.is_cancelled() {
+    if api.parts.stopping.is_cancelled() || api.pre_stops.any() {
         return (unavailable, "stopping\n");
     }
     if !api.image().is_active(api.parts.metadata.this_broker()) {

@@ -98,7 +98,7 @@ pub(super) async fn release(
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn judge(api: &Api, broker: BrokerId) -> Result<Verdict, Failure> {
+pub(super) fn judge(api: &Api, broker: BrokerId) -> Result<Verdict, Failure> {
     let image = api.image();
     known(&image, broker)?;
     let config = &api.parts.config;

@@ -75,7 +75,7 @@ async fn serve_it() -> Served {
     }
 }
 
-async fn register(metadata: &metadata::Handle, id: i32) {
+pub(crate) async fn register(metadata: &metadata::Handle, id: i32) {
     let id = BrokerId(id);
     let command = Command::RegisterBroker {
         id,
