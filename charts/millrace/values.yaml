@@ -9,7 +9,7 @@ imagePullSecrets: []
 # Operators; one leads, the others wait.
 replicas: 1
 
-# Namespaces to watch. false: only the release's own, with a Role and no rights elsewhere but to read nodes.
+# Namespaces to watch. false: only the release's own, with a Role and no rights elsewhere but to read nodes and volumes.
 watchAllNamespaces: true
 
 crds:
@@ -17,6 +17,14 @@ crds:
   enabled: true
   # Leave them, and every resource of theirs, when the chart is uninstalled.
   keep: true
+
+# The operator stops deleting in the brokers after `limit` deletions in a cluster within the window. 0 turns the guard off.
+deletionGuard:
+  limit: 10
+  windowMinutes: 10
+
+# User and group of the operator's pods. Fixed: 10001. Platform: the platform assigns them. Auto: Platform on OpenShift.
+userIds: Auto
 
 resources:
   requests: { cpu: 20m, memory: 64Mi }

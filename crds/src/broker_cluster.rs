@@ -3,13 +3,27 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::Toleration;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::argument::{Argument, lacks, one_line};
 use crate::quantity::{Amount, Bytes};
+
+mod operation;
+mod progress;
+mod status;
+mod template;
+
+pub use operation::{
+    APPROVE_RESTART, Rebalance, RebalanceAction, Rebuild, RebuildPolicy, Update, UpdateStrategy,
+};
+pub use progress::{
+    LeavingBroker, PlanSummary, PlannedBroker, RebalanceStatus, RebuildStatus, Restart, Roll,
+    RollPhase, ScaleIn, ScaleInPhase,
+};
+pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
+pub use template::{PodTemplate, ServiceTemplate, Template, UserIds};
 
 /// Ports that every broker uses for the admin API and for its peers.
 pub const ADMIN_PORT: i32 = 9644;
@@ -32,6 +46,10 @@ pub const PEER_PORT: i32 = 7644;
     validation = Rule::new("(size(self.metadata.name) <= 40 && self.metadata.name.matches('^[a-z][-a-z0-9]*$')) || (oldSelf != null && oldSelf.hasValue())")
         .optional_old_self(true).field_path(".metadata.name")
         .message("metadata.name also names Services and pods: start it with a letter, use only a-z, 0-9 and '-', and at most 40 characters"),
+    // A size that no claim has taken yet can be taken back.
+    validation = Rule::new("!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))")
+        .field_path(".spec.storage.size")
+        .message("storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"),
     scale(
         spec_replicas_path = ".spec.replicas",
         status_replicas_path = ".status.replicas",
@@ -112,20 +130,19 @@ pub struct BrokerClusterSpec {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
     pub image_pull_secrets: Vec<PullSecret>,
-    /// Number of brokers. It can grow.
+    /// Number of brokers. When it is lowered, the brokers with the highest ids are emptied and then
+    /// removed with their volumes.
     #[serde(default = "three")]
     #[schemars(range(min = 1, max = 100))]
-    #[x_kube(validation = Rule::new("self >= oldSelf")
-        .message("replicas cannot shrink: what a removed broker holds would be lost"))]
     pub replicas: i32,
-    /// The disk of each broker. Its size and class are immutable.
-    #[x_kube(validation = Rule::new("self.size == oldSelf.size && has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class == oldSelf.class)")
-        .message("storage is fixed when the cluster is created"))]
+    /// The disk of each broker. Its size can grow; its class is immutable.
+    #[x_kube(validation = Rule::new("has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class == oldSelf.class)")
+        .message("storage.class is fixed when the cluster is created"))]
     pub storage: Storage,
     /// Where a broker's rack comes from, over which replicas are spread.
     #[serde(default)]
     pub rack: Rack,
-    /// Broker configs by their Kafka names.
+    /// Broker configs by their Kafka names. A dynamic key takes effect without a restart.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 128, "additionalProperties" = one_line()))]
     pub config: BTreeMap<String, Argument>,
@@ -162,6 +179,20 @@ pub struct BrokerClusterSpec {
         inner(length(max = 63), pattern(r"^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$"))
     )]
     pub allowed_namespaces: Vec<String>,
+    /// Lowest feature level of the cluster. The operator raises the level once every broker
+    /// supports it. A level is never lowered. Absent: the operator leaves the level alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1000))]
+    pub feature_level: Option<i32>,
+    /// A request to spread replicas and leaders evenly over the brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<Rebalance>,
+    /// What happens to a broker whose node or volume is lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebuild: Option<Rebuild>,
+    /// Additions to the brokers' pods and Services.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<Template>,
 }
 
 impl BrokerCluster {
@@ -291,22 +322,6 @@ pub struct Resources {
     pub limits: BTreeMap<String, Amount>,
 }
 
-/// How a change that needs a restart reaches the brokers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Update {
-    /// Auto: one broker at a time, as soon as the brokers allow it. Paused: no broker is restarted.
-    #[serde(default)]
-    pub strategy: UpdateStrategy,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum UpdateStrategy {
-    #[default]
-    Auto,
-    Paused,
-}
-
 /// Ports that clients use.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[x_kube(
@@ -342,94 +357,6 @@ impl Default for Listeners {
 pub struct Listener {
     #[schemars(range(min = 1024, max = 65535))]
     pub port: i32,
-}
-
-/// What the operator last saw and did.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct BrokerClusterStatus {
-    /// Generation of the spec that the rest speaks of.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub observed_generation: Option<i64>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
-    pub conditions: Vec<Condition>,
-    /// Brokers that exist, for /scale.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub replicas: Option<i32>,
-    /// Brokers that are ready.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ready_replicas: Option<i32>,
-    /// Selector of the brokers' pods, for /scale.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub selector: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub image: Option<String>,
-    /// Address that Kafka clients start from.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kafka_bootstrap: Option<String>,
-    /// Address that AMQP clients connect to.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub amqp_address: Option<String>,
-    /// Broker that leads the metadata group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub controller_id: Option<i32>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub health: Option<crate::topic::Health>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["id".into()]))]
-    pub brokers: Vec<BrokerStatus>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub roll: Option<Roll>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct BrokerStatus {
-    pub id: i32,
-    pub pod: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub zone: Option<String>,
-    pub ready: bool,
-}
-
-/// A rolling restart.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Roll {
-    /// Hash of what every broker's pod should run.
-    pub target: String,
-    pub phase: RollPhase,
-    /// Brokers that run the target, of `total`.
-    pub done: i32,
-    pub total: i32,
-    /// The restart under way. Written before the pod is deleted, so that nobody deletes it twice.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub current: Option<Restart>,
-    /// What is waited for.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub waiting_for: Vec<String>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum RollPhase {
-    Idle,
-    Rolling,
-    /// The brokers do not allow the next restart yet; goes on by itself.
-    Blocked,
-    Paused,
-}
-
-/// One broker's restart under way.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct Restart {
-    pub pod: String,
-    /// Uid of the pod that is to go; another uid means that it is gone.
-    pub uid: String,
-    /// The brokers' permit for it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub permit: Option<String>,
 }
 
 fn three() -> i32 {

@@ -128,7 +128,9 @@ spec:
                   maxLength: 1024
                   pattern: ^[^\n]*$
                   x-kubernetes-preserve-unknown-fields: true
-                description: Broker configs by their Kafka names.
+                description: >-
+                  Broker configs by their Kafka names. A dynamic key takes effect without a
+                  restart.
                 maxProperties: 128
                 type: object
               defaults:
@@ -160,6 +162,14 @@ spec:
                 x-kubernetes-validations:
                 - message: defaults.minInSync cannot be above defaults.replicationFactor
                   rule: "!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync <= self.replicationFactor"
+              featureLevel:
+                description: |-
+                  Lowest feature level of the cluster. The operator raises the level once every broker
+                  supports it. A level is never lowered. Absent: the operator leaves the level alone.
+                format: int32
+                maximum: 1000
+                minimum: 1
+                type: integer
               image:
                 description: "Image of the brokers. Absent: the operator's own."
                 maxLength: 512
@@ -263,16 +273,58 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              rebalance:
+                description: A request to spread replicas and leaders evenly over the brokers.
+                properties:
+                  action:
+                    default: Run
+                    description: |-
+                      Run starts the rebalance. DryRun only writes its plan to status.rebalance.plan. Cancel ends
+                      the rebalance that is under way.
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    type: string
+                  id:
+                    description: Any text, such as a date. The operator acts once for each new id or action.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - id
+                type: object
+              rebuild:
+                description: What happens to a broker whose node or volume is lost.
+                properties:
+                  after:
+                    default: 10m
+                    description: How long the node or volume has to be lost first.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rebuild.after must be at least 10s
+                      rule: duration(self) >= duration('10s')
+                  policy:
+                    default: Auto
+                    description: |-
+                      Auto: the operator replaces the pod, and a lost local volume too once the brokers confirm
+                      that its data exists elsewhere. Never: the operator only reports the loss.
+                    enum:
+                    - Auto
+                    - Never
+                    type: string
+                type: object
               replicas:
                 default: 3
-                description: Number of brokers. It can grow.
+                description: |-
+                  Number of brokers. When it is lowered, the brokers with the highest ids are emptied and then
+                  removed with their volumes.
                 format: int32
                 maximum: 100
                 minimum: 1
                 type: integer
-                x-kubernetes-validations:
-                - message: "replicas cannot shrink: what a removed broker holds would be lost"
-                  rule: self >= oldSelf
               resources:
                 description: Compute resources of each broker.
                 properties:
@@ -290,7 +342,7 @@ spec:
                     type: object
                 type: object
               storage:
-                description: The disk of each broker. Its size and class are immutable.
+                description: The disk of each broker. Its size can grow; its class is immutable.
                 properties:
                   class:
                     description: "StorageClass. Absent: the cluster's default class."
@@ -317,10 +369,1311 @@ spec:
                 - size
                 type: object
                 x-kubernetes-validations:
-                - message: storage is fixed when the cluster is created
+                - message: storage.class is fixed when the cluster is created
                   rule: >-
-                    self.size == oldSelf.size && has(self.class) == has(oldSelf.class) &&
-                    (!has(self.class) || self.class == oldSelf.class)
+                    has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class ==
+                    oldSelf.class)
+              template:
+                description: Additions to the brokers' pods and Services.
+                properties:
+                  brokersService:
+                    description: The headless Service NAME-brokers, which gives each broker its DNS name.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations of the Service.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                    type: object
+                  pod:
+                    description: The brokers' pods. A change restarts the brokers one at a time.
+                    properties:
+                      affinity:
+                        description: >-
+                          The pod's affinity, as in a PodSpec. The brokers are still spread over racks
+                          and nodes.
+                        properties:
+                          nodeAffinity:
+                            description: Describes node affinity scheduling rules for the pod.
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  The scheduler will prefer to schedule pods to nodes that satisfy the affinity
+                                  expressions specified by this field, but it may choose a node that violates one or
+                                  more of the expressions. The node that is most preferred is the one with the
+                                  greatest sum of weights, i.e. for each node that meets all of the scheduling
+                                  requirements (resource request, requiredDuringScheduling affinity expressions, etc.),
+                                  compute a sum by iterating through the elements of this field and adding "weight"
+                                  to the sum if the node matches the corresponding matchExpressions; the node(s)
+                                  with the highest sum are the most preferred.
+                                items:
+                                  description: >-
+                                    An empty preferred scheduling term matches all objects with implicit weight 0
+                                    (i.e. it's a no-op). A null preferred scheduling term matches no objects (i.e. is
+                                    also a no-op).
+                                  properties:
+                                    preference:
+                                      description: A node selector term, associated with the corresponding weight.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements by node's labels.
+                                          items:
+                                            description: >-
+                                              A node selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  Represents a key's relationship to a set of values. Valid operators are In,
+                                                  NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  An array of string values. If the operator is In or NotIn, the values array
+                                                  must be non-empty. If the operator is Exists or DoesNotExist, the values array must
+                                                  be empty. If the operator is Gt or Lt, the values array must have a single
+                                                  element, which will be interpreted as an integer. This array is replaced during a
+                                                  strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements by node's fields.
+                                          items:
+                                            description: >-
+                                              A node selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  Represents a key's relationship to a set of values. Valid operators are In,
+                                                  NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  An array of string values. If the operator is In or NotIn, the values array
+                                                  must be non-empty. If the operator is Exists or DoesNotExist, the values array must
+                                                  be empty. If the operator is Gt or Lt, the values array must have a single
+                                                  element, which will be interpreted as an integer. This array is replaced during a
+                                                  strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      description: >-
+                                        Weight associated with matching the corresponding nodeSelectorTerm, in the
+                                        range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - preference
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  If the affinity requirements specified by this field are not met at scheduling
+                                  time, the pod will not be scheduled onto the node. If the affinity requirements
+                                  specified by this field cease to be met at some point during pod execution (e.g.
+                                  due to an update), the system may or may not try to eventually evict the pod from
+                                  its node.
+                                properties:
+                                  nodeSelectorTerms:
+                                    description: Required. A list of node selector terms. The terms are ORed.
+                                    items:
+                                      description: >-
+                                        A null or empty node selector term matches no objects. The requirements of them
+                                        are ANDed. The TopologySelectorTerm type implements a subset of the
+                                        NodeSelectorTerm.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements by node's labels.
+                                          items:
+                                            description: >-
+                                              A node selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  Represents a key's relationship to a set of values. Valid operators are In,
+                                                  NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  An array of string values. If the operator is In or NotIn, the values array
+                                                  must be non-empty. If the operator is Exists or DoesNotExist, the values array must
+                                                  be empty. If the operator is Gt or Lt, the values array must have a single
+                                                  element, which will be interpreted as an integer. This array is replaced during a
+                                                  strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements by node's fields.
+                                          items:
+                                            description: >-
+                                              A node selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  Represents a key's relationship to a set of values. Valid operators are In,
+                                                  NotIn, Exists, DoesNotExist. Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  An array of string values. If the operator is In or NotIn, the values array
+                                                  must be non-empty. If the operator is Exists or DoesNotExist, the values array must
+                                                  be empty. If the operator is Gt or Lt, the values array must have a single
+                                                  element, which will be interpreted as an integer. This array is replaced during a
+                                                  strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                required:
+                                - nodeSelectorTerms
+                                type: object
+                            type: object
+                          podAffinity:
+                            description: >-
+                              Describes pod affinity scheduling rules (e.g. co-locate this pod in the same
+                              node, zone, etc. as some other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  The scheduler will prefer to schedule pods to nodes that satisfy the affinity
+                                  expressions specified by this field, but it may choose a node that violates one or
+                                  more of the expressions. The node that is most preferred is the one with the
+                                  greatest sum of weights, i.e. for each node that meets all of the scheduling
+                                  requirements (resource request, requiredDuringScheduling affinity expressions, etc.),
+                                  compute a sum by iterating through the elements of this field and adding "weight"
+                                  to the sum if the node has pods which matches the corresponding podAffinityTerm;
+                                  the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: >-
+                                    The weights of all of the matched WeightedPodAffinityTerm fields are added
+                                    per-node to find the most preferred node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: >-
+                                            A label query over a set of resources, in this case pods. If it's null, this
+                                            PodAffinityTerm matches with no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: >-
+                                                matchExpressions is a list of label selector requirements. The requirements are
+                                                ANDed.
+                                              items:
+                                                description: >-
+                                                  A label selector requirement is a selector that contains values, a key, and an
+                                                  operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    type: string
+                                                  operator:
+                                                    description: >-
+                                                      operator represents a key's relationship to a set of values. Valid operators
+                                                      are In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: >-
+                                                      values is an array of string values. If the operator is In or NotIn, the values
+                                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                      array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: >-
+                                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                                "key", the operator is "In", and the values array contains only "value". The
+                                                requirements are ANDed.
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: >-
+                                            MatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                            into consideration. The keys are used to lookup values from the incoming pod
+                                            labels, those key-value labels are merged with `labelSelector` as `key in (value)` to
+                                            select the group of existing pods which pods will be taken into consideration for
+                                            the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod
+                                            labels will be ignored. The default value is empty. The same key is forbidden to
+                                            exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be
+                                            set when labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: >-
+                                            MismatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                            into consideration. The keys are used to lookup values from the incoming pod
+                                            labels, those key-value labels are merged with `labelSelector` as `key notin
+                                            (value)` to select the group of existing pods which pods will be taken into
+                                            consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the
+                                            incoming pod labels will be ignored. The default value is empty. The same key is
+                                            forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys
+                                            cannot be set when labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          description: >-
+                                            A label query over the set of namespaces that the term applies to. The term is
+                                            applied to the union of the namespaces selected by this field and the ones listed
+                                            in the namespaces field. null selector and null or empty namespaces list means
+                                            "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: >-
+                                                matchExpressions is a list of label selector requirements. The requirements are
+                                                ANDed.
+                                              items:
+                                                description: >-
+                                                  A label selector requirement is a selector that contains values, a key, and an
+                                                  operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    type: string
+                                                  operator:
+                                                    description: >-
+                                                      operator represents a key's relationship to a set of values. Valid operators
+                                                      are In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: >-
+                                                      values is an array of string values. If the operator is In or NotIn, the values
+                                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                      array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: >-
+                                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                                "key", the operator is "In", and the values array contains only "value". The
+                                                requirements are ANDed.
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: >-
+                                            namespaces specifies a static list of namespace names that the term applies to.
+                                            The term is applied to the union of the namespaces listed in this field and the
+                                            ones selected by namespaceSelector. null or empty namespaces list and null
+                                            namespaceSelector means "this pod's namespace".
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          description: >-
+                                            This pod should be co-located (affinity) or not co-located (anti-affinity) with
+                                            the pods matching the labelSelector in the specified namespaces, where
+                                            co-located is defined as running on a node whose value of the label with key topologyKey
+                                            matches that of any node on which any of the selected pods is running. Empty
+                                            topologyKey is not allowed.
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: >-
+                                        weight associated with matching the corresponding podAffinityTerm, in the range
+                                        1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  If the affinity requirements specified by this field are not met at scheduling
+                                  time, the pod will not be scheduled onto the node. If the affinity requirements
+                                  specified by this field cease to be met at some point during pod execution (e.g.
+                                  due to a pod label update), the system may or may not try to eventually evict the
+                                  pod from its node. When there are multiple elements, the lists of nodes
+                                  corresponding to each podAffinityTerm are intersected, i.e. all terms must be satisfied.
+                                items:
+                                  description: >-
+                                    Defines a set of pods (namely those matching the labelSelector relative to the
+                                    given namespace(s)) that this pod should be co-located (affinity) or not
+                                    co-located (anti-affinity) with, where co-located is defined as running on a node whose
+                                    value of the label with key <topologyKey> matches that of any node on which a pod
+                                    of the set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: >-
+                                        A label query over a set of resources, in this case pods. If it's null, this
+                                        PodAffinityTerm matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: >-
+                                            matchExpressions is a list of label selector requirements. The requirements are
+                                            ANDed.
+                                          items:
+                                            description: >-
+                                              A label selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  operator represents a key's relationship to a set of values. Valid operators
+                                                  are In, NotIn, Exists and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  values is an array of string values. If the operator is In or NotIn, the values
+                                                  array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                  array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: >-
+                                            matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                            matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                            "key", the operator is "In", and the values array contains only "value". The
+                                            requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: >-
+                                        MatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup values from the incoming pod
+                                        labels, those key-value labels are merged with `labelSelector` as `key in (value)` to
+                                        select the group of existing pods which pods will be taken into consideration for
+                                        the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod
+                                        labels will be ignored. The default value is empty. The same key is forbidden to
+                                        exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be
+                                        set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: >-
+                                        MismatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup values from the incoming pod
+                                        labels, those key-value labels are merged with `labelSelector` as `key notin
+                                        (value)` to select the group of existing pods which pods will be taken into
+                                        consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the
+                                        incoming pod labels will be ignored. The default value is empty. The same key is
+                                        forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys
+                                        cannot be set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      description: >-
+                                        A label query over the set of namespaces that the term applies to. The term is
+                                        applied to the union of the namespaces selected by this field and the ones listed
+                                        in the namespaces field. null selector and null or empty namespaces list means
+                                        "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: >-
+                                            matchExpressions is a list of label selector requirements. The requirements are
+                                            ANDed.
+                                          items:
+                                            description: >-
+                                              A label selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  operator represents a key's relationship to a set of values. Valid operators
+                                                  are In, NotIn, Exists and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  values is an array of string values. If the operator is In or NotIn, the values
+                                                  array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                  array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: >-
+                                            matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                            matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                            "key", the operator is "In", and the values array contains only "value". The
+                                            requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: >-
+                                        namespaces specifies a static list of namespace names that the term applies to.
+                                        The term is applied to the union of the namespaces listed in this field and the
+                                        ones selected by namespaceSelector. null or empty namespaces list and null
+                                        namespaceSelector means "this pod's namespace".
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      description: >-
+                                        This pod should be co-located (affinity) or not co-located (anti-affinity) with
+                                        the pods matching the labelSelector in the specified namespaces, where
+                                        co-located is defined as running on a node whose value of the label with key topologyKey
+                                        matches that of any node on which any of the selected pods is running. Empty
+                                        topologyKey is not allowed.
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            description: >-
+                              Describes pod anti-affinity scheduling rules (e.g. avoid putting this pod in
+                              the same node, zone, etc. as some other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  The scheduler will prefer to schedule pods to nodes that satisfy the
+                                  anti-affinity expressions specified by this field, but it may choose a node that violates
+                                  one or more of the expressions. The node that is most preferred is the one with
+                                  the greatest sum of weights, i.e. for each node that meets all of the scheduling
+                                  requirements (resource request, requiredDuringScheduling anti-affinity expressions,
+                                  etc.), compute a sum by iterating through the elements of this field and
+                                  subtracting "weight" from the sum if the node has pods which matches the corresponding
+                                  podAffinityTerm; the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: >-
+                                    The weights of all of the matched WeightedPodAffinityTerm fields are added
+                                    per-node to find the most preferred node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term, associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: >-
+                                            A label query over a set of resources, in this case pods. If it's null, this
+                                            PodAffinityTerm matches with no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: >-
+                                                matchExpressions is a list of label selector requirements. The requirements are
+                                                ANDed.
+                                              items:
+                                                description: >-
+                                                  A label selector requirement is a selector that contains values, a key, and an
+                                                  operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    type: string
+                                                  operator:
+                                                    description: >-
+                                                      operator represents a key's relationship to a set of values. Valid operators
+                                                      are In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: >-
+                                                      values is an array of string values. If the operator is In or NotIn, the values
+                                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                      array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: >-
+                                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                                "key", the operator is "In", and the values array contains only "value". The
+                                                requirements are ANDed.
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: >-
+                                            MatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                            into consideration. The keys are used to lookup values from the incoming pod
+                                            labels, those key-value labels are merged with `labelSelector` as `key in (value)` to
+                                            select the group of existing pods which pods will be taken into consideration for
+                                            the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod
+                                            labels will be ignored. The default value is empty. The same key is forbidden to
+                                            exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be
+                                            set when labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: >-
+                                            MismatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                            into consideration. The keys are used to lookup values from the incoming pod
+                                            labels, those key-value labels are merged with `labelSelector` as `key notin
+                                            (value)` to select the group of existing pods which pods will be taken into
+                                            consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the
+                                            incoming pod labels will be ignored. The default value is empty. The same key is
+                                            forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys
+                                            cannot be set when labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          description: >-
+                                            A label query over the set of namespaces that the term applies to. The term is
+                                            applied to the union of the namespaces selected by this field and the ones listed
+                                            in the namespaces field. null selector and null or empty namespaces list means
+                                            "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: >-
+                                                matchExpressions is a list of label selector requirements. The requirements are
+                                                ANDed.
+                                              items:
+                                                description: >-
+                                                  A label selector requirement is a selector that contains values, a key, and an
+                                                  operator that relates the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label key that the selector applies to.
+                                                    type: string
+                                                  operator:
+                                                    description: >-
+                                                      operator represents a key's relationship to a set of values. Valid operators
+                                                      are In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: >-
+                                                      values is an array of string values. If the operator is In or NotIn, the values
+                                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                      array must be empty. This array is replaced during a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: >-
+                                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                                "key", the operator is "In", and the values array contains only "value". The
+                                                requirements are ANDed.
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: >-
+                                            namespaces specifies a static list of namespace names that the term applies to.
+                                            The term is applied to the union of the namespaces listed in this field and the
+                                            ones selected by namespaceSelector. null or empty namespaces list and null
+                                            namespaceSelector means "this pod's namespace".
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          description: >-
+                                            This pod should be co-located (affinity) or not co-located (anti-affinity) with
+                                            the pods matching the labelSelector in the specified namespaces, where
+                                            co-located is defined as running on a node whose value of the label with key topologyKey
+                                            matches that of any node on which any of the selected pods is running. Empty
+                                            topologyKey is not allowed.
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: >-
+                                        weight associated with matching the corresponding podAffinityTerm, in the range
+                                        1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: >-
+                                  If the anti-affinity requirements specified by this field are not met at
+                                  scheduling time, the pod will not be scheduled onto the node. If the anti-affinity
+                                  requirements specified by this field cease to be met at some point during pod
+                                  execution (e.g. due to a pod label update), the system may or may not try to eventually
+                                  evict the pod from its node. When there are multiple elements, the lists of nodes
+                                  corresponding to each podAffinityTerm are intersected, i.e. all terms must be
+                                  satisfied.
+                                items:
+                                  description: >-
+                                    Defines a set of pods (namely those matching the labelSelector relative to the
+                                    given namespace(s)) that this pod should be co-located (affinity) or not
+                                    co-located (anti-affinity) with, where co-located is defined as running on a node whose
+                                    value of the label with key <topologyKey> matches that of any node on which a pod
+                                    of the set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: >-
+                                        A label query over a set of resources, in this case pods. If it's null, this
+                                        PodAffinityTerm matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: >-
+                                            matchExpressions is a list of label selector requirements. The requirements are
+                                            ANDed.
+                                          items:
+                                            description: >-
+                                              A label selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  operator represents a key's relationship to a set of values. Valid operators
+                                                  are In, NotIn, Exists and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  values is an array of string values. If the operator is In or NotIn, the values
+                                                  array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                  array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: >-
+                                            matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                            matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                            "key", the operator is "In", and the values array contains only "value". The
+                                            requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: >-
+                                        MatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup values from the incoming pod
+                                        labels, those key-value labels are merged with `labelSelector` as `key in (value)` to
+                                        select the group of existing pods which pods will be taken into consideration for
+                                        the incoming pod's pod (anti) affinity. Keys that don't exist in the incoming pod
+                                        labels will be ignored. The default value is empty. The same key is forbidden to
+                                        exist in both matchLabelKeys and labelSelector. Also, matchLabelKeys cannot be
+                                        set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: >-
+                                        MismatchLabelKeys is a set of pod label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup values from the incoming pod
+                                        labels, those key-value labels are merged with `labelSelector` as `key notin
+                                        (value)` to select the group of existing pods which pods will be taken into
+                                        consideration for the incoming pod's pod (anti) affinity. Keys that don't exist in the
+                                        incoming pod labels will be ignored. The default value is empty. The same key is
+                                        forbidden to exist in both mismatchLabelKeys and labelSelector. Also, mismatchLabelKeys
+                                        cannot be set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      description: >-
+                                        A label query over the set of namespaces that the term applies to. The term is
+                                        applied to the union of the namespaces selected by this field and the ones listed
+                                        in the namespaces field. null selector and null or empty namespaces list means
+                                        "this pod's namespace". An empty selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: >-
+                                            matchExpressions is a list of label selector requirements. The requirements are
+                                            ANDed.
+                                          items:
+                                            description: >-
+                                              A label selector requirement is a selector that contains values, a key, and an
+                                              operator that relates the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: >-
+                                                  operator represents a key's relationship to a set of values. Valid operators
+                                                  are In, NotIn, Exists and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: >-
+                                                  values is an array of string values. If the operator is In or NotIn, the values
+                                                  array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                                  array must be empty. This array is replaced during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: >-
+                                            matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                            matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                            "key", the operator is "In", and the values array contains only "value". The
+                                            requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: >-
+                                        namespaces specifies a static list of namespace names that the term applies to.
+                                        The term is applied to the union of the namespaces listed in this field and the
+                                        ones selected by namespaceSelector. null or empty namespaces list and null
+                                        namespaceSelector means "this pod's namespace".
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      description: >-
+                                        This pod should be co-located (affinity) or not co-located (anti-affinity) with
+                                        the pods matching the labelSelector in the specified namespaces, where
+                                        co-located is defined as running on a node whose value of the label with key topologyKey
+                                        matches that of any node on which any of the selected pods is running. Empty
+                                        topologyKey is not allowed.
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      containerSecurityContext:
+                        description: >-
+                          The security context of each container. Each field replaces the operator's
+                          value.
+                        properties:
+                          allowPrivilegeEscalation:
+                            description: "AllowPrivilegeEscalation controls whether a process can gain more privileges than its parent process. This bool directly controls if the no_new_privs flag will be set on the container process. AllowPrivilegeEscalation is true always when the container is: 1) run as Privileged 2) has CAP_SYS_ADMIN Note that this field cannot be set when spec.os.name is windows."
+                            type: boolean
+                          appArmorProfile:
+                            description: >-
+                              appArmorProfile is the AppArmor options to use by this container. If set, this
+                              profile overrides the pod's appArmorProfile. Note that this field cannot be set
+                              when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: >-
+                                  localhostProfile indicates a profile loaded on the node that should be used.
+                                  The profile must be preconfigured on the node to work. Must match the loaded name
+                                  of the profile. Must be set if and only if type is "Localhost".
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of AppArmor profile will be applied. Valid options are:
+                                    Localhost - a profile pre-loaded on the node.
+                                    RuntimeDefault - the container runtime's default profile.
+                                    Unconfined - no AppArmor enforcement.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          capabilities:
+                            description: >-
+                              The capabilities to add/drop when running containers. Defaults to the default
+                              set of capabilities granted by the container runtime. Note that this field cannot
+                              be set when spec.os.name is windows.
+                            properties:
+                              add:
+                                description: Added capabilities
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                description: Removed capabilities
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            description: >-
+                              Run container in privileged mode. Processes in privileged containers are
+                              essentially equivalent to root on the host. Defaults to false. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            type: boolean
+                          procMount:
+                            description: >-
+                              procMount denotes the type of proc mount to use for the containers. The default
+                              value is Default which uses the container runtime defaults for readonly paths
+                              and masked paths. This requires the ProcMountType feature flag to be enabled. Note
+                              that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          readOnlyRootFilesystem:
+                            description: >-
+                              Whether this container has a read-only root filesystem. Default is false. Note
+                              that this field cannot be set when spec.os.name is windows.
+                            type: boolean
+                          runAsGroup:
+                            description: >-
+                              The GID to run the entrypoint of the container process. Uses runtime default if
+                              unset. May also be set in PodSecurityContext.  If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext takes precedence.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            description: >-
+                              Indicates that the container must run as a non-root user. If true, the Kubelet
+                              will validate the image at runtime to ensure that it does not run as UID 0 (root)
+                              and fail to start the container if it does. If unset or false, no such
+                              validation will be performed. May also be set in PodSecurityContext.  If set in both
+                              SecurityContext and PodSecurityContext, the value specified in SecurityContext takes
+                              precedence.
+                            type: boolean
+                          runAsUser:
+                            description: >-
+                              The UID to run the entrypoint of the container process. Defaults to user
+                              specified in image metadata if unspecified. May also be set in PodSecurityContext.  If
+                              set in both SecurityContext and PodSecurityContext, the value specified in
+                              SecurityContext takes precedence. Note that this field cannot be set when spec.os.name
+                              is windows.
+                            format: int64
+                            type: integer
+                          seLinuxOptions:
+                            description: >-
+                              The SELinux context to be applied to the container. If unspecified, the
+                              container runtime will allocate a random SELinux context for each container.  May also
+                              be set in PodSecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            properties:
+                              level:
+                                description: Level is SELinux level label that applies to the container.
+                                type: string
+                              role:
+                                description: Role is a SELinux role label that applies to the container.
+                                type: string
+                              type:
+                                description: Type is a SELinux type label that applies to the container.
+                                type: string
+                              user:
+                                description: User is a SELinux user label that applies to the container.
+                                type: string
+                            type: object
+                          seccompProfile:
+                            description: >-
+                              The seccomp options to use by this container. If seccomp options are provided
+                              at both the pod & container level, the container options override the pod options.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: >-
+                                  localhostProfile indicates a profile defined in a file on the node should be
+                                  used. The profile must be preconfigured on the node to work. Must be a descending
+                                  path, relative to the kubelet's configured seccomp profile location. Must be set
+                                  if type is "Localhost". Must NOT be set for any other type.
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of seccomp profile will be applied. Valid options are:
+
+                                  Localhost - a profile defined in a file on the node should be used. RuntimeDefault - the container runtime default profile should be used. Unconfined - no profile should be applied.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          windowsOptions:
+                            description: >-
+                              The Windows specific settings applied to all containers. If unspecified, the
+                              options from the PodSecurityContext will be used. If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext takes precedence.
+                              Note that this field cannot be set when spec.os.name is linux.
+                            properties:
+                              gmsaCredentialSpec:
+                                description: >-
+                                  GMSACredentialSpec is where the GMSA admission webhook
+                                  (https://github.com/kubernetes-sigs/windows-gmsa) inlines the contents of the GMSA credential spec named
+                                  by the GMSACredentialSpecName field.
+                                type: string
+                              gmsaCredentialSpecName:
+                                description: GMSACredentialSpecName is the name of the GMSA credential spec to use.
+                                type: string
+                              hostProcess:
+                                description: >-
+                                  HostProcess determines if a container should be run as a 'Host Process'
+                                  container. All of a Pod's containers must have the same effective HostProcess value (it
+                                  is not allowed to have a mix of HostProcess containers and non-HostProcess
+                                  containers). In addition, if HostProcess is true then HostNetwork must also be set to
+                                  true.
+                                type: boolean
+                              runAsUserName:
+                                description: >-
+                                  The UserName in Windows to run the entrypoint of the container process.
+                                  Defaults to the user specified in image metadata if unspecified. May also be set in
+                                  PodSecurityContext. If set in both SecurityContext and PodSecurityContext, the value
+                                  specified in SecurityContext takes precedence.
+                                type: string
+                            type: object
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                      priorityClassName:
+                        description: The pod's PriorityClass.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      securityContext:
+                        description: >-
+                          The pod's security context, as in a PodSpec. Each field replaces the operator's
+                          value.
+                        properties:
+                          appArmorProfile:
+                            description: >-
+                              appArmorProfile is the AppArmor options to use by the containers in this pod.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: >-
+                                  localhostProfile indicates a profile loaded on the node that should be used.
+                                  The profile must be preconfigured on the node to work. Must match the loaded name
+                                  of the profile. Must be set if and only if type is "Localhost".
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of AppArmor profile will be applied. Valid options are:
+                                    Localhost - a profile pre-loaded on the node.
+                                    RuntimeDefault - the container runtime's default profile.
+                                    Unconfined - no AppArmor enforcement.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          fsGroup:
+                            description: |-
+                              A special supplemental group that applies to all containers in a pod. Some volume types allow the Kubelet to change the ownership of that volume to be owned by the pod:
+
+                              1. The owning GID will be the FSGroup 2. The setgid bit is set (new files created in the volume will be owned by FSGroup) 3. The permission bits are OR'd with rw-rw----
+
+                              If unset, the Kubelet will not modify the ownership and permissions of any volume. Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          fsGroupChangePolicy:
+                            description: "fsGroupChangePolicy defines behavior of changing ownership and permission of the volume before being exposed inside Pod. This field will only apply to volume types which support fsGroup based ownership(and permissions). It will have no effect on ephemeral volume types such as: secret, configmaps and emptydir. Valid values are \"OnRootMismatch\" and \"Always\". If not specified, \"Always\" is used. Note that this field cannot be set when spec.os.name is windows."
+                            type: string
+                          runAsGroup:
+                            description: >-
+                              The GID to run the entrypoint of the container process. Uses runtime default if
+                              unset. May also be set in SecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence for
+                              that container. Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            description: >-
+                              Indicates that the container must run as a non-root user. If true, the Kubelet
+                              will validate the image at runtime to ensure that it does not run as UID 0 (root)
+                              and fail to start the container if it does. If unset or false, no such
+                              validation will be performed. May also be set in SecurityContext.  If set in both
+                              SecurityContext and PodSecurityContext, the value specified in SecurityContext takes
+                              precedence.
+                            type: boolean
+                          runAsUser:
+                            description: >-
+                              The UID to run the entrypoint of the container process. Defaults to user
+                              specified in image metadata if unspecified. May also be set in SecurityContext.  If set
+                              in both SecurityContext and PodSecurityContext, the value specified in
+                              SecurityContext takes precedence for that container. Note that this field cannot be set
+                              when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          seLinuxChangePolicy:
+                            description: |-
+                              seLinuxChangePolicy defines how the container's SELinux label is applied to all volumes used by the Pod. It has no effect on nodes that do not support SELinux or to volumes does not support SELinux. Valid values are "MountOption" and "Recursive".
+
+                              "Recursive" means relabeling of all files on all Pod volumes by the container runtime. This may be slow for large volumes, but allows mixing privileged and unprivileged Pods sharing the same volume on the same node.
+
+                              "MountOption" mounts all eligible Pod volumes with `-o context` mount option. This requires all Pods that share the same volume to use the same SELinux label. It is not possible to share the same volume among privileged and unprivileged Pods. Eligible volumes are in-tree FibreChannel and iSCSI volumes, and all CSI volumes whose CSI driver announces SELinux support by setting spec.seLinuxMount: true in their CSIDriver instance. Other volumes are always re-labelled recursively. "MountOption" value is allowed only when SELinuxMount feature gate is enabled.
+
+                              If not specified and SELinuxMount feature gate is enabled, "MountOption" is used. If not specified and SELinuxMount feature gate is disabled, "MountOption" is used for ReadWriteOncePod volumes and "Recursive" for all other volumes.
+
+                              This field affects only Pods that have SELinux label set, either in PodSecurityContext or in SecurityContext of all containers.
+
+                              All Pods that use the same volume should use the same seLinuxChangePolicy, otherwise some pods can get stuck in ContainerCreating state. Note that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          seLinuxOptions:
+                            description: >-
+                              The SELinux context to be applied to all containers. If unspecified, the
+                              container runtime will allocate a random SELinux context for each container.  May also
+                              be set in SecurityContext.  If set in both SecurityContext and
+                              PodSecurityContext, the value specified in SecurityContext takes precedence for that container.
+                              Note that this field cannot be set when spec.os.name is windows.
+                            properties:
+                              level:
+                                description: Level is SELinux level label that applies to the container.
+                                type: string
+                              role:
+                                description: Role is a SELinux role label that applies to the container.
+                                type: string
+                              type:
+                                description: Type is a SELinux type label that applies to the container.
+                                type: string
+                              user:
+                                description: User is a SELinux user label that applies to the container.
+                                type: string
+                            type: object
+                          seccompProfile:
+                            description: >-
+                              The seccomp options to use by the containers in this pod. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: >-
+                                  localhostProfile indicates a profile defined in a file on the node should be
+                                  used. The profile must be preconfigured on the node to work. Must be a descending
+                                  path, relative to the kubelet's configured seccomp profile location. Must be set
+                                  if type is "Localhost". Must NOT be set for any other type.
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of seccomp profile will be applied. Valid options are:
+
+                                  Localhost - a profile defined in a file on the node should be used. RuntimeDefault - the container runtime default profile should be used. Unconfined - no profile should be applied.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          supplementalGroups:
+                            description: >-
+                              A list of groups applied to the first process run in each container, in
+                              addition to the container's primary GID and fsGroup (if specified).  If the
+                              SupplementalGroupsPolicy feature is enabled, the supplementalGroupsPolicy field determines
+                              whether these are in addition to or instead of any group memberships defined in the
+                              container image. If unspecified, no additional groups are added, though group
+                              memberships defined in the container image may still be used, depending on the
+                              supplementalGroupsPolicy field. Note that this field cannot be set when spec.os.name
+                              is windows.
+                            items:
+                              format: int64
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            description: >-
+                              Defines how supplemental groups of the first container processes are
+                              calculated. Valid values are "Merge" and "Strict". If not specified, "Merge" is used.
+                              (Alpha) Using the field requires the SupplementalGroupsPolicy feature gate to be
+                              enabled and the container runtime must implement support for this feature. Note that
+                              this field cannot be set when spec.os.name is windows.
+                            type: string
+                          sysctls:
+                            description: >-
+                              Sysctls hold a list of namespaced sysctls used for the pod. Pods with
+                              unsupported sysctls (by the container runtime) might fail to launch. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            items:
+                              description: Sysctl defines a kernel parameter to be set
+                              properties:
+                                name:
+                                  description: Name of a property to set
+                                  type: string
+                                value:
+                                  description: Value of a property to set
+                                  type: string
+                              required:
+                              - name
+                              - value
+                              type: object
+                            type: array
+                          windowsOptions:
+                            description: >-
+                              The Windows specific settings applied to all containers. If unspecified, the
+                              options within a container's SecurityContext will be used. If set in both
+                              SecurityContext and PodSecurityContext, the value specified in SecurityContext takes
+                              precedence. Note that this field cannot be set when spec.os.name is linux.
+                            properties:
+                              gmsaCredentialSpec:
+                                description: >-
+                                  GMSACredentialSpec is where the GMSA admission webhook
+                                  (https://github.com/kubernetes-sigs/windows-gmsa) inlines the contents of the GMSA credential spec named
+                                  by the GMSACredentialSpecName field.
+                                type: string
+                              gmsaCredentialSpecName:
+                                description: GMSACredentialSpecName is the name of the GMSA credential spec to use.
+                                type: string
+                              hostProcess:
+                                description: >-
+                                  HostProcess determines if a container should be run as a 'Host Process'
+                                  container. All of a Pod's containers must have the same effective HostProcess value (it
+                                  is not allowed to have a mix of HostProcess containers and non-HostProcess
+                                  containers). In addition, if HostProcess is true then HostNetwork must also be set to
+                                  true.
+                                type: boolean
+                              runAsUserName:
+                                description: >-
+                                  The UserName in Windows to run the entrypoint of the container process.
+                                  Defaults to the user specified in image metadata if unspecified. May also be set in
+                                  PodSecurityContext. If set in both SecurityContext and PodSecurityContext, the value
+                                  specified in SecurityContext takes precedence.
+                                type: string
+                            type: object
+                        type: object
+                      terminationGracePeriodSeconds:
+                        description: |-
+                          Seconds that a deleted pod has to stop. It waits for the brokers' verdict during all but the
+                          last 40. Absent: 120.
+                        format: int64
+                        maximum: 3600
+                        minimum: 45
+                        type: integer
+                      userIds:
+                        description: |-
+                          Fixed: user and group 10001. Platform: the pods name no ids, and the platform assigns them.
+                          Absent: Platform for a cluster that is created on OpenShift, otherwise Fixed.
+                        enum:
+                        - Fixed
+                        - Platform
+                        - null
+                        type: string
+                    type: object
+                  service:
+                    description: The Service NAME, which clients connect to.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations of the Service.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                    type: object
+                type: object
               tolerations:
                 description: Taints of nodes that the brokers run on all the same.
                 items:
@@ -367,12 +1720,22 @@ spec:
                   strategy: Auto
                 description: How a change that needs a restart reaches the brokers.
                 properties:
+                  restart:
+                    description: >-
+                      Any text, such as a date. Each new value restarts every broker once. Removing
+                      it restarts none.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   strategy:
                     default: Auto
-                    description: "Auto: one broker at a time, as soon as the brokers allow it. Paused: no broker is restarted."
+                    description: |-
+                      Auto: one broker at a time, as soon as the brokers allow it. Supervised: each restart also
+                      waits for the annotation millrace.dev/approve-restart. Paused: no broker is restarted.
                     enum:
                     - Auto
                     - Paused
+                    - Supervised
                     type: string
                 type: object
             required:
@@ -409,7 +1772,14 @@ spec:
                     id:
                       format: int32
                       type: integer
+                    lostSince:
+                      description: When the operator first saw that the broker's node or volume is lost.
+                      format: date-time
+                      type: string
                     pod:
+                      type: string
+                    problem:
+                      description: Why the broker is not ready, if that is known.
                       type: string
                     ready:
                       type: boolean
@@ -478,6 +1848,10 @@ spec:
                 description: Broker that leads the metadata group.
                 format: int32
                 type: integer
+              featureLevel:
+                description: The feature level that the cluster is at.
+                format: int32
+                type: integer
               health:
                 description: Partitions that are not as they should be.
                 properties:
@@ -503,14 +1877,126 @@ spec:
               kafkaBootstrap:
                 description: Address that Kafka clients start from.
                 type: string
+              liveConfig:
+                description: Config keys that the operator has set in the running brokers.
+                items:
+                  type: string
+                type: array
               observedGeneration:
                 description: Generation of the spec that the rest speaks of.
                 format: int64
                 type: integer
+              pendingRestart:
+                description: Config keys that take effect only when the brokers have restarted.
+                items:
+                  type: string
+                type: array
               readyReplicas:
                 description: Brokers that are ready.
                 format: int32
                 type: integer
+              rebalance:
+                description: The brokers' work of moving replicas, and the answer to spec.rebalance.
+                properties:
+                  action:
+                    description: The action of that request.
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    - null
+                    type: string
+                  blocked:
+                    description: Why required moves cannot start.
+                    items:
+                      type: string
+                    type: array
+                  bytesLeft:
+                    default: 0
+                    description: Estimate of the bytes that those moves copy.
+                    format: int64
+                    type: integer
+                  cause:
+                    description: "Cause of the latest rebalance: Request, ScaleOut or ZoneReturned."
+                    type: string
+                  id:
+                    description: The last spec.rebalance.id that the operator has passed to the brokers.
+                    type: string
+                  movesLeft:
+                    default: 0
+                    description: Moves that are not complete, for any cause.
+                    format: int64
+                    type: integer
+                  plan:
+                    description: The plan that the brokers made for that request.
+                    properties:
+                      brokers:
+                        description: The load of each broker before and after the moves.
+                        items:
+                          properties:
+                            id:
+                              description: The broker's node.id.
+                              format: int32
+                              type: integer
+                            leadersAfter:
+                              description: Preferred leaderships after the moves.
+                              format: int64
+                              type: integer
+                            leadersBefore:
+                              description: Preferred leaderships before the moves.
+                              format: int64
+                              type: integer
+                            replicasAfter:
+                              description: Partition replicas after the moves.
+                              format: int64
+                              type: integer
+                            replicasBefore:
+                              description: Partition replicas before the moves.
+                              format: int64
+                              type: integer
+                          required:
+                          - id
+                          - leadersAfter
+                          - leadersBefore
+                          - replicasAfter
+                          - replicasBefore
+                          type: object
+                        type: array
+                      bytes:
+                        description: Bytes that the moves copy.
+                        format: int64
+                        type: integer
+                      moves:
+                        description: Number of moves.
+                        format: int64
+                        type: integer
+                    required:
+                    - bytes
+                    - moves
+                    type: object
+                  state:
+                    description: "State of the latest rebalance: Waiting, Running, Done or Cancelled."
+                    type: string
+                type: object
+              rebuild:
+                description: The rebuild of a lost broker. Written before anything is deleted.
+                properties:
+                  broker:
+                    description: The broker's node.id.
+                    format: int32
+                    type: integer
+                  claimUid:
+                    description: >-
+                      Uid of the claim that is deleted. Absent when the volume can move to another
+                      node.
+                    type: string
+                  podUid:
+                    description: Uid of the pod that is deleted.
+                    type: string
+                required:
+                - broker
+                - podUid
+                type: object
               replicas:
                 description: Brokers that exist, for /scale.
                 format: int32
@@ -518,6 +2004,11 @@ spec:
               roll:
                 description: A rolling restart.
                 properties:
+                  approval:
+                    description: >-
+                      The value of the annotation millrace.dev/approve-restart that allows the next
+                      restart.
+                    type: string
                   current:
                     description: >-
                       The restart under way. Written before the pod is deleted, so that nobody
@@ -539,6 +2030,13 @@ spec:
                     description: Brokers that run the target, of `total`.
                     format: int32
                     type: integer
+                  exposed:
+                    description: >-
+                      Partitions and quorums with too few replicas to serve during the current or
+                      next restart.
+                    items:
+                      type: string
+                    type: array
                   phase:
                     enum:
                     - Idle
@@ -557,15 +2055,90 @@ spec:
                     items:
                       type: string
                     type: array
+                  waitingSince:
+                    description: When the wait began.
+                    format: date-time
+                    type: string
                 required:
                 - done
                 - phase
                 - target
                 - total
                 type: object
+              scaleIn:
+                description: The removal of brokers. Absent when none is under way.
+                properties:
+                  brokers:
+                    description: The brokers that are leaving, with what each still holds.
+                    items:
+                      properties:
+                        cordonedBefore:
+                          description: >-
+                            The broker was cordoned before the scale-in, and stays cordoned if that is
+                            cancelled.
+                          type: boolean
+                        id:
+                          description: The broker's node.id.
+                          format: int32
+                          type: integer
+                        partitions:
+                          description: Partitions with a replica on the broker.
+                          format: int64
+                          type: integer
+                        queues:
+                          description: Durable classic queues on the broker.
+                          format: int64
+                          type: integer
+                        shards:
+                          description: Shards of quorum queues with a member on the broker.
+                          format: int64
+                          type: integer
+                        voter:
+                          description: The broker votes in the metadata quorum.
+                          type: boolean
+                      required:
+                      - cordonedBefore
+                      - id
+                      - partitions
+                      - queues
+                      - shards
+                      - voter
+                      type: object
+                    type: array
+                  phase:
+                    description: |-
+                      Emptying: replicas move off the brokers. Removing: the empty brokers are deleted one at a
+                      time. Refused: the brokers cannot be emptied.
+                    enum:
+                    - Emptying
+                    - Removing
+                    - Refused
+                    type: string
+                required:
+                - phase
+                type: object
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              storage:
+                description: The brokers' volumes.
+                properties:
+                  capacity:
+                    description: Capacity of the smallest volume.
+                    type: string
+                  size:
+                    description: The size that claims have been asked for. spec.storage.size cannot go below it.
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                required:
+                - size
+                type: object
+              supportedFeatureLevel:
+                description: The highest feature level that every broker supports.
+                format: int32
+                type: integer
             type: object
         required:
         - spec
@@ -578,6 +2151,9 @@ spec:
           rule: >-
             (size(self.metadata.name) <= 40 &&
             self.metadata.name.matches('^[a-z][-a-z0-9]*$')) || (oldSelf != null && oldSelf.hasValue())
+        - fieldPath: .spec.storage.size
+          message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
+          rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
     served: true
     storage: true
     subresources:

@@ -11,6 +11,8 @@ from wording import Wording
 
 Schema = dict[str, Any]
 CONDITIONS = "status.conditions[]."
+# Kubernetes documents the fields below these.
+KUBERNETES_TYPES = {f"spec.template.pod.{name}" for name in ("affinity", "securityContext", "containerSecurityContext")}
 SIZES = {"Length": "characters", "Items": "items", "Properties": "keys"}
 
 
@@ -43,6 +45,8 @@ def sections(wording: Wording) -> dict[str, str]:
 def fields(schema: Schema, prefix: str = "") -> Iterator[Field]:
     for name, inner in schema.get("properties", {}).items():
         yield Field(prefix + name, inner, name in schema.get("required", []))
+        if prefix + name in KUBERNETES_TYPES:
+            continue
         yield from fields(inner, f"{prefix}{name}.")
         for key, step in (("items", "[]."), ("additionalProperties", ".*.")):
             if isinstance(inner.get(key), dict):

@@ -94,10 +94,17 @@ pub(crate) fn allows(cluster: &Parsed<BrokerCluster>, namespace: &str) -> bool {
     }
 }
 
-/// The cluster's label does not suffice: an application's pod may carry it.
+/// The cluster's label does not suffice: an application's pod may carry it. A broker's pod has no owner
+/// while its StatefulSet is created again.
 pub(crate) fn is_broker_of(pod: &Pod, cluster: &str) -> bool {
-    let mut owners = pod.owner_references().iter();
-    owners.any(|owner| owner.kind == "StatefulSet" && owner.name == cluster)
+    let label = |key: &str| pod.labels().get(key).map(String::as_str);
+    match pod.owner_references() {
+        [] => label("apps.kubernetes.io/pod-index").is_some_and(|index| {
+            label(crate::CLUSTER_LABEL) == Some(cluster)
+                && pod.name_any() == format!("{cluster}-{index}")
+        }),
+        owners => (owners.iter()).any(|owner| owner.kind == "StatefulSet" && owner.name == cluster),
+    }
 }
 
 pub(crate) fn is_ready(pod: &Pod) -> bool {

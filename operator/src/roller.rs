@@ -48,8 +48,15 @@ pub struct Pod {
 
 impl Pod {
     /// Deleting it takes nothing away.
-    fn is_idle(&self) -> bool {
+    #[must_use]
+    pub fn is_idle(&self) -> bool {
         self.broken || !self.started
+    }
+
+    /// The text that approves its restart. It names the uid, so it approves no later restart.
+    #[must_use]
+    pub fn approval(&self) -> String {
+        format!("{}/{}", self.name, self.uid.get(..8).unwrap_or(&self.uid))
     }
 }
 
@@ -75,6 +82,8 @@ pub struct World<'a> {
     /// `None`: no broker answers.
     pub brokers: Option<&'a Brokers>,
     pub paused: bool,
+    /// `Some` if each restart needs an approval: the one that is given, or an empty text.
+    pub approved: Option<&'a str>,
     pub holder: &'a str,
 }
 
@@ -85,6 +94,10 @@ pub enum Next {
     /// There is something to restart and it is not allowed to.
     Paused {
         outdated: usize,
+    },
+    /// The next restart waits for this approval.
+    Unapproved {
+        approval: String,
     },
     /// A restart is under way and takes its time; look again soon.
     Wait {
@@ -138,6 +151,11 @@ fn begin(world: &World<'_>) -> Next {
             outdated: outdated.len(),
         };
     }
+    if !pod.is_idle() && world.approved.is_some_and(|given| given != pod.approval()) {
+        return Next::Unapproved {
+            approval: pod.approval(),
+        };
+    }
     // A pod that has not started is repaired first and takes nobody's availability. Otherwise every
     // other broker has to be there, or a second one would be down.
     if !pod.is_idle()
@@ -160,6 +178,15 @@ fn go_on(world: &World<'_>, current: &Restart, now_ms: i64) -> Next {
             .or_else(|| ours(world).map(|p| p.token.clone())),
     };
     let Some(pod) = world.pods.iter().find(|p| p.name == current.pod) else {
+        let ordinal = current
+            .pod
+            .rsplit('-')
+            .next()
+            .and_then(|n| n.parse::<i32>().ok());
+        if ordinal.is_some_and(|ordinal| ordinal >= world.replicas) {
+            // A scale-in has removed it.
+            return finish;
+        }
         return wait(format!("{} is being made anew", current.pod));
     };
     if pod.uid != current.uid {
@@ -170,6 +197,10 @@ fn go_on(world: &World<'_>, current: &Restart, now_ms: i64) -> Next {
     }
     if pod.target == world.target {
         // The change was taken back before the pod was deleted.
+        return finish;
+    }
+    if world.paused && current.permit.is_none() && ours(world).is_none() {
+        // Nothing has been done to the broker yet.
         return finish;
     }
     if pod.is_idle() {
@@ -196,7 +227,7 @@ fn go_on(world: &World<'_>, current: &Restart, now_ms: i64) -> Next {
                 permit: Some(p.token.clone()),
             };
         }
-        Some(p) if p.holder != world.holder => {
+        Some(p) if p.holder != world.holder && p.expires_at_ms > now_ms => {
             return blocked(format!(
                 "{} holds the restart permit for broker {}",
                 p.holder, p.broker
@@ -236,8 +267,8 @@ fn back(world: &World<'_>, pod: &Pod, finish: Next) -> Next {
     }
 }
 
-/// Pods to restart, in order: those that have not started, those not ready, then from the highest
-/// ordinal down, the controller last.
+/// Pods to restart, in order: those that have not started, an approved one, those not ready, then from
+/// the highest ordinal down, the controller last.
 fn outdated<'a>(world: &World<'a>) -> Vec<&'a Pod> {
     let controller = world.brokers.and_then(|b| b.controller);
     let mut pods: Vec<&Pod> = world
@@ -248,6 +279,7 @@ fn outdated<'a>(world: &World<'a>) -> Vec<&'a Pod> {
     pods.sort_by_key(|p| {
         (
             !p.is_idle(),
+            world.approved != Some(p.approval().as_str()),
             p.ready,
             Some(p.broker) == controller,
             -i64::from(p.broker),

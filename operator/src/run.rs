@@ -124,10 +124,7 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         reporter,
         metrics,
     };
-    let brokers = cluster::Brokers {
-        desk: desk.clone(),
-        image: args.broker_image.clone(),
-    };
+    let brokers = cluster::Brokers::new(desk.clone(), args.broker_image.clone());
     let controllers = async {
         // Without the stores everything would look gone.
         if let Err(e) = pods.wait_until_ready().await {

@@ -19,6 +19,18 @@ helm.sh/chart: {{ include "millrace.labelValue" (printf "%s-%s" .Chart.Name .Cha
 {{ .Values.image.repository }}:{{ .Values.image.tag | default (.Chart.AppVersion | replace "+" "_") }}
 {{- end }}
 
+{{- /* OpenShift assigns each pod ids from the range of its namespace, and refuses others. */}}
+{{- define "millrace.podSecurityContext" -}}
+{{- $ids := .Values.userIds | default "Auto" }}
+{{- $openShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
+runAsNonRoot: true
+{{- if or (eq $ids "Fixed") (and (eq $ids "Auto") (not $openShift)) }}
+runAsUser: 10001
+runAsGroup: 10001
+{{- end }}
+seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
 {{- /* A version may have build metadata after a "+", as Flux adds it. A label may not. */}}
 {{- define "millrace.labelValue" -}}
 {{ . | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}

@@ -14,11 +14,7 @@ spec:
     spec:
       serviceAccountName: {{ include "millrace.name" . }}
       terminationGracePeriodSeconds: 20
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        seccompProfile: { type: RuntimeDefault }
+      securityContext: {{- include "millrace.podSecurityContext" . | nindent 8 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -33,6 +29,10 @@ spec:
             - { name: MILLRACE_BROKER_IMAGE, value: {{ include "millrace.image" . | quote }} }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MILLRACE_LEASE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            {{- with .Values.deletionGuard }}
+            - { name: MILLRACE_DELETION_LIMIT, value: {{ .limit | int | quote }} }
+            - { name: MILLRACE_DELETION_WINDOW_MINUTES, value: {{ .windowMinutes | int | quote }} }
+            {{- end }}
             {{- if not .Values.watchAllNamespaces }}
             - { name: MILLRACE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             {{- end }}

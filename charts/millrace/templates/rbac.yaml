@@ -23,6 +23,10 @@ rules:
   - apiGroups: [millrace.dev]
     resources: [brokerclusters, topics, queues, exchanges, consumergroups]
     verbs: [list, watch]
+  # Reads a cluster's status afresh: it records the operations under way.
+  - apiGroups: [millrace.dev]
+    resources: [brokerclusters]
+    verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
     resources: [topics, queues, exchanges, consumergroups]
@@ -35,9 +39,10 @@ rules:
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
+  # Deletes a StatefulSet, without its pods, to change its claim template.
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [configmaps, services, serviceaccounts]
     verbs: [get, create, patch]
@@ -45,10 +50,10 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, delete]
-  # Finds the volumes that an earlier cluster of the same name left.
+  # Finds and expands the brokers' volumes. Deletes those of removed and of rebuilt brokers.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [list]
+    verbs: [list, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch]
@@ -56,7 +61,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, create, patch, delete]
-  # Reads why a StatefulSet cannot create a pod.
+  # Reads why a StatefulSet cannot create a pod, and why a pod cannot mount its volume.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
@@ -75,15 +80,25 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $role | quote }} }
 subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
 ---
-# A broker's rack is a label of its node.
+# Reads that no namespace can grant.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: "{{ $global }}-nodes"
   labels: {{- include "millrace.labels" . | nindent 4 }}
 rules:
+  # A broker's rack is a label of its node. A local volume names its node by a label.
   - apiGroups: [""]
     resources: [nodes]
+    verbs: [get, list]
+  # Tells a local volume, which is lost with its node, from one that can follow its pod.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+  # The uid of this namespace tells Kubernetes clusters apart in the brokers' ownership records.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

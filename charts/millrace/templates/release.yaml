@@ -64,11 +64,7 @@ spec:
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $name }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        seccompProfile: { type: RuntimeDefault }
+      securityContext: {{- include "millrace.podSecurityContext" . | nindent 8 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}

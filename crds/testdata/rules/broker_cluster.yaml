@@ -6,12 +6,15 @@ cases:
   - name: the base is let in
   - { name: no storage, create: { storage: null }, refused: required }
   - { name: tiny storage, create: { storage: { size: 1Mi } }, refused: at least 64Mi }
-  - { name: storage size changes, update: { storage: { size: 2Gi } }, refused: storage is fixed }
-  - { name: storage class changes, create: { storage: { class: a } }, update: { storage: { class: b } }, refused: storage is fixed }
+  - { name: storage grows, update: { storage: { size: 2Gi } } }
+  - { name: storage in another unit, update: { storage: { size: 1073741824 } } }
+  - { name: storage shrinks, update: { storage: { size: 1000Mi } }, refused: storage.size cannot shrink }
+  - { name: storage class changes, create: { storage: { class: a } }, update: { storage: { class: b } }, refused: storage.class is fixed }
   - { name: no broker, create: { replicas: 0 }, refused: at least 1 }
   - { name: too many brokers, create: { replicas: 101 }, refused: at most 100 }
   - { name: brokers grow, update: { replicas: 5 } }
-  - { name: brokers shrink, update: { replicas: 2 }, refused: replicas cannot shrink }
+  - { name: brokers shrink, update: { replicas: 2 } }
+  - { name: brokers shrink below the default factor, create: { defaults: { replicationFactor: 3 } }, update: { replicas: 2 }, refused: cannot be above replicas }
   - { name: defaults, create: { defaults: { replicationFactor: 3, minInSync: 2, partitions: 6 } } }
   - { name: more replicas than brokers, create: { defaults: { replicationFactor: 4 } }, refused: cannot be above replicas }
   - { name: more in sync than brokers, create: { defaults: { minInSync: 4 } }, refused: cannot be above replicas }
@@ -39,3 +42,33 @@ cases:
   - { name: users of nobody, create: { amqp: {} }, refused: required }
   - { name: image, update: { image: "example.com/millrace:2" } }
   - { name: volumes go with the cluster, update: { storage: { reclaim: Delete } } }
+  - { name: allowed namespaces, update: { allowedNamespaces: [shop, "*"] } }
+  - { name: allowed namespaces by a pattern, create: { allowedNamespaces: ["shop-*"] }, refused: does not match }
+  - { name: feature level, update: { featureLevel: 9 } }
+  - { name: feature level zero, create: { featureLevel: 0 }, refused: at least 1 }
+  - { name: supervised restart, update: { update: { strategy: Supervised, restart: monday } } }
+  - { name: rebalance, update: { rebalance: { id: monday, action: DryRun } } }
+  - { name: rebalance without an id, create: { rebalance: { action: Run } }, refused: required }
+  - { name: rebuild, update: { rebuild: { policy: Never, after: 1h } } }
+  - { name: rebuild by default, update: { rebuild: {} } }
+  - { name: rebuild at once, create: { rebuild: { after: 1s } }, refused: at least 10s }
+  - name: templates
+    create:
+      template:
+        pod:
+          labels: { team: shop, app.kubernetes.io/version: "2" }
+          annotations: { example.com/owner: shop }
+          priorityClassName: high
+          affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchExpressions: [{ key: pool, operator: In, values: [brokers] }] }] } } }
+          securityContext: { runAsUser: 2000, seLinuxOptions: { level: "s0:c1" } }
+          containerSecurityContext: { readOnlyRootFilesystem: false }
+          userIds: Platform
+          terminationGracePeriodSeconds: 600
+        service: { labels: { team: shop }, annotations: { example.com/internal: "true" } }
+        brokersService: { labels: { team: shop } }
+  - { name: pod label of the selector, create: { template: { pod: { labels: { app.kubernetes.io/name: x } } } }, refused: the operator sets the labels }
+  - { name: service label of the operator, create: { template: { service: { labels: { millrace.dev/cluster: x } } } }, refused: the operator sets the labels }
+  - { name: pod annotation of the operator, create: { template: { pod: { annotations: { millrace.dev/rack: x } } } }, refused: the operator sets the annotations }
+  - { name: service annotation of the operator, create: { template: { brokersService: { annotations: { millrace.dev/x: x } } } }, refused: the operator sets the annotations }
+  - { name: misspelt affinity, create: { template: { pod: { affinity: { nodeAfinity: {} } } } }, refused: unknown field }
+  - { name: grace period without time to stop, create: { template: { pod: { terminationGracePeriodSeconds: 5 } } }, refused: at least 45 }

@@ -40,7 +40,7 @@ descriptions:
   chart imagePullSecrets: Secrets with registry credentials, for the operator's pods.
   chart imagePullSecrets[].name: Name of the Secret.
   chart replicas: Number of operator pods. One leads and the others stand by.
-  chart watchAllNamespaces: Whether the operator watches all namespaces. With `false` it watches the release's namespace, and outside of that it may only read nodes.
+  chart watchAllNamespaces: Whether the operator watches all namespaces. With `false` it watches the release's namespace, and outside of that it may only read nodes, volumes and the namespace `kube-system`.
   chart crds.enabled: Whether the chart installs and upgrades the CustomResourceDefinitions.
   chart crds.keep: Whether the definitions, and all their resources, stay when the chart is uninstalled.
   chart resources.requests: Resource requests of the operator's container.
@@ -48,6 +48,9 @@ descriptions:
   chart nodeSelector: Node selector of the operator's pods.
   chart tolerations: Tolerations of the operator's pods.
   chart affinity: Affinity of the operator's pods.
+  chart deletionGuard.limit: Deletions in one cluster after which the [guard](../ownership.md) holds further ones. 0 turns it off.
+  chart deletionGuard.windowMinutes: The period in which the guard counts deletions.
+  chart userIds: User and group of the operator's pods. `Fixed` is 10001, `Platform` names none, and `Auto` is `Platform` on OpenShift.
   chart log: Log filter of the operator, such as `operator=debug,kube=info`.
   chart monitoring.podMonitor: Whether the chart creates PodMonitors for the operator and the brokers. Needs Prometheus Operator.
   chart monitoring.prometheusRule: Whether the chart installs the [alerts](metrics.md#alerts). Needs Prometheus Operator.

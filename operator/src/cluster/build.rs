@@ -9,8 +9,9 @@ use super::validated::Cluster;
 use crate::{CLUSTER_LABEL, MANAGER};
 
 pub(super) mod config_map;
-mod fingerprint;
+pub(super) mod fingerprint;
 pub(super) mod pdb;
+mod security;
 pub(super) mod service;
 pub(super) mod service_account;
 pub(super) mod statefulset;
@@ -26,6 +27,14 @@ pub(super) const CLUSTER_ID: &str = "millrace.dev/cluster-id";
 pub(super) const VOTERS: &str = "millrace.dev/voters";
 /// On the StatefulSet: the most brokers that a configuration has named as voters.
 pub(super) const CANDIDATES: &str = "millrace.dev/voter-candidates";
+/// On the StatefulSet: earlier targets whose pods need no restart, separated by spaces.
+pub(super) const EQUIVALENT_TARGETS: &str = "millrace.dev/equivalent-targets";
+/// On the StatefulSet: `Fixed` or `Platform`. Absent means `Fixed`.
+pub(super) const USER_IDS: &str = "millrace.dev/user-ids";
+/// On the StatefulSet: `spec.resources` as JSON. The API server rewrites the quantities in the template.
+pub(super) const RESOURCES: &str = "millrace.dev/resources";
+/// On a pod: the value of `spec.update.restart`.
+pub(super) const RESTART: &str = "millrace.dev/restart";
 /// On a pod: the rack, set by the operator once the pod has a node; empty if the node has none.
 pub(super) const RACK: &str = "millrace.dev/rack";
 /// On a pod: `true` once [`RACK`] is final.

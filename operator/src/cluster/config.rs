@@ -3,35 +3,34 @@
 use api::config::{Scope, Unknown, catalogue};
 use crds::condition::{CONFIG_IGNORED, Finding};
 
+use super::live_config::Properties;
 use super::validated::Cluster;
 use crate::plan::Refusal;
 
 #[cfg(test)]
 mod tests;
 
-/// `running` is the configuration file of the StatefulSet's template. A key that it has already is
-/// let through, or the cluster could be neither upgraded nor changed.
+/// Checks the keys of a cluster without a StatefulSet. Those of the files in `earlier` are let through.
 ///
 /// # Errors
-/// A new key is a misspelling of a known one. It would restart every broker to no effect.
-pub(super) fn check(cluster: &Cluster, running: &str) -> Result<(), Refusal> {
-    let is_running = |key: &str| {
-        running
-            .lines()
-            .any(|line| line.split('=').next() == Some(key))
-    };
-    let misspelt: Vec<String> = ignored(cluster)
-        .filter(|unknown| unknown.nearest.is_some() && !is_running(&unknown.key))
-        .map(|unknown| advice(&unknown))
-        .collect();
-    if misspelt.is_empty() {
-        return Ok(());
+/// See [`check_spelling`].
+pub(super) fn check(cluster: &Cluster, earlier: &[Properties]) -> Result<(), Refusal> {
+    let properties = cluster.properties.iter();
+    let mut new = properties.filter(|(key, _)| earlier.iter().all(|file| !file.contains_key(*key)));
+    new.try_for_each(|(key, value)| check_spelling(key, value))
+}
+
+/// # Errors
+/// `key` is a misspelling of a known one. It would restart every broker to no effect.
+pub(super) fn check_spelling(key: &str, value: &str) -> Result<(), Refusal> {
+    match catalogue(Scope::Broker).check_given(key, value) {
+        Ok(Some(unknown)) if unknown.nearest.is_some() => Err(Refusal {
+            field: "config",
+            reason: "InvalidConfig",
+            message: advice(&unknown),
+        }),
+        _ => Ok(()),
     }
-    Err(Refusal {
-        field: "config",
-        reason: "InvalidConfig",
-        message: misspelt.join("; "),
-    })
 }
 
 pub(super) fn warning(cluster: &Cluster) -> Option<Finding> {

@@ -1,12 +1,15 @@
 //! The cluster as its StatefulSet describes it. Pods are placed, restarted and reported by this and
 //! not by the spec, so that they are looked after while the spec is refused or unreadable.
 
+use crds::broker_cluster::{Resources, UserIds};
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
-use super::build::statefulset;
+use super::build::{EQUIVALENT_TARGETS, RESOURCES, RESTART, USER_IDS, config_map, statefulset};
+use super::storage;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Deployed {
     pub(super) name: String,
     pub(super) namespace: String,
@@ -15,6 +18,8 @@ pub(super) struct Deployed {
     pub(super) replicas: i32,
     /// What every pod should run.
     pub(super) target: String,
+    /// Other targets whose pods need no restart.
+    pub(super) equivalent_targets: Vec<String>,
     /// Kubernetes makes pods from the current template, and from no earlier one.
     pub(super) in_use: bool,
     pub(super) selector: String,
@@ -23,11 +28,21 @@ pub(super) struct Deployed {
     pub(super) kafka_port: Option<i32>,
     pub(super) amqp_port: Option<i32>,
     pub(super) users_secret: Option<String>,
+    /// Name of the ConfigMap in the pod template.
+    pub(super) config_map: Option<String>,
+    /// Size in the claim template.
+    pub(super) claim_size: Option<Quantity>,
+    pub(super) user_ids: UserIds,
+    pub(super) restart: Option<String>,
+    /// `spec.resources` as it was written; `None` if the StatefulSet does not record it.
+    pub(super) resources: Option<Option<Resources>>,
 }
 
 impl Deployed {
     pub(super) fn of(set: &StatefulSet) -> Self {
         let spec = set.spec.clone().unwrap_or_default();
+        let annotation = |key: &str| set.annotations().get(key).map(String::as_str);
+        let of_pods = spec.template.metadata.and_then(|meta| meta.annotations);
         let pod = spec.template.spec.unwrap_or_default();
         let broker = pod.containers.iter().find(|c| c.name == "broker");
         let port = |name: &str| {
@@ -48,6 +63,10 @@ impl Deployed {
             uid: set.uid().unwrap_or_default(),
             replicas: spec.replicas.unwrap_or_default(),
             target: statefulset::target_of(set).unwrap_or_default().to_owned(),
+            equivalent_targets: (annotation(EQUIVALENT_TARGETS).into_iter())
+                .flat_map(str::split_whitespace)
+                .map(str::to_owned)
+                .collect(),
             in_use: statefulset::is_in_use(set),
             selector: labels.join(","),
             image: broker.and_then(|c| c.image.clone()),
@@ -55,6 +74,16 @@ impl Deployed {
             kafka_port: port("kafka"),
             amqp_port: port("amqp"),
             users_secret: volume("users").and_then(|v| v.secret.as_ref()?.secret_name.clone()),
+            config_map: config_map::mounted(&pod).map(str::to_owned),
+            claim_size: (spec.volume_claim_templates.iter().flatten())
+                .find_map(storage::request)
+                .cloned(),
+            user_ids: match annotation(USER_IDS) {
+                Some("Platform") => UserIds::Platform,
+                _ => UserIds::Fixed,
+            },
+            restart: of_pods.and_then(|mut all| all.remove(RESTART)),
+            resources: annotation(RESOURCES).and_then(|text| serde_json::from_str(text).ok()),
         }
     }
 }

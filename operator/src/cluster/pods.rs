@@ -14,12 +14,16 @@ use crate::error::{Doing, Error};
 use crate::roller;
 
 /// The pods as the API server has them now: what is deleted by them must not come from a cache.
-pub(super) async fn list(client: &Client, cluster: &Deployed) -> Result<Vec<Pod>, Error> {
-    let api: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
-    let params = ListParams::default().labels(&format!("{CLUSTER_LABEL}={}", cluster.name));
+pub(super) async fn list(
+    client: &Client,
+    namespace: &str,
+    cluster: &str,
+) -> Result<Vec<Pod>, Error> {
+    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    let params = ListParams::default().labels(&format!("{CLUSTER_LABEL}={cluster}"));
     let pods = api.list(&params).await;
     let mut pods = pods.doing("list the brokers' pods")?.items;
-    pods.retain(|pod| is_broker_of(pod, &cluster.name));
+    pods.retain(|pod| is_broker_of(pod, cluster));
     Ok(pods)
 }
 
@@ -57,7 +61,7 @@ pub(super) fn rack(pod: &Pod) -> Option<String> {
 }
 
 /// Whether the broker's container has run; it comes after all that a pod waits for.
-fn has_started(pod: &Pod) -> bool {
+pub(super) fn has_started(pod: &Pod) -> bool {
     let status = pod.status.as_ref();
     let mut containers = status
         .iter()
@@ -112,6 +116,29 @@ pub(super) async fn delete(
         resource_version: Some(resource_version),
     });
     match api.delete(pod, &params).await {
+        Err(kube::Error::Api(e)) if e.code == 404 || e.code == 409 => Ok(false),
+        answer => answer.doing("delete the pod").map(|_| true),
+    }
+}
+
+/// Deletes `pod` unless it has been replaced, and returns whether it did. With `force` the pod goes at once:
+/// the kubelet of a dead node never confirms that it has stopped.
+pub(super) async fn remove(
+    client: &Client,
+    cluster: &Deployed,
+    pod: &Pod,
+    force: bool,
+) -> Result<bool, Error> {
+    if !force && pod.metadata.deletion_timestamp.is_some() {
+        return Ok(false);
+    }
+    let api: Api<Pod> = Api::namespaced(client.clone(), &cluster.namespace);
+    let mut params = DeleteParams::background().preconditions(Preconditions {
+        uid: pod.uid(),
+        resource_version: None,
+    });
+    params.grace_period_seconds = force.then_some(0);
+    match api.delete(&pod.name_any(), &params).await {
         Err(kube::Error::Api(e)) if e.code == 404 || e.code == 409 => Ok(false),
         answer => answer.doing("delete the pod").map(|_| true),
     }

@@ -29,6 +29,14 @@ pub(super) fn candidates(replicas: i32, config: &BTreeMap<String, Argument>, bef
     voters(replicas.min(size.unwrap_or(SIZE_DEFAULT))).max(before)
 }
 
+/// The candidates that are left of `before`. After a scale-in they fall to what `replicas` brokers allow,
+/// once the quorum has no other voter.
+pub(super) fn remaining(before: i32, replicas: i32, voting: &[i32]) -> i32 {
+    let most = voters(replicas);
+    let has_shrunk = !voting.is_empty() && voting.iter().all(|id| *id < most);
+    if has_shrunk { before.min(most) } else { before }
+}
+
 /// The condition [`METADATA_REPLICATED`]; unknown while no broker answers.
 pub(super) fn finding(seen: Option<&admin::Cluster>) -> Finding {
     let (holds, reason, message) = match seen.map(|seen| seen.voters.len()) {
@@ -69,6 +77,16 @@ mod tests {
         assert_eq!(grown(&plain), [1, 1, 3, 3, 3, 3]);
         assert_eq!(grown(&five), [1, 1, 3, 3, 5, 5]);
         assert_eq!(candidates(5, &plain, 5), 5);
+    }
+
+    #[test]
+    fn candidates_fall_only_when_the_brokers_above_them_no_longer_vote() {
+        assert_eq!(remaining(3, 6, &[0, 1, 2]), 3);
+        assert_eq!(remaining(5, 5, &[0, 1, 2]), 5);
+        assert_eq!(remaining(5, 4, &[0, 1, 2, 3]), 5);
+        assert_eq!(remaining(5, 4, &[0, 1, 2]), 3);
+        assert_eq!(remaining(3, 2, &[0]), 1);
+        assert_eq!(remaining(3, 2, &[]), 3);
     }
 
     #[test]

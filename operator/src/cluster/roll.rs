@@ -1,234 +1,290 @@
 //! Carries out what the [roller](crate::roller) decides, one step at a time.
 
-use api::admin::{ErrorCode, PermitRequest};
-use api::client::Admin;
+use api::admin::{ErrorCode, NAMES_MAX, PermitRequest, Verdict};
 use crds::broker_cluster::{
-    BrokerCluster, BrokerClusterStatus, Restart, Roll, RollPhase, UpdateStrategy,
+    APPROVE_RESTART, Restart, Roll, RollPhase, ScaleInPhase, UpdateStrategy,
 };
-use k8s_openapi::api::core::v1::Pod;
-use kube::{Client, ResourceExt};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::ResourceExt;
 
 use super::deployed::Deployed;
-use super::pods;
+use super::pass::Pass;
+use super::view::View;
+use super::{pods, storage};
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
 
+/// Reason of a roll that may not go on.
+pub(super) const BLOCKED: &str = "RollBlocked";
 /// Life of a permit; a restart that takes longer asks again.
 const PERMIT_MS: u64 = 10 * 60 * 1000;
 
-/// Steps taken before status is written anew.
-#[derive(Default)]
-pub(super) struct Step {
-    pub(super) roll: Option<Roll>,
-    pub(super) note: Option<Note>,
-    /// The next step can follow at once.
-    pub(super) more: bool,
-}
-
-pub(super) struct Look<'a> {
-    pub(super) client: &'a Client,
-    pub(super) object: &'a BrokerCluster,
-    pub(super) cluster: &'a Deployed,
-    /// The spec is not applied: a restart under way is completed, and no other begins.
-    pub(super) held: bool,
-    pub(super) pods: &'a [Pod],
-    /// `None`: no broker answers.
-    pub(super) brokers: Option<(&'a Admin, &'a api::admin::Cluster)>,
-}
-
-impl Look<'_> {
-    /// Takes at most one step and says where the roll is.
-    pub(super) async fn step(&self, now_ms: i64) -> Result<Step, Error> {
-        let before = self
-            .object
-            .status
-            .as_ref()
-            .and_then(|s: &BrokerClusterStatus| s.roll.as_ref());
-        let current = before.and_then(|r| r.current.as_ref());
-        let pods: Vec<roller::Pod> = self
-            .pods
-            .iter()
-            .filter_map(|pod| pods::for_roller(pod, self.cluster))
-            .collect();
-        let holder = format!(
-            "operator of {}/{}",
-            self.cluster.namespace,
-            self.object.name_any()
-        );
-        let mut world = World {
-            replicas: self.cluster.replicas,
-            target: &self.cluster.target,
-            pods: &pods,
-            current,
-            brokers: None,
-            paused: self.held || self.object.spec.update.strategy == UpdateStrategy::Paused,
-            holder: &holder,
-        };
-        let answers = self.ask(&mut world, &pods, current.is_some()).await;
-        world.brokers = answers.as_ref();
-        let next = roller::next(&world, now_ms);
-        self.take(next, current.cloned(), &pods, &holder).await
-    }
-
-    /// What the brokers say about the candidate; silence is no answer, not an error.
-    async fn ask(
-        &self,
-        world: &mut World<'_>,
-        pods: &[roller::Pod],
-        under_way: bool,
-    ) -> Option<Brokers> {
-        let (admin, seen) = self.brokers?;
-        let mut brokers = Brokers {
-            controller: seen.controller,
-            unfenced: pods::unfenced(seen),
-            ..Brokers::default()
-        };
-        if pods.iter().all(|p| p.target == self.cluster.target) && !under_way {
-            return Some(brokers);
+/// Takes at most one step, and writes `status.roll`. `applied`: the StatefulSet is made from the spec.
+pub(super) async fn step(
+    pass: &mut Pass<'_>,
+    view: &View,
+    deployed: &Deployed,
+    applied: bool,
+) -> Result<(), Error> {
+    let (object, before) = (pass.object, pass.status.roll.clone());
+    let current = before.as_ref().and_then(|roll| roll.current.as_ref());
+    let pods = brokers_pods(pass, view, deployed);
+    let holder = format!("operator of {}/{}", deployed.namespace, deployed.name);
+    let hold = hold(pass, applied);
+    let approved = object.annotations().get(APPROVE_RESTART);
+    let mut world = World {
+        replicas: deployed.replicas,
+        target: &deployed.target,
+        pods: &pods,
+        current,
+        brokers: None,
+        paused: hold.is_some(),
+        approved: (object.spec.update.strategy == UpdateStrategy::Supervised)
+            .then(|| approved.map_or("", String::as_str)),
+        holder: &holder,
+    };
+    let answers = ask(view, &world).await;
+    world.brokers = answers.as_ref();
+    let is_done = |pod: &&roller::Pod| pod.target == deployed.target && pod.ready;
+    let verdict = answers.as_ref().and_then(|b| b.verdict.as_ref());
+    let mut roll = Roll {
+        target: deployed.target.clone(),
+        phase: RollPhase::Rolling,
+        done: i32::try_from(pods.iter().filter(is_done).count()).unwrap_or(i32::MAX),
+        total: deployed.replicas,
+        current: current.cloned(),
+        waiting_for: Vec::new(),
+        waiting_since: None,
+        exposed: verdict.map(exposed).unwrap_or_default(),
+        approval: None,
+    };
+    match roller::next(&world, pass.now.as_millisecond()) {
+        Next::Idle => roll.phase = RollPhase::Idle,
+        Next::Paused { outdated } => {
+            roll.phase = RollPhase::Paused;
+            let cause = hold.unwrap_or_default();
+            roll.waiting_for = vec![format!("{outdated} brokers wait for {cause}")];
         }
-        brokers.permit = admin.restart_permit().await.ok()?;
-        if under_way && let Some(pod) = roller::candidate(world) {
-            brokers.verdict = admin.verdict(pod.broker).await.ok();
-            brokers.movable_leaders = match seen.brokers.iter().find(|b| b.id == pod.broker) {
-                // A drain is asked for before the first look at what is left of it.
-                Some(b) if !b.fenced => b.draining.then_some(b.leaders),
-                // One that is out or never was in leads nothing that could move.
-                _ => Some(0),
+        Next::Unapproved { approval } => {
+            roll.phase = RollPhase::Paused;
+            let why =
+                format!("the next restart waits for the annotation {APPROVE_RESTART}={approval}");
+            (roll.waiting_for, roll.approval) = (vec![why], Some(approval));
+        }
+        Next::Wait { why } => roll.waiting_for = vec![why],
+        Next::Blocked { why } => (roll.phase, roll.waiting_for) = (RollPhase::Blocked, why),
+        action => act(pass, view, deployed, &holder, action, &mut roll).await?,
+    }
+    conclude(pass, before.as_ref(), roll).await;
+    Ok(())
+}
+
+/// The pods as the roller is to see them: a pod's target says whether it needs a restart.
+fn brokers_pods(pass: &Pass<'_>, view: &View, deployed: &Deployed) -> Vec<roller::Pod> {
+    let convert = |id: i32| {
+        let real = view.pod(id)?;
+        let mut pod = pods::for_roller(real, deployed)?;
+        // A broker that does not run reads no dynamic config, and its file may be what stops it.
+        if !pod.is_idle() && deployed.equivalent_targets.contains(&pod.target) {
+            pod.target.clone_from(&deployed.target);
+        }
+        let claim = view.claim(id);
+        if claim.is_some_and(|claim| storage::needs_restart(claim, real, pass.now)) {
+            pod.target.clear();
+        }
+        Some(pod)
+    };
+    (0..deployed.replicas).filter_map(convert).collect()
+}
+
+/// What keeps a new restart from beginning.
+fn hold(pass: &Pass<'_>, applied: bool) -> Option<&'static str> {
+    let scale_in = pass.status.scale_in.as_ref();
+    if pass.is_paused() {
+        Some("the end of the pause")
+    } else if !applied {
+        Some("a spec that can be applied")
+    } else if pass.object.spec.update.strategy == UpdateStrategy::Paused {
+        Some("update.strategy Auto")
+    } else if pass.replacing {
+        Some("the new StatefulSet")
+    } else if scale_in.is_some_and(|scale_in| scale_in.phase == ScaleInPhase::Removing) {
+        Some("the end of the scale-in")
+    } else {
+        None
+    }
+}
+
+/// What the brokers say about the candidate; silence is no answer, not an error.
+async fn ask(view: &View, world: &World<'_>) -> Option<Brokers> {
+    let (admin, seen) = view.admin.as_ref().zip(view.seen.as_ref())?;
+    let mut brokers = Brokers {
+        controller: seen.controller,
+        unfenced: pods::unfenced(seen),
+        ..Brokers::default()
+    };
+    let with_controller = World {
+        brokers: Some(&brokers),
+        ..world.clone()
+    };
+    let candidate = roller::candidate(&with_controller).map(|pod| pod.broker);
+    if candidate.is_none() && world.current.is_none() {
+        return Some(brokers);
+    }
+    brokers.permit = admin.restart_permit().await.ok()?;
+    let Some(id) = candidate else {
+        return Some(brokers);
+    };
+    brokers.verdict = admin.verdict(id).await.ok();
+    if world.current.is_some() {
+        brokers.movable_leaders = match seen.brokers.iter().find(|b| b.id == id) {
+            // A drain is asked for before the first look at what is left of it.
+            Some(b) if !b.fenced => b.draining.then_some(b.leaders),
+            // One that is out or never was in leads nothing that could move.
+            _ => Some(0),
+        };
+        if brokers.movable_leaders.is_some_and(|n| n > 0)
+            && let Ok(drain) = admin.drain(id).await
+        {
+            brokers.movable_leaders = Some(drain.leaders.saturating_sub(drain.stuck));
+        }
+    }
+    Some(brokers)
+}
+
+/// Takes a step that changes something.
+async fn act(
+    pass: &mut Pass<'_>,
+    view: &View,
+    deployed: &Deployed,
+    holder: &str,
+    action: Next,
+    roll: &mut Roll,
+) -> Result<(), Error> {
+    match (action, &view.admin) {
+        // Only written here; the next reconcile acts on it.
+        (Next::Record(restart), _) => roll.current = Some(restart),
+        (Next::Acquire { broker }, Some(admin)) => {
+            let request = PermitRequest {
+                broker,
+                holder: holder.to_owned(),
+                ttl_ms: PERMIT_MS,
             };
-            if brokers.movable_leaders.is_some_and(|n| n > 0)
-                && let Ok(drain) = admin.drain(pod.broker).await
-            {
-                brokers.movable_leaders = Some(drain.leaders.saturating_sub(drain.stuck));
+            let refusals = [Some(ErrorCode::PermitHeld), Some(ErrorCode::UnsafeToStop)];
+            match admin.acquire_restart_permit(&request).await {
+                Err(e) if refusals.contains(&e.code()) => {
+                    (roll.phase, roll.waiting_for) = (RollPhase::Blocked, vec![e.to_string()]);
+                    return Ok(());
+                }
+                answer => {
+                    let permit = Some(answer.doing("grant the restart permit")?.token);
+                    roll.current = roll.current.take().map(|c| Restart { permit, ..c });
+                }
             }
         }
-        Some(brokers)
-    }
-
-    async fn take(
-        &self,
-        next: Next,
-        current: Option<Restart>,
-        pods: &[roller::Pod],
-        holder: &str,
-    ) -> Result<Step, Error> {
-        let done = pods
-            .iter()
-            .filter(|p| p.target == self.cluster.target && p.ready)
-            .count();
-        let roll = |phase, current: Option<Restart>, waiting_for| Roll {
-            target: self.cluster.target.clone(),
-            phase,
-            done: i32::try_from(done).unwrap_or(i32::MAX),
-            total: self.cluster.replicas,
-            current,
-            waiting_for,
-        };
-        let rolling = |current, why| Step {
-            roll: Some(roll(RollPhase::Rolling, current, why)),
-            note: None,
-            more: true,
-        };
-        Ok(match next {
-            Next::Idle => Step {
-                roll: Some(roll(RollPhase::Idle, None, Vec::new())),
-                ..Step::default()
-            },
-            Next::Paused { outdated } => Step {
-                roll: Some(roll(
-                    RollPhase::Paused,
-                    None,
-                    vec![if self.held {
-                        format!("{outdated} brokers wait for a spec that can be applied")
-                    } else {
-                        format!("{outdated} brokers wait for update.strategy Auto")
-                    }],
-                )),
-                ..Step::default()
-            },
-            Next::Wait { why } => Step {
-                more: false,
-                ..rolling(current, vec![why])
-            },
-            Next::Blocked { why } => Step {
-                roll: Some(roll(RollPhase::Blocked, current, why)),
-                ..Step::default()
-            },
-            // Only written here; the next look acts on it.
-            Next::Record(restart) => rolling(Some(restart), Vec::new()),
-            Next::Acquire { broker } => match self.acquire(broker, holder).await? {
-                Ok(token) => rolling(
-                    current.map(|c| Restart {
-                        permit: Some(token),
-                        ..c
-                    }),
-                    Vec::new(),
-                ),
-                Err(why) => Step {
-                    roll: Some(roll(RollPhase::Blocked, current, vec![why])),
-                    ..Step::default()
-                },
-            },
-            Next::Drain { broker } => {
-                if let Some((admin, _)) = self.brokers {
-                    admin.drain(broker).await.doing("drain the broker")?;
-                }
-                let why = format!("leaderships are moving away from broker {broker}");
-                rolling(current, vec![why])
-            }
+        (Next::Drain { broker }, Some(admin)) => {
+            admin.drain(broker).await.doing("drain the broker")?;
+            roll.waiting_for = vec![format!("leaderships are moving away from broker {broker}")];
+        }
+        (
             Next::Delete {
                 pod,
                 uid,
                 resource_version,
-            } => {
-                let deleted =
-                    pods::delete(self.client, self.cluster, &pod, uid, resource_version).await?;
-                let mut step = rolling(current, Vec::new());
-                step.note = deleted.then(|| {
-                    Note::normal(
-                        "RestartingBroker",
-                        format!("deleted {pod} to run what is asked for now"),
-                    )
-                    .about(self.pods.iter().find(|p| p.name_any() == pod))
-                });
-                step.more = false;
-                step
+            },
+            _,
+        ) => {
+            let deleted = pods::delete(&pass.desk.client, deployed, &pod, uid, resource_version);
+            if deleted.await? {
+                let message = format!("deleted {pod} to run what is asked for now");
+                let note = Note::normal("RestartingBroker", message);
+                let pod = view.pods.iter().find(|p| p.name_any() == pod);
+                pass.took(note.about(pod)).await;
             }
-            Next::Finish { permit } => {
-                if let (Some(token), Some((admin, _))) = (permit, self.brokers) {
-                    // Expired or unknown is as good as given back.
-                    if let Err(e) = admin.release_restart_permit(&token).await
-                        && e.is_transient()
-                    {
-                        return Err(e).doing("give the restart permit back");
-                    }
-                }
-                rolling(None, Vec::new())
-            }
-        })
-    }
-
-    /// `Err`: why there is no permit now.
-    async fn acquire(&self, broker: i32, holder: &str) -> Result<Result<String, String>, Error> {
-        let Some((admin, _)) = self.brokers else {
-            return Ok(Err("no broker answers".to_owned()));
-        };
-        let request = PermitRequest {
-            broker,
-            holder: holder.to_owned(),
-            ttl_ms: PERMIT_MS,
-        };
-        match admin.acquire_restart_permit(&request).await {
-            Ok(permit) => Ok(Ok(permit.token)),
-            Err(e)
-                if matches!(
-                    e.code(),
-                    Some(ErrorCode::PermitHeld | ErrorCode::UnsafeToStop)
-                ) =>
-            {
-                Ok(Err(e.to_string()))
-            }
-            Err(e) => Err(e).doing("grant the restart permit"),
         }
+        (Next::Finish { permit }, _) => finish(view, roll.current.take(), permit).await?,
+        _ => {}
     }
+    pass.more = true;
+    Ok(())
+}
+
+/// Ends the drain of a broker whose restart was called off, and gives the permit back.
+async fn finish(
+    view: &View,
+    restart: Option<Restart>,
+    permit: Option<String>,
+) -> Result<(), Error> {
+    let (Some(token), Some(admin)) = (permit, &view.admin) else {
+        return Ok(());
+    };
+    let spared = view.pods.iter().find(|pod| {
+        let is_same = pod.uid().as_ref() == restart.as_ref().map(|restart| &restart.uid);
+        is_same && pod.metadata.deletion_timestamp.is_none()
+    });
+    // Brokers of release 0.1.0 cannot end a drain.
+    if let Some(id) = spared.and_then(pods::ordinal)
+        && let Err(e) = admin.cancel_drain(id).await
+        && e.is_transient()
+    {
+        return Err(e).doing("end the drain");
+    }
+    // Expired or unknown is as good as given back.
+    match admin.release_restart_permit(&token).await {
+        Err(e) if e.is_transient() => Err(e).doing("give the restart permit back"),
+        _ => Ok(()),
+    }
+}
+
+async fn conclude(pass: &mut Pass<'_>, before: Option<&Roll>, mut roll: Roll) {
+    let same_wait = before.filter(|before| before.phase == roll.phase && before.done == roll.done);
+    let since = same_wait.and_then(|before| before.waiting_since.clone());
+    if !roll.waiting_for.is_empty() {
+        roll.waiting_since = since.or(Some(Time(pass.now)));
+    }
+    match roll.phase {
+        RollPhase::Rolling => pass.working("Rolling", describe(&roll)),
+        RollPhase::Blocked => {
+            if before.is_none_or(|before| before.phase != RollPhase::Blocked) {
+                let note = Note::warning(BLOCKED, describe(&roll));
+                pass.desk.publish(pass.object, note).await;
+            }
+            pass.working(BLOCKED, describe(&roll));
+        }
+        RollPhase::Idle | RollPhase::Paused => {}
+    }
+    pass.status.roll = Some(roll);
+}
+
+/// What the verdict tolerates: no order of restarts keeps it serving.
+fn exposed(verdict: &Verdict) -> Vec<String> {
+    let groups = verdict
+        .tolerated_groups
+        .iter()
+        .map(|g| format!("quorum {g}"));
+    let partitions = verdict.tolerated.iter().map(|p| format!("partition {p}"));
+    let mut names: Vec<String> = groups.chain(partitions).take(NAMES_MAX).collect();
+    let more = verdict.tolerated_groups.len() + verdict.tolerated.len() - names.len();
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    names
+}
+
+/// The roll in one line.
+pub(super) fn describe(roll: &Roll) -> String {
+    let mut parts = vec![format!(
+        "{} of {} brokers run what is asked for",
+        roll.done, roll.total
+    )];
+    parts.extend(roll.waiting_for.iter().cloned());
+    if let Some(since) = &roll.waiting_since {
+        parts.push(format!("waiting since {}", since.0.strftime("%FT%TZ")));
+    }
+    if !roll.exposed.is_empty() {
+        parts.push(format!(
+            "the restart interrupts {}",
+            roll.exposed.join(", ")
+        ));
+    }
+    parts.join("; ")
 }

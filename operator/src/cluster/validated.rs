@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use api::config::{Scope, catalogue};
 use crds::argument::Argument;
 use crds::broker_cluster::{
-    ADMIN_PORT, BrokerCluster, PEER_PORT, PullSecret, Resources, Storage, UsersSecret,
+    ADMIN_PORT, BrokerCluster, PEER_PORT, PodTemplate, PullSecret, Resources, ServiceTemplate,
+    Storage, UsersSecret,
 };
 use k8s_openapi::api::core::v1::Toleration;
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
 use super::made::Made;
@@ -40,6 +42,8 @@ pub(super) struct Cluster {
     /// Brokers 0..candidates may vote in the metadata group.
     pub(super) candidates: i32,
     pub(super) storage: Storage,
+    /// Size in the claim template. It follows `storage` once the claims have been raised.
+    pub(super) claim_size: Quantity,
     pub(super) zone_label: String,
     pub(super) resources: Option<Resources>,
     pub(super) node_selector: BTreeMap<String, String>,
@@ -52,6 +56,13 @@ pub(super) struct Cluster {
     pub(super) users: Option<UsersSecret>,
     /// The brokers' configuration but for what differs from broker to broker.
     pub(super) properties: BTreeMap<String, String>,
+    pub(super) pod: PodTemplate,
+    pub(super) clients_template: ServiceTemplate,
+    pub(super) brokers_template: ServiceTemplate,
+    /// The latest value of `spec.update.restart`.
+    pub(super) restart: Option<String>,
+    /// Targets of pods that need no restart although their template is an earlier one.
+    pub(super) equivalent_targets: Vec<String>,
 }
 
 /// `made` is what the cluster was made with, if it was.
@@ -67,7 +78,9 @@ pub(super) fn validate(
     let spec = &cluster.spec;
     let name = cluster.name_any();
     check_name(&name)?;
-    check_config(&spec.config)?;
+    for (key, value) in &spec.config {
+        check_config_key(key, value)?;
+    }
     if let Some(resources) = &spec.resources {
         check_resources(resources)?;
     }
@@ -89,6 +102,7 @@ pub(super) fn validate(
             ),
         });
     }
+    let template = spec.template.clone().unwrap_or_default();
     let mut validated = Cluster {
         namespace: cluster.namespace().unwrap_or_default(),
         uid,
@@ -103,6 +117,7 @@ pub(super) fn validate(
         voters: made.voters,
         candidates: quorum::candidates(spec.replicas, &spec.config, made.candidates),
         storage: spec.storage.clone(),
+        claim_size: Quantity(spec.storage.size.to_string()),
         zone_label: spec.rack.key.clone(),
         resources: spec.resources.clone(),
         node_selector: spec.node_selector.clone(),
@@ -112,6 +127,11 @@ pub(super) fn validate(
         management_port: spec.listeners.management.map(|listener| listener.port),
         users: spec.amqp.as_ref().map(|a| a.users_secret.clone()),
         properties: BTreeMap::new(),
+        pod: template.pod.unwrap_or_default(),
+        clients_template: template.service.unwrap_or_default(),
+        brokers_template: template.brokers_service.unwrap_or_default(),
+        restart: spec.update.restart.clone(),
+        equivalent_targets: Vec::new(),
         name,
     };
     validated.properties = properties(cluster, &validated);
@@ -176,25 +196,21 @@ fn is_quantity(text: &str) -> bool {
 
 /// By this build's catalogue, which is not the brokers' where `spec.image` pins another: told here, a mistake
 /// stops no broker.
-fn check_config(config: &BTreeMap<String, Argument>) -> Result<(), Refusal> {
-    for (key, value) in config {
-        crds::argument::check_property(key, value).map_err(|rule| Refusal {
-            field: "config",
-            reason: "InvalidConfig",
-            message: format!("{key:?}: {rule}"),
-        })?;
-        catalogue(Scope::Broker)
-            .check_given(key, &value.to_string())
-            .map_err(|refused| Refusal {
-                field: "config",
-                reason: "InvalidConfig",
-                message: format!(
-                    "{refused} (judged as version {}, the operator's, has it)",
-                    env!("CARGO_PKG_VERSION")
-                ),
-            })?;
-    }
-    Ok(())
+pub(super) fn check_config_key(key: &str, value: &Argument) -> Result<(), Refusal> {
+    let invalid = |message| Refusal {
+        field: "config",
+        reason: "InvalidConfig",
+        message,
+    };
+    crds::argument::check_property(key, value)
+        .map_err(|rule| invalid(format!("{key:?}: {rule}")))?;
+    let checked = catalogue(Scope::Broker).check_given(key, &value.to_string());
+    checked.map(drop).map_err(|refused| {
+        let version = env!("CARGO_PKG_VERSION");
+        invalid(format!(
+            "{refused} (judged as version {version}, the operator's, has it)"
+        ))
+    })
 }
 
 fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> {

@@ -44,7 +44,7 @@ pub(super) fn check(
     match too_small(cluster) {
         Some(fault) if is_new => Err(Error::Stalled {
             reason: VOLUMES_TOO_SMALL,
-            message: format!("{fault}: delete this BrokerCluster and create it with a larger size"),
+            message: format!("{fault}: raise it"),
         }),
         _ => Ok(()),
     }

@@ -57,6 +57,7 @@ fn step(pods: &[Pod], current: Option<&Restart>, brokers: Option<&Brokers>) -> N
             current,
             brokers,
             paused: false,
+            approved: None,
             holder: "me",
         },
         0,
@@ -125,6 +126,7 @@ fn a_paused_update_restarts_nothing() {
         current: None,
         brokers: None,
         paused: true,
+        approved: None,
         holder: "me",
     };
     assert_eq!(next(&world, 0), Next::Paused { outdated: 1 });
@@ -382,4 +384,64 @@ fn pods_that_have_never_started_are_replaced_although_no_broker_answers() {
         panic!("does not go on")
     };
     assert_eq!(following.pod, "main-1");
+}
+
+fn world<'a>(pods: &'a [Pod], brokers: &'a Brokers) -> World<'a> {
+    World {
+        replicas: 3,
+        target: NEW,
+        pods,
+        current: None,
+        brokers: Some(brokers),
+        paused: false,
+        approved: None,
+        holder: "me",
+    }
+}
+
+#[test]
+fn a_supervised_roll_restarts_the_approved_pod_and_repairs_a_broken_one_unasked() {
+    let (mut pods, brokers) = ([0, 1, 2].map(|id| pod(id, "old")), brokers());
+    let given = |pods: &[Pod], approved| {
+        let mut world = world(pods, &brokers);
+        world.approved = Some(approved);
+        next(&world, 0)
+    };
+    let asked = Next::Unapproved {
+        approval: "main-1/uid-1".into(),
+    };
+    assert_eq!(given(&pods, ""), asked);
+    assert_eq!(given(&pods, "main-1/earlier"), asked);
+    assert_eq!(given(&pods, "main-2/uid-2"), Next::Record(intent(&pods[2])));
+    pods[0].broken = true;
+    assert_eq!(given(&pods, ""), Next::Record(intent(&pods[0])));
+}
+
+#[test]
+fn a_pause_calls_off_a_restart_only_before_its_permit() {
+    let (pods, mut brokers) = ([0, 1, 2].map(|id| pod(id, "old")), brokers());
+    let current = intent(&pods[1]);
+    let paused = |brokers: &Brokers| {
+        let mut world = world(&pods, brokers);
+        (world.paused, world.current) = (true, Some(&current));
+        next(&world, 0)
+    };
+    assert_eq!(paused(&brokers), Next::Finish { permit: None });
+    brokers.permit = Some(permit(1, "me", i64::MAX));
+    assert_eq!(paused(&brokers), Next::Drain { broker: 1 });
+}
+
+#[test]
+fn an_expired_permit_of_another_holder_does_not_block() {
+    let (pods, mut brokers) = ([0, 1, 2].map(|id| pod(id, "old")), brokers());
+    brokers.permit = Some(permit(0, "the hook", 0));
+    let next = step(&pods, Some(&intent(&pods[1])), Some(&brokers));
+    assert_eq!(next, Next::Acquire { broker: 1 });
+}
+
+#[test]
+fn the_restart_of_a_broker_that_was_scaled_away_ends() {
+    let pods = [0, 1, 2].map(|id| pod(id, NEW));
+    let next = step(&pods, Some(&intent(&pod(3, "old"))), Some(&brokers()));
+    assert_eq!(next, Next::Finish { permit: None });
 }

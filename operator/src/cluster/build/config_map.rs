@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, PodSpec};
 use kube::ResourceExt;
 
 use super::{Cluster, fingerprint, metadata};
@@ -30,25 +30,32 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> ConfigMap {
     }
 }
 
-/// Of `there`, those of the cluster that neither its template nor a pod of it names.
+/// The file in `map`, if it is a configuration.
+pub(in crate::cluster) fn properties(map: &ConfigMap) -> Option<BTreeMap<String, String>> {
+    let lines = map.data.as_ref()?.get(FILE)?.lines();
+    let pairs = lines.filter_map(|line| line.split_once('='));
+    Some(pairs.map(|(k, v)| (k.to_owned(), v.to_owned())).collect())
+}
+
+/// Of `there`, those of `owner` that neither the template, which names `current`, nor a pod names.
 pub(in crate::cluster) fn unused<'a>(
-    cluster: &Cluster,
+    owner: &str,
+    current: Option<&str>,
     there: &'a [ConfigMap],
     pods: &[Pod],
 ) -> Vec<&'a ConfigMap> {
-    let current = name(cluster);
-    let mut named: BTreeSet<&str> = pods.iter().flat_map(mounted).collect();
-    named.insert(&current);
-    let owned = |map: &ConfigMap| map.owner_references().iter().any(|o| o.uid == cluster.uid);
+    let of_pods = pods.iter().filter_map(|pod| mounted(pod.spec.as_ref()?));
+    let named: BTreeSet<&str> = of_pods.chain(current).collect();
+    let owned = |map: &ConfigMap| map.owner_references().iter().any(|o| o.uid == owner);
     there
         .iter()
         .filter(|map| owned(map) && !named.contains(map.name_any().as_str()))
         .collect()
 }
 
-fn mounted(pod: &Pod) -> impl Iterator<Item = &str> {
-    pod.spec
-        .iter()
-        .flat_map(|spec| spec.volumes.iter().flatten())
-        .filter_map(|volume| Some(volume.config_map.as_ref()?.name.as_str()))
+/// Name of the ConfigMap with the configuration of `pod`.
+pub(in crate::cluster) fn mounted(pod: &PodSpec) -> Option<&str> {
+    let mut volumes = pod.volumes.iter().flatten();
+    let volume = volumes.find(|volume| volume.name == "config")?;
+    Some(volume.config_map.as_ref()?.name.as_str())
 }

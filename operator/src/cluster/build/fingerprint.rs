@@ -1,7 +1,7 @@
 //! A short name of some content: FNV-1a, the same in every build, unlike the standard library's hasher.
 
 /// 16 hexadecimal digits.
-pub(super) fn of(content: &[u8]) -> String {
+pub(in crate::cluster) fn of(content: &[u8]) -> String {
     let hash = content
         .iter()
         .fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {

@@ -11,34 +11,36 @@
 
 use std::collections::BTreeMap;
 
-use crds::broker_cluster::{ADMIN_PORT, PEER_PORT, PullSecret, Reclaim, Resources};
+use crds::broker_cluster::{ADMIN_PORT, PEER_PORT, PullSecret, Reclaim, Resources, UserIds};
 use k8s_openapi::api::apps::v1::{
     StatefulSet, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec,
     StatefulSetUpdateStrategy,
 };
 use k8s_openapi::api::core::v1::{
-    Capabilities, ConfigMapVolumeSource, Container, ContainerPort, DownwardAPIVolumeFile,
-    DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, LocalObjectReference,
-    ObjectFieldSelector, PersistentVolumeClaim, PersistentVolumeClaimSpec, PodSecurityContext,
-    PodSpec, PodTemplateSpec, Probe, ResourceRequirements, SeccompProfile, SecretVolumeSource,
-    SecurityContext, TopologySpreadConstraint, Volume, VolumeMount, VolumeResourceRequirements,
+    ConfigMapVolumeSource, Container, ContainerPort, DownwardAPIVolumeFile,
+    DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, Lifecycle, LifecycleHandler,
+    LocalObjectReference, ObjectFieldSelector, PersistentVolumeClaim, PersistentVolumeClaimSpec,
+    PodSpec, PodTemplateSpec, Probe, ResourceRequirements, SecretVolumeSource,
+    TopologySpreadConstraint, Volume, VolumeMount, VolumeResourceRequirements,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use kube::ResourceExt;
 use serde_json::json;
 
 use super::super::validated::USERS_DIR;
 use super::{
-    CANDIDATES, Cluster, PLACED, RACK, TARGET, config_map, fingerprint, label_selector, labels,
-    made, metadata, selector,
+    CANDIDATES, Cluster, EQUIVALENT_TARGETS, PLACED, RACK, RESOURCES, RESTART, TARGET, USER_IDS,
+    config_map, fingerprint, label_selector, labels, made, metadata, security, selector,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
-/// User and group of the brokers' process; nothing on the image belongs to it.
-const USER: i64 = 10_001;
 /// Long enough for a controlled shutdown, never a reason to wait for hours.
 const GRACE_SECONDS: i64 = 120;
+/// The end of the grace period, in which the broker hands over and closes its logs.
+const STOP_SECONDS: i64 = 40;
+const BROKERS_VARIABLE: &str = "MILLRACE_CLUSTER_BROKERS";
 /// A broker answers `/healthz` as soon as it listens, before it reads its logs or waits for its peers:
 /// this is for an image or a node that is slow to start anything.
 const START_SECONDS: i32 = 900;
@@ -52,15 +54,30 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     // All that a restart would change: the template names the configuration by its content.
     let target = fingerprint::of(&serde_json::to_vec(&template)?);
     if let Some(meta) = &mut template.metadata {
-        meta.annotations = Some(BTreeMap::from([(TARGET.to_owned(), target)]));
+        meta.annotations
+            .get_or_insert_default()
+            .insert(TARGET.to_owned(), target);
     }
     if let Some(pod) = &mut template.spec {
         save_rack(pod);
         list_brokers(cluster, pod);
+        await_verdict(pod);
     }
     let mut meta = metadata(cluster, cluster.name.clone());
     let mut annotations = made(cluster);
-    annotations.insert(CANDIDATES.to_owned(), cluster.candidates.to_string());
+    let user_ids = cluster.pod.user_ids.unwrap_or(UserIds::Fixed);
+    annotations.extend([
+        (CANDIDATES.to_owned(), cluster.candidates.to_string()),
+        (USER_IDS.to_owned(), format!("{user_ids:?}")),
+        (
+            RESOURCES.to_owned(),
+            serde_json::to_string(&cluster.resources)?,
+        ),
+        (
+            EQUIVALENT_TARGETS.to_owned(),
+            cluster.equivalent_targets.join(" "),
+        ),
+    ]);
     meta.annotations = Some(annotations);
     let reclaim = match cluster.storage.reclaim {
         Reclaim::Retain => "Retain",
@@ -91,6 +108,26 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     })
 }
 
+/// Gives `set` the pod template of `current`, and the annotations that describe that template.
+pub(in crate::cluster) fn keep_pods(
+    set: &mut StatefulSet,
+    current: &StatefulSet,
+    cluster: &Cluster,
+) {
+    for key in [CANDIDATES, USER_IDS, RESOURCES, EQUIVALENT_TARGETS] {
+        match current.annotations().get(key) {
+            Some(value) => set.annotations_mut().insert(key.to_owned(), value.clone()),
+            None => set.annotations_mut().remove(key),
+        };
+    }
+    if let (Some(spec), Some(current)) = (&mut set.spec, &current.spec) {
+        spec.template = current.template.clone();
+        if let Some(pod) = &mut spec.template.spec {
+            list_brokers(cluster, pod);
+        }
+    }
+}
+
 /// What a pod made from the StatefulSet carries in [`TARGET`].
 pub(in crate::cluster) fn target_of(set: &StatefulSet) -> Option<&str> {
     let annotations = set
@@ -112,28 +149,26 @@ pub(in crate::cluster) fn is_in_use(set: &StatefulSet) -> bool {
 }
 
 fn template(cluster: &Cluster) -> PodTemplateSpec {
+    let given = &cluster.pod;
+    let mut all_labels = given.labels.clone();
+    all_labels.extend(labels(cluster));
+    let mut annotations = given.annotations.clone();
+    annotations.extend(cluster.restart.clone().map(|id| (RESTART.to_owned(), id)));
+    let grace = given.termination_grace_period_seconds;
     PodTemplateSpec {
         metadata: Some(ObjectMeta {
-            labels: Some(labels(cluster)),
+            labels: Some(all_labels),
+            annotations: Some(annotations).filter(|all| !all.is_empty()),
             ..ObjectMeta::default()
         }),
         spec: Some(PodSpec {
             service_account_name: Some(cluster.brokers_service()),
             automount_service_account_token: Some(false),
             enable_service_links: Some(false),
-            termination_grace_period_seconds: Some(GRACE_SECONDS),
-            security_context: Some(PodSecurityContext {
-                run_as_non_root: Some(true),
-                run_as_user: Some(USER),
-                run_as_group: Some(USER),
-                fs_group: Some(USER),
-                fs_group_change_policy: Some("OnRootMismatch".to_owned()),
-                seccomp_profile: Some(SeccompProfile {
-                    type_: "RuntimeDefault".to_owned(),
-                    localhost_profile: None,
-                }),
-                ..PodSecurityContext::default()
-            }),
+            termination_grace_period_seconds: Some(grace.unwrap_or(GRACE_SECONDS)),
+            security_context: Some(security::of_pod(given)),
+            affinity: given.affinity.clone(),
+            priority_class_name: given.priority_class_name.clone(),
             image_pull_secrets: pull_secrets(cluster),
             node_selector: (!cluster.node_selector.is_empty())
                 .then(|| cluster.node_selector.clone()),
@@ -174,10 +209,30 @@ fn save_rack(pod: &mut PodSpec) {
 /// target either: a pod with a new volume is a new pod, so scaling restarts no broker for it.
 fn list_brokers(cluster: &Cluster, pod: &mut PodSpec) {
     for broker in &mut pod.containers {
-        broker.env.get_or_insert_default().push(EnvVar {
-            name: "MILLRACE_CLUSTER_BROKERS".to_owned(),
+        let env = broker.env.get_or_insert_default();
+        env.retain(|variable| variable.name != BROKERS_VARIABLE);
+        env.push(EnvVar {
+            name: BROKERS_VARIABLE.to_owned(),
             value: Some(cluster.peers(cluster.replicas)),
             value_from: None,
+        });
+    }
+}
+
+/// Makes a deleted or evicted pod wait until its broker may stop. This is no part of the target, so it
+/// restarts no broker. A build without the route answers 404, which the kubelet takes as done.
+fn await_verdict(pod: &mut PodSpec) {
+    let grace = pod
+        .termination_grace_period_seconds
+        .unwrap_or(GRACE_SECONDS);
+    let wait_ms = (grace - STOP_SECONDS).max(0) * 1000;
+    for broker in &mut pod.containers {
+        broker.lifecycle = Some(Lifecycle {
+            pre_stop: Some(LifecycleHandler {
+                http_get: probe(&format!("/v1/pre-stop?wait_ms={wait_ms}")).http_get,
+                ..LifecycleHandler::default()
+            }),
+            ..Lifecycle::default()
         });
     }
 }
@@ -223,7 +278,7 @@ fn await_rack(cluster: &Cluster) -> Container {
         args: Some(vec!["await-rack".to_owned(), format!("{POD_DIR}/placed")]),
         // As the broker, which runs after it and so costs no more: a quota wants them of everybody.
         resources: cluster.resources.as_ref().map(resources),
-        security_context: Some(locked_down()),
+        security_context: Some(security::of_container(&cluster.pod)),
         volume_mounts: Some(vec![mount("pod", POD_DIR, true)]),
         ..Container::default()
     }
@@ -299,7 +354,7 @@ fn broker(cluster: &Cluster) -> Container {
         resources: cluster.resources.as_ref().map(resources),
         // A broker that refuses to run says why in its last line, which the operator passes on.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
-        security_context: Some(locked_down()),
+        security_context: Some(security::of_container(&cluster.pod)),
         volume_mounts: Some(
             [
                 Some(mount("config", CONFIG_DIR, true)),
@@ -350,7 +405,7 @@ fn volumes(cluster: &Cluster) -> Vec<Volume> {
 }
 
 fn claim(cluster: &Cluster) -> PersistentVolumeClaim {
-    let size = Quantity(cluster.storage.size.as_str().to_owned());
+    let size = cluster.claim_size.clone();
     PersistentVolumeClaim {
         metadata: ObjectMeta {
             name: Some("data".to_owned()),
@@ -369,18 +424,6 @@ fn claim(cluster: &Cluster) -> PersistentVolumeClaim {
             ..PersistentVolumeClaimSpec::default()
         }),
         ..PersistentVolumeClaim::default()
-    }
-}
-
-fn locked_down() -> SecurityContext {
-    SecurityContext {
-        allow_privilege_escalation: Some(false),
-        read_only_root_filesystem: Some(true),
-        capabilities: Some(Capabilities {
-            drop: Some(vec!["ALL".to_owned()]),
-            add: None,
-        }),
-        ..SecurityContext::default()
     }
 }
 

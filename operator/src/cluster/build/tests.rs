@@ -124,14 +124,21 @@ fn a_pod_keeps_the_configuration_that_it_was_made_with_until_it_is_made_anew() {
     foreign.metadata.owner_references = None;
     let there = [old.clone(), between.clone(), new.clone(), foreign];
     let now = validate(&cluster(spec(3 << 20)), "millrace:1", None).unwrap();
+    let current = config_map::name(&now);
 
     let rolling = [pod_of(spec(1 << 20)), pod_of(spec(3 << 20))];
-    assert_eq!(config_map::unused(&now, &there, &rolling), [&between]);
+    assert_eq!(
+        config_map::unused(&now.uid, Some(&current), &there, &rolling),
+        [&between]
+    );
     let rolled = [pod_of(spec(3 << 20)), pod_of(spec(3 << 20))];
-    assert_eq!(config_map::unused(&now, &there, &rolled), [&old, &between]);
+    assert_eq!(
+        config_map::unused(&now.uid, Some(&current), &there, &rolled),
+        [&old, &between]
+    );
     // What the template names stays also before any pod does.
     assert_eq!(
-        config_map::unused(&now, &[new], &[]),
+        config_map::unused(&now.uid, Some(&current), &[new], &[]),
         Vec::<&ConfigMap>::new()
     );
 }
@@ -281,4 +288,98 @@ fn the_statefulset_tells_all_that_pods_need_while_the_spec_is_refused() {
         (deployed.kafka_port, deployed.amqp_port),
         (Some(19092), Some(5672))
     );
+}
+
+fn with_pod(pod: &serde_json::Value) -> serde_json::Value {
+    let spec = json!({ "storage": { "size": "1Gi" }, "template": { "pod": pod } });
+    serde_json::to_value(built(spec).spec.unwrap().template).unwrap()
+}
+
+#[test]
+fn an_unchanged_manifest_keeps_the_target_that_the_release_gave_it() {
+    assert_eq!(
+        statefulset::target_of(&built(plain())),
+        Some("d26fb9df63b9be1d")
+    );
+}
+
+#[test]
+fn the_template_reaches_the_pods_and_each_service() {
+    let affinity = json!({ "podAntiAffinity": { "requiredDuringSchedulingIgnoredDuringExecution": [{ "topologyKey": "rack" }] } });
+    let pod = with_pod(&json!({
+        "labels": { "team": "shop", CLUSTER_LABEL: "other" }, "annotations": { "owner": "ann" },
+        "affinity": affinity, "priorityClassName": "high", "terminationGracePeriodSeconds": 300,
+    }));
+    assert_eq!(pod["metadata"]["labels"]["team"], "shop");
+    assert_eq!(pod["metadata"]["labels"][CLUSTER_LABEL], "main");
+    assert_eq!(pod["metadata"]["annotations"]["owner"], "ann");
+    assert_eq!(pod["spec"]["affinity"], affinity);
+    assert_eq!(pod["spec"]["priorityClassName"], "high");
+    let hook = &pod["spec"]["containers"][0]["lifecycle"]["preStop"]["httpGet"];
+    assert_eq!(hook["path"], "/v1/pre-stop?wait_ms=260000");
+
+    let template = json!({ "service": { "annotations": { "a": "1" } }, "brokersService": { "labels": { "b": "2" } } });
+    let spec = json!({ "storage": { "size": "1Gi" }, "template": template });
+    let v = validate(&cluster(spec), "millrace:1", None).unwrap();
+    let (clients, brokers) = (service::clients(&v).metadata, service::brokers(&v).metadata);
+    assert_eq!(clients.annotations.unwrap()["a"], "1");
+    assert_eq!(brokers.labels.unwrap()["b"], "2");
+    assert_eq!(brokers.annotations, None);
+}
+
+#[test]
+fn the_volume_stays_writable_for_whichever_user_runs_the_broker() {
+    for (pod, expected) in [
+        (json!({}), json!([10001, 10001, "OnRootMismatch"])),
+        (
+            json!({ "userIds": "Platform" }),
+            json!([null, null, "OnRootMismatch"]),
+        ),
+        (
+            json!({ "securityContext": { "runAsUser": 7 } }),
+            json!([7, 7, "OnRootMismatch"]),
+        ),
+        (
+            json!({ "securityContext": { "runAsUser": 7, "fsGroup": 8 } }),
+            json!([7, 8, "Always"]),
+        ),
+        (
+            json!({ "containerSecurityContext": { "runAsUser": 7 } }),
+            json!([10001, 7, "OnRootMismatch"]),
+        ),
+    ] {
+        let context = &with_pod(&pod)["spec"]["securityContext"];
+        let found = ["runAsUser", "fsGroup", "fsGroupChangePolicy"].map(|key| &context[key]);
+        assert_eq!(json!(found), expected, "{pod}");
+        assert_eq!(context["runAsNonRoot"], true);
+    }
+}
+
+#[test]
+fn a_pod_needs_no_restart_only_if_dynamic_configs_are_all_that_changed() {
+    let of = |mut spec: serde_json::Value| {
+        spec["storage"] = json!({ "size": "1Gi" });
+        validate(&cluster(spec), "millrace:1", None).unwrap()
+    };
+    let running = of(json!({}));
+    let set = statefulset::build(&running).unwrap();
+    let target = statefulset::target_of(&set).unwrap();
+    let live = json!({ "log.retention.ms": 5 });
+    for (spec, expected) in [
+        (json!({ "config": live }), true),
+        (json!({ "defaults": { "minInSync": 1 } }), true),
+        (json!({ "config": live, "image": "millrace:2" }), false),
+        (
+            json!({ "config": live, "update": { "restart": "now" } }),
+            false,
+        ),
+        (
+            json!({ "config": { "log.retention.ms": 5, "num.io.threads": 2 } }),
+            false,
+        ),
+    ] {
+        let (wanted, file) = (of(spec.clone()), running.properties.clone());
+        let found = crate::cluster::deploy::is_equivalent(&wanted, target, file).unwrap();
+        assert_eq!(found, expected, "{spec}");
+    }
 }

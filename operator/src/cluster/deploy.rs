@@ -1,0 +1,153 @@
+//! From the spec to the cluster's objects: decides how many pods the StatefulSet has now and how large its
+//! claims are, validates the rest, and applies it.
+
+use crds::broker_cluster::UserIds;
+use crds::condition::VOLUMES_DIFFER;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use kube::api::ListParams;
+use kube::{Api, Client, ResourceExt};
+
+use super::build::{TARGET, config_map, statefulset};
+use super::deployed::Deployed;
+use super::pass::Pass;
+use super::validated::{self, Cluster};
+use super::view::View;
+use super::{
+    Brokers, apply, config, fallback, live_config, made, quorum, scale_in, storage, volumes,
+};
+use crate::desk::Note;
+use crate::error::{Doing, Error};
+
+/// A spec whose objects are in Kubernetes.
+pub(super) struct Deployment {
+    pub(super) cluster: Cluster,
+    pub(super) set: StatefulSet,
+}
+
+/// `current` is the StatefulSet before. A refusal of one field is a fault of `pass`.
+///
+/// # Errors
+/// The spec as a whole cannot be applied.
+pub(super) async fn run(
+    brokers: &Brokers,
+    pass: &mut Pass<'_>,
+    view: &View,
+    current: Option<&StatefulSet>,
+) -> Result<Deployment, Error> {
+    let client = &brokers.desk.client;
+    let before = current.map(Deployed::of);
+    let mut object = pass.object.clone();
+    if let Some(before) = &before {
+        object.spec.replicas = Box::pin(scale_in::step(pass, view, before)).await;
+        let running = before.config_map.as_ref().and_then(|name| view.file(name));
+        if let Some(running) = running {
+            for refusal in fallback::keep_running(&mut object.spec, &running, before) {
+                pass.fault(refusal);
+            }
+        }
+    }
+    let namespace = object.namespace().unwrap_or_default();
+    let mut made = made::find(client, &namespace, &view.name).await?;
+    if let (Some(made), Some(seen)) = (&mut made, &view.seen) {
+        made.candidates = quorum::remaining(made.candidates, object.spec.replicas, &seen.voters);
+    }
+    let mut cluster = validated::validate(&object, &brokers.image, made)?;
+    if cluster.pod.user_ids.is_none() {
+        cluster.pod.user_ids = Some(match &before {
+            Some(before) => before.user_ids,
+            None => platform_user_ids(client).await?,
+        });
+    }
+    if let Some(before) = &before {
+        cluster.restart = cluster.restart.or_else(|| before.restart.clone());
+    }
+    check(client, pass, view, &cluster, before.as_ref()).await?;
+    if let Some(before) = &before {
+        let grown = storage::grow(pass, view, before).await;
+        if pass.attempt(grown) != Some(true) {
+            cluster.claim_size = before.claim_size.clone().unwrap_or(cluster.claim_size);
+        }
+        if storage::is_growing(&object.spec.storage.size, before) {
+            pass.findings.retain(|f| f.kind != VOLUMES_DIFFER);
+        }
+    }
+    cluster.equivalent_targets = equivalent_targets(&cluster, view)?;
+    let set = Box::pin(apply::apply(&brokers.applied, pass, &cluster, current)).await?;
+    if let Some(before) = before.filter(|before| before.replicas != cluster.replicas) {
+        let (from, to) = (before.replicas, cluster.replicas);
+        let message = format!("scaled the StatefulSet from {from} to {to} brokers");
+        pass.took(Note::normal("Scaled", message)).await;
+    }
+    Ok(Deployment { cluster, set })
+}
+
+/// Checks the spec against the claims and configurations that exist.
+async fn check(
+    client: &Client,
+    pass: &mut Pass<'_>,
+    view: &View,
+    cluster: &Cluster,
+    before: Option<&Deployed>,
+) -> Result<(), Error> {
+    let deployed = before.map_or(0, |before| before.replicas);
+    if cluster.replicas > deployed {
+        // A new broker mounts any claim of its name, whatever the claim's labels.
+        let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &cluster.namespace);
+        let claims = api.list(&ListParams::default()).await;
+        let claims = claims.doing("list the volumes' claims")?.items;
+        volumes::check(cluster, deployed, &claims)?;
+    }
+    if before.is_none() {
+        let files = view.config_maps.iter().filter_map(config_map::properties);
+        config::check(cluster, &files.collect::<Vec<_>>())?;
+    }
+    pass.findings
+        .extend(volumes::warnings(cluster, &view.claims));
+    pass.findings.extend(config::warning(cluster));
+    Ok(())
+}
+
+/// The targets of pods that differ from the spec only by configs that need no restart.
+fn equivalent_targets(cluster: &Cluster, view: &View) -> Result<Vec<String>, Error> {
+    let mut targets = Vec::new();
+    for pod in &view.pods {
+        let (Some(target), Some(file)) = (pod.annotations().get(TARGET), view.file_of(pod)) else {
+            continue;
+        };
+        if !targets.contains(target) && is_equivalent(cluster, target, file)? {
+            targets.push(target.clone());
+        }
+    }
+    targets.sort();
+    Ok(targets)
+}
+
+/// Whether a pod with `target` and `file` has the spec's template, and needs no restart for its configs.
+pub(super) fn is_equivalent(
+    cluster: &Cluster,
+    target: &str,
+    file: live_config::Properties,
+) -> Result<bool, Error> {
+    let needs_restart = live_config::difference(&cluster.properties, &file).restart;
+    if file == cluster.properties || !needs_restart.is_empty() {
+        return Ok(false);
+    }
+    let with_file = Cluster {
+        properties: file,
+        ..cluster.clone()
+    };
+    Ok(statefulset::target_of(&statefulset::build(&with_file)?) == Some(target))
+}
+
+/// OpenShift refuses pods that name ids outside the range of their namespace.
+async fn platform_user_ids(client: &Client) -> Result<UserIds, Error> {
+    let groups = client.list_api_groups().await;
+    let groups = groups.doing("list its API groups")?.groups;
+    let is_openshift = groups.iter().any(|g| g.name == "security.openshift.io");
+    Ok(if is_openshift {
+        UserIds::Platform
+    } else {
+        UserIds::Fixed
+    })
+}

@@ -1,0 +1,153 @@
+//! Writes what was observed of the pods and brokers into the status. Sends no request.
+
+use crds::broker_cluster::{ADMIN_PORT, BrokerClusterStatus, BrokerStatus, RollPhase};
+use crds::condition::Summary;
+use crds::topic::Health;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use kube::ResourceExt;
+
+use super::deployed::Deployed;
+use super::loss::Losses;
+use super::pass::Pass;
+use super::view::View;
+use super::{conditions, pods, quorum, roll, trouble};
+use crate::directory::is_ready;
+use crate::error::API_SERVER_REFUSED;
+
+/// Items of a list that a message shows.
+const SHOWN_MAX: usize = 8;
+
+/// `losses` is absent if the nodes or volumes could not be read. Each broker then keeps its `lostSince`.
+pub(super) fn brokers(
+    pass: &mut Pass<'_>,
+    view: &View,
+    deployed: &Deployed,
+    losses: Option<&Losses>,
+) {
+    let status = &mut pass.status;
+    let broker = |pod: &Pod| {
+        let id = pods::ordinal(pod)?;
+        let before = status.brokers.iter().find(|broker| broker.id == id);
+        let since = before.and_then(|broker| broker.lost_since.clone());
+        let loss = losses.and_then(|losses| losses.get(&id));
+        let trouble = || Some(trouble::of(pod, deployed.users_secret.as_deref())?.words);
+        Some(BrokerStatus {
+            id,
+            pod: pod.name_any(),
+            zone: pods::rack(pod),
+            ready: is_ready(pod),
+            problem: loss.map(|loss| loss.words.clone()).or_else(trouble),
+            lost_since: match loss {
+                Some(_) => since.or(Some(Time(pass.now))),
+                None => since.filter(|_| losses.is_none() && !is_ready(pod)),
+            },
+        })
+    };
+    let mut brokers: Vec<BrokerStatus> = view.pods.iter().filter_map(broker).collect();
+    brokers.sort_by_key(|broker| broker.id);
+    let count = |n: usize| i32::try_from(n).unwrap_or(i32::MAX);
+    let service = format!("{}.{}.svc", deployed.name, deployed.namespace);
+    status.replicas = Some(count(brokers.len()));
+    status.ready_replicas = Some(count(brokers.iter().filter(|b| b.ready).count()));
+    status.brokers = brokers;
+    status.selector = Some(deployed.selector.clone());
+    status.image.clone_from(&deployed.image);
+    status.kafka_bootstrap = deployed.kafka_port.map(|port| format!("{service}:{port}"));
+    status.amqp_address = deployed.amqp_port.map(|port| format!("{service}:{port}"));
+    status.controller_id = view.seen.as_ref().and_then(|seen| seen.controller);
+    status.health = view.seen.as_ref().map(|seen| Health {
+        offline: count(seen.partitions.offline),
+        under_min_in_sync: count(seen.partitions.under_min_isr),
+        under_replicated: count(seen.partitions.under_replicated),
+    });
+}
+
+/// Sums up the brokers after all steps. `refusal` is why the API server does not create a missing pod.
+pub(super) fn state(
+    pass: &mut Pass<'_>,
+    view: &View,
+    deployed: &Deployed,
+    refusal: Option<String>,
+) {
+    let (seen, status) = (view.seen.as_ref(), &pass.status);
+    let observed = conditions::Observed {
+        status,
+        replicas: deployed.replicas,
+        seen,
+        health: view.health.as_ref(),
+        moving: !pass.work.is_empty(),
+    };
+    let findings = [
+        conditions::available(&observed),
+        conditions::degraded(&observed),
+        quorum::finding(seen),
+    ];
+    pass.findings.extend(findings);
+    pass.state = Some(match refusal {
+        Some(message) => Summary::Reconciling {
+            reason: API_SERVER_REFUSED,
+            message,
+        },
+        None => summary(deployed.replicas, status, seen),
+    });
+}
+
+fn summary(
+    replicas: i32,
+    status: &BrokerClusterStatus,
+    seen: Option<&api::admin::Cluster>,
+) -> Summary {
+    let going = |reason, message| Summary::Reconciling { reason, message };
+    let problems = status.brokers.iter().filter(|b| !b.ready).filter_map(|b| {
+        let problem = b.problem.as_ref()?;
+        Some(format!("; {}: {problem}", b.pod))
+    });
+    let roll = status.roll.as_ref();
+    match roll.map(|roll| (roll.phase, roll)) {
+        Some((RollPhase::Rolling, roll)) => return going("Rolling", roll::describe(roll)),
+        Some((RollPhase::Blocked, roll)) => return going(roll::BLOCKED, roll::describe(roll)),
+        _ => {}
+    }
+    let is_serving = |broker: &&BrokerStatus| broker.ready && broker.id < replicas;
+    let ready = status.brokers.iter().filter(is_serving).count();
+    if count(ready) < replicas.into() {
+        let problems: String = problems.collect();
+        let message = format!("{ready} of {replicas} brokers are ready{problems}");
+        return going("BrokersNotReady", message);
+    }
+    let Some(seen) = seen else {
+        let message = format!("no broker answers the operator at port {ADMIN_PORT}");
+        return going("BrokersUnreachable", message);
+    };
+    if seen.controller.is_none() {
+        let message = "the metadata group has no leader".to_owned();
+        return going("NoController", message);
+    }
+    match roll.filter(|roll| roll.phase == RollPhase::Paused) {
+        Some(roll) => Summary::Ready {
+            reason: "UpdatePaused",
+            message: roll::describe(roll),
+        },
+        None if !seen.growing.is_empty() => going("Growing", seen.growing.join("; ")),
+        None => Summary::Ready {
+            reason: "BrokersReady",
+            message: format!("{ready} brokers are ready"),
+        },
+    }
+}
+
+/// The first few of `items`, and the number of the rest.
+pub(super) fn first_of(items: &[String], separator: &str) -> String {
+    match items.split_at_checked(SHOWN_MAX) {
+        Some((first, rest)) if !rest.is_empty() => {
+            format!("{} and {} more", first.join(separator), rest.len())
+        }
+        _ => items.join(separator),
+    }
+}
+
+/// A number as a status holds it.
+pub(super) fn count(n: impl TryInto<i64>) -> i64 {
+    n.try_into().unwrap_or(i64::MAX)
+}

@@ -1,0 +1,87 @@
+//! What one reconcile sees of a cluster. All of it is read from the API server and the brokers, and none
+//! from a cache, because pods and claims are deleted on its evidence.
+
+use api::admin;
+use api::client::Admin;
+use crds::broker_cluster::BrokerCluster;
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
+use kube::api::ListParams;
+use kube::{Api, ResourceExt};
+
+use super::build::config_map;
+use super::live_config::Properties;
+use super::{ownership, pods};
+use crate::CLUSTER_LABEL;
+use crate::desk::Desk;
+use crate::error::{Doing, Error};
+
+#[derive(Default)]
+pub(super) struct View {
+    pub(super) name: String,
+    pub(super) pods: Vec<Pod>,
+    /// The claims that carry the cluster's label.
+    pub(super) claims: Vec<PersistentVolumeClaim>,
+    pub(super) config_maps: Vec<ConfigMap>,
+    /// Absent while no broker answers.
+    pub(super) admin: Option<Admin>,
+    pub(super) seen: Option<admin::Cluster>,
+    /// Absent also for brokers of release 0.1.0.
+    pub(super) health: Option<admin::Health>,
+}
+
+impl View {
+    pub(super) async fn read(desk: &Desk, object: &BrokerCluster) -> Result<Self, Error> {
+        let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+        let (mut admin, mut seen, mut health) = (None, None, None);
+        if let Ok(client) = desk.directory.admin(&namespace, &name)
+            && let Ok(cluster) = client.cluster().await
+        {
+            health = client.health().await.ok();
+            (admin, seen) = (Some(client), Some(cluster));
+        }
+        let labelled = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
+        let claims: Api<PersistentVolumeClaim> = Api::namespaced(desk.client.clone(), &namespace);
+        let claims = claims.list(&labelled).await;
+        let claims = claims.doing("list the volumes' claims")?.items;
+        let maps: Api<ConfigMap> = Api::namespaced(desk.client.clone(), &namespace);
+        let maps = maps.list(&labelled).await;
+        let mut config_maps = maps.doing("list the ConfigMaps")?.items;
+        config_maps.retain(|map| ownership::is_of(&name, &map.metadata));
+        Ok(Self {
+            pods: pods::list(&desk.client, &namespace, &name).await?,
+            name,
+            claims,
+            config_maps,
+            admin,
+            seen,
+            health,
+        })
+    }
+
+    pub(super) fn pod(&self, id: i32) -> Option<&Pod> {
+        self.pods.iter().find(|pod| pods::ordinal(pod) == Some(id))
+    }
+
+    pub(super) fn claim(&self, id: i32) -> Option<&PersistentVolumeClaim> {
+        let name = format!("data-{}-{id}", self.name);
+        let mut claims = self.claims.iter();
+        claims.find(|claim| claim.metadata.name.as_ref() == Some(&name))
+    }
+
+    /// The brokers count it as alive.
+    pub(super) fn is_unfenced(&self, id: i32) -> bool {
+        let mut brokers = self.seen.iter().flat_map(|seen| &seen.brokers);
+        brokers.any(|broker| broker.id == id && !broker.fenced)
+    }
+
+    /// The configuration file in the ConfigMap `name`.
+    pub(super) fn file(&self, name: &str) -> Option<Properties> {
+        let mut maps = self.config_maps.iter();
+        config_map::properties(maps.find(|map| map.metadata.name.as_deref() == Some(name))?)
+    }
+
+    /// The configuration file that `pod` was made with.
+    pub(super) fn file_of(&self, pod: &Pod) -> Option<Properties> {
+        self.file(config_map::mounted(pod.spec.as_ref()?)?)
+    }
+}
