@@ -6,7 +6,6 @@ use crds::broker_cluster::{BrokerCluster, BrokerClusterStatus};
 use crds::condition::{self, Finding, Summary};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
-use kube::runtime::events::Recorder;
 
 use super::conditions;
 use crate::desk::{Desk, Note};
@@ -95,10 +94,7 @@ impl<'a> Pass<'a> {
             "step taken"
         );
         self.more = true;
-        // The shared recorder would count a second step of this reason as a repeat of the first.
-        let mut desk = self.desk.clone();
-        desk.recorder = Recorder::new(desk.client.clone(), desk.reporter.clone());
-        desk.publish(self.object, note).await;
+        self.desk.publish_once(self.object, note).await;
     }
 
     /// Writes the status, and returns the time until the next reconcile.

@@ -248,7 +248,7 @@ async fn conclude(pass: &mut Pass<'_>, before: Option<&Roll>, mut roll: Roll) {
         RollPhase::Blocked => {
             if before.is_none_or(|before| before.phase != RollPhase::Blocked) {
                 let note = Note::warning(BLOCKED, describe(&roll));
-                pass.desk.publish(pass.object, note).await;
+                pass.desk.publish_once(pass.object, note).await;
             }
             pass.working(BLOCKED, describe(&roll));
         }
