@@ -1,78 +1,103 @@
+use broker_raft::{Entry, StateMachine};
 use machine::metadata::command::{Assignment, Reassignment, Reply};
 use machine::metadata::feature::Levels;
 use machine::metadata::image::{ConfigResource, Image};
+use machine::metadata::submission::{RequestId, Submission};
 use model::BrokerId;
+use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::*;
-use crate::Handle;
+use crate::replica::{self, Replica};
 
 const TOPIC: TopicId = TopicId(Uuid::from_u128(7));
 
-/// Brokers 0 to 2, and one partition on brokers 0 and 1.
-async fn cluster() -> Handle {
-    let metadata = Handle::in_memory(BrokerId(0), Image::genesis());
-    for id in 0..3 {
-        let register = Command::RegisterBroker {
-            id: BrokerId(id),
-            incarnation: Uuid::new_v4(),
-            rack: None,
-            endpoints: Vec::new(),
-            previous_epoch: None,
-            levels: Levels::BUILD,
+struct Cluster {
+    replica: Replica,
+    images: watch::Receiver<Arc<Image>>,
+    elections: UncleanElections,
+    /// Of the last entry. Its time is the same number.
+    index: u32,
+}
+
+impl Cluster {
+    /// Brokers 0 to 2, and one partition on brokers 0 and 1.
+    fn new() -> Self {
+        let (publish, images) = watch::channel(Arc::new(Image::genesis()));
+        let elections = UncleanElections::default();
+        let mut cluster = Self {
+            replica: Replica::new(publish, elections.clone()),
+            images,
+            elections,
+            index: 0,
         };
-        apply(&metadata, register).await;
-        set_fenced(&metadata, id, false).await;
+        for id in 0..3 {
+            cluster.apply(Command::RegisterBroker {
+                id: BrokerId(id),
+                incarnation: Uuid::new_v4(),
+                rack: None,
+                endpoints: Vec::new(),
+                previous_epoch: None,
+                levels: Levels::BUILD,
+            });
+            cluster.set_fenced(id, false);
+        }
+        cluster.apply(Command::CreateTopic {
+            name: "orders".to_owned(),
+            id: TOPIC,
+            assignment: Assignment::Manual(vec![vec![BrokerId(0), BrokerId(1)]]),
+            configs: Vec::new(),
+        });
+        cluster
     }
-    let create = Command::CreateTopic {
-        name: "orders".to_owned(),
-        id: TOPIC,
-        assignment: Assignment::Manual(vec![vec![BrokerId(0), BrokerId(1)]]),
-        configs: Vec::new(),
-    };
-    apply(&metadata, create).await;
-    metadata
-}
 
-/// Returns the partitions that are reported for the command.
-async fn apply(metadata: &Handle, command: Command) -> Vec<String> {
-    let (before, is_observed) = (metadata.image(), may_elect(&command));
-    let reply = metadata.submit(command).await.unwrap();
-    assert!(!matches!(reply, Reply::Refused(_)), "{reply:?}");
-    if is_observed {
-        elected(&before.topics, &metadata.image().topics)
-    } else {
-        Vec::new()
+    /// Broker 1 is down, and only it has every record.
+    fn offline() -> Self {
+        let mut cluster = Self::new();
+        for (id, fenced) in [(0, true), (1, true), (0, false)] {
+            cluster.set_fenced(id, fenced);
+        }
+        assert_eq!(cluster.partition().leader, None);
+        cluster
+    }
+
+    fn apply(&mut self, command: Command) {
+        self.index += 1;
+        let id = RequestId {
+            broker: BrokerId(0),
+            life: Uuid::nil(),
+            number: self.index.into(),
+            settled_below: 0,
+        };
+        let entry = Entry {
+            index: self.index.into(),
+            term: 1,
+            now_ms: self.index.into(),
+            commands: vec![replica::encode(&Submission { id, command })],
+            leading: false,
+        };
+        let replies = self.replica.apply(&entry).unwrap();
+        let (_, reply) = replica::decode_reply(&replies[0]).unwrap();
+        assert!(!matches!(reply, Reply::Refused(_)), "{reply:?}");
+    }
+
+    fn set_fenced(&mut self, id: i32, fenced: bool) {
+        let id = BrokerId(id);
+        let epoch = self.images.borrow().brokers[&id].epoch;
+        self.apply(if fenced {
+            Command::FenceBroker { id, epoch }
+        } else {
+            Command::UnfenceBroker { id, epoch }
+        });
+    }
+
+    fn partition(&self) -> Arc<Partition> {
+        self.images.borrow().topics[&TOPIC].partitions[0].clone()
     }
 }
 
-async fn set_fenced(metadata: &Handle, id: i32, fenced: bool) -> Vec<String> {
-    let id = BrokerId(id);
-    let epoch = metadata.image().brokers[&id].epoch;
-    let command = if fenced {
-        Command::FenceBroker { id, epoch }
-    } else {
-        Command::UnfenceBroker { id, epoch }
-    };
-    apply(metadata, command).await
-}
-
-fn partition(metadata: &Handle) -> Arc<Partition> {
-    metadata.image().topics[&TOPIC].partitions[0].clone()
-}
-
-/// Only broker 0 is up, and only broker 1 has every record.
-async fn offline() -> Handle {
-    let metadata = cluster().await;
-    for (id, fenced) in [(0, true), (1, true), (0, false)] {
-        assert_eq!(set_fenced(&metadata, id, fenced).await, [""; 0]);
-    }
-    assert_eq!(partition(&metadata).leader, None);
-    metadata
-}
-
-#[tokio::test]
-async fn an_election_on_request_or_by_config_is_reported() {
+#[test]
+fn an_election_on_request_or_by_config_is_recorded_with_its_entrys_time() {
     let enable = (
         "unclean.leader.election.enable".to_owned(),
         Some("true".to_owned()),
@@ -86,45 +111,43 @@ async fn an_election_on_request_or_by_config_is_reported() {
             changes: vec![enable],
         },
     ] {
-        let (metadata, elections) = (offline().await, UncleanElections::default());
-        let before = metadata.image().topics.clone();
-        elections.observe(&before, &before, 4);
-        assert_eq!(elections.latest_ms(), None);
-        assert_eq!(apply(&metadata, command).await, ["orders-0"]);
-        elections.observe(&before, &metadata.image().topics, 5);
-        assert_eq!(elections.latest_ms(), Some(5));
+        let mut cluster = Cluster::offline();
+        assert_eq!(cluster.elections.latest_ms(), None);
+        cluster.apply(command);
+        let at_ms = cluster.index.into();
+        cluster.set_fenced(1, false);
+        assert_eq!(cluster.elections.latest_ms(), Some(at_ms));
     }
 }
 
-#[tokio::test]
-async fn the_return_of_the_last_in_sync_replica_is_not_reported() {
-    let metadata = offline().await;
-    assert_eq!(set_fenced(&metadata, 1, false).await, [""; 0]);
-    assert_eq!(partition(&metadata).leader, Some(BrokerId(1)));
+#[test]
+fn the_return_of_the_last_in_sync_replica_is_clean() {
+    let mut cluster = Cluster::offline();
+    cluster.set_fenced(1, false);
+    assert_eq!(cluster.partition().leader, Some(BrokerId(1)));
+    assert_eq!(cluster.elections.latest_ms(), None);
 }
 
-#[tokio::test]
-async fn a_move_that_ends_with_a_new_leader_is_not_reported() {
-    let metadata = cluster().await;
-    let to_broker_2 = Reassignment {
-        topic: TOPIC,
-        partition: 0,
-        replicas: Some(vec![BrokerId(2)]),
-    };
-    let reassign = Command::ReassignPartitions {
-        partitions: vec![to_broker_2],
+#[test]
+fn a_move_that_ends_with_a_new_leader_is_clean() {
+    let mut cluster = Cluster::new();
+    cluster.apply(Command::ReassignPartitions {
+        partitions: vec![Reassignment {
+            topic: TOPIC,
+            partition: 0,
+            replicas: Some(vec![BrokerId(2)]),
+        }],
         allow_factor_change: true,
-    };
-    apply(&metadata, reassign).await;
-    let moving = partition(&metadata);
-    let caught_up = Command::AlterPartition {
+    });
+    let moving = cluster.partition();
+    cluster.apply(Command::AlterPartition {
         topic: TOPIC,
         partition: 0,
         leader: BrokerId(0),
         leader_epoch: moving.leader_epoch,
         partition_epoch: moving.partition_epoch,
         isr: moving.replicas.clone(),
-    };
-    assert_eq!(apply(&metadata, caught_up).await, [""; 0]);
-    assert_eq!(partition(&metadata).leader, Some(BrokerId(2)));
+    });
+    assert_eq!(cluster.partition().leader, Some(BrokerId(2)));
+    assert_eq!(cluster.elections.latest_ms(), None);
 }
