@@ -106,6 +106,7 @@ async fn reconcile<R: Reconciler>(
     let kind = <R::Kind as kube::Resource>::kind(&());
     let uid = object.uid().unwrap_or_default();
     let begun = Instant::now();
+    let _running = context.metrics.reconciling(&kind);
     // In a task of its own, which ends with this future: a panic costs only this resource.
     let mut task = JoinSet::new();
     let (shared, target) = (context.clone(), object.clone());

@@ -10,8 +10,12 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
+use running::{Reconcile, Running};
+
+mod clusters;
 mod objectives;
 mod resources;
+mod running;
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -23,6 +27,7 @@ struct Families {
     reconciles: Family<Reconciled, Counter>,
     seconds: Family<Kinds, Histogram>,
     leader: Gauge,
+    running: Running,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -45,6 +50,7 @@ impl Metrics {
                 Histogram::new(exponential_buckets(0.001, 4.0, 9))
             }),
             leader: Gauge::default(),
+            running: Running::default(),
         };
         registry.register(
             "millrace_operator_reconciles",
@@ -61,9 +67,14 @@ impl Metrics {
             "1 on the operator that leads",
             families.leader.clone(),
         );
+        registry.register_collector(Box::new(families.running.clone()));
         Self {
             families: Arc::new(families),
         }
+    }
+
+    pub(crate) fn reconciling(&self, kind: &str) -> Reconcile {
+        self.families.running.begin(kind)
     }
 
     pub(crate) fn reconciled(&self, kind: &str, failure: Option<&str>, took: Duration) {

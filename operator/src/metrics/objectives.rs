@@ -3,26 +3,32 @@
 
 use std::collections::BTreeMap;
 
+use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::{ConsumerGroup, Slo};
 use kube::ResourceExt;
+use kube::runtime::reflector::{ObjectRef, Store};
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-/// By namespace, cluster and group id.
+use crate::parsed::Parsed;
+
+/// By the cluster's namespace and name, as in the brokers' series, and by group id.
 type Groups<'a> = BTreeMap<(&'a str, &'a str, &'a str), &'a ConsumerGroup>;
 
 pub(super) fn encode<'a>(
     groups: impl Iterator<Item = &'a ConsumerGroup>,
+    clusters: &Store<Parsed<BrokerCluster>>,
     encoder: &mut DescriptorEncoder<'_>,
 ) -> std::fmt::Result {
     // Of two resources for one group the older one counts, as in the reconcile.
-    let mut by_age: Vec<_> = groups.collect();
+    let mut by_age: Vec<_> = groups.filter(|g| is_allowed(g, clusters)).collect();
     by_age.sort_by_cached_key(|group| (group.creation_timestamp().map(|t| t.0), group.uid()));
     let mut all = Groups::new();
     for group in by_age {
         let namespace = group.metadata.namespace.as_deref().unwrap_or_default();
-        all.entry((namespace, group.spec.cluster_ref.name.as_str(), group.id()))
+        let cluster = &group.spec.cluster_ref;
+        all.entry((cluster.namespace_or(namespace), &cluster.name, group.id()))
             .or_insert(group);
     }
     gauges(
@@ -39,6 +45,17 @@ pub(super) fn encode<'a>(
         &all,
         |slo| slo.max_lag_records,
     )
+}
+
+/// A resource must not set the objectives of a cluster that refuses its namespace.
+fn is_allowed(group: &ConsumerGroup, clusters: &Store<Parsed<BrokerCluster>>) -> bool {
+    let own = group.metadata.namespace.as_deref().unwrap_or_default();
+    let target = &group.spec.cluster_ref;
+    let namespace = target.namespace_or(own);
+    namespace == own
+        || clusters
+            .get(&ObjectRef::new(&target.name).within(namespace))
+            .is_some_and(|cluster| cluster.valid().is_some_and(|c| c.allows_namespace(own)))
 }
 
 fn gauges<N>(

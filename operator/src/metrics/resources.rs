@@ -4,14 +4,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crds::condition::READY;
+use crds::condition::{DEGRADED, DRIFTED, PAUSED, PROGRESSING, READY, RECONCILING, STALLED};
+use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 
-use super::objectives;
+use super::{clusters, objectives};
 use crate::drift::Resources;
 use crate::status::Kind;
 use crate::watch::Watched;
@@ -19,26 +20,34 @@ use crate::watch::Watched;
 #[cfg(test)]
 mod tests;
 
+/// Conditions that are not true of a settled, healthy resource. Such a resource therefore has one series only.
+const ABNORMAL: [&str; 6] = [RECONCILING, STALLED, PROGRESSING, DEGRADED, PAUSED, DRIFTED];
+
+/// Values by their labels.
+type Series = BTreeMap<Vec<(&'static str, String)>, i64>;
+
+#[derive(Default)]
+struct Conditions {
+    ready: Series,
+    seconds: Series,
+}
+
 /// The stores are empty on an operator that does not lead.
 impl Collector for Resources {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let mut ready = BTreeMap::new();
-        readiness(&self.clusters, &mut ready);
-        readiness(&self.topics, &mut ready);
-        readiness(&self.queues, &mut ready);
-        readiness(&self.exchanges, &mut ready);
-        readiness(&self.groups, &mut ready);
-        let mut family = encoder.encode_descriptor(
-            "millrace_resource_ready",
-            "1 while the resource's Ready condition holds",
-            None,
-            MetricType::Gauge,
-        )?;
-        for (labels, ready) in &ready {
-            ConstGauge::new(i64::from(*ready)).encode(family.encode_family(labels)?)?;
-        }
+        let now = Timestamp::now().as_second();
+        let mut conditions = Conditions::default();
+        conditions.add(&self.clusters, now);
+        conditions.add(&self.topics, now);
+        conditions.add(&self.queues, now);
+        conditions.add(&self.exchanges, now);
+        conditions.add(&self.groups, now);
+        conditions.encode(&mut encoder)?;
+        let all = self.clusters.store.state();
+        clusters::encode(all.iter().filter_map(|c| c.valid()), now, &mut encoder)?;
         let groups = self.groups.store.state();
-        objectives::encode(groups.iter().filter_map(|g| g.valid()), &mut encoder)
+        let groups = groups.iter().filter_map(|g| g.valid());
+        objectives::encode(groups, &self.clusters.store, &mut encoder)
     }
 }
 
@@ -48,19 +57,49 @@ impl fmt::Debug for Resources {
     }
 }
 
-/// A `Ready` condition of an earlier generation does not count.
-fn readiness<K: Kind>(kind: &Watched<K>, all: &mut BTreeMap<[(&'static str, String); 3], bool>) {
-    for object in kind.store.state() {
-        let generation = object.meta().generation;
-        let ready = object
-            .conditions()
-            .iter()
-            .any(|c| c.type_ == READY && c.status == "True" && c.observed_generation == generation);
-        let labels = [
-            ("kind", K::kind(&()).into_owned()),
-            ("namespace", object.namespace().unwrap_or_default()),
-            ("name", object.name_any()),
-        ];
-        all.insert(labels, ready);
+impl Conditions {
+    /// A `Ready` condition of an earlier generation does not count. `now` is in seconds since 1970.
+    fn add<K: Kind>(&mut self, kind: &Watched<K>, now: i64) {
+        for object in kind.store.state() {
+            let labels = vec![
+                ("kind", K::kind(&()).into_owned()),
+                ("namespace", object.namespace().unwrap_or_default()),
+                ("name", object.name_any()),
+            ];
+            let mut ready = false;
+            for condition in object.conditions().iter().filter(|c| c.status == "True") {
+                ready |= condition.type_ == READY
+                    && condition.observed_generation == object.meta().generation;
+                if ABNORMAL.contains(&condition.type_.as_str()) {
+                    let mut labels = labels.clone();
+                    labels.push(("condition", condition.type_.clone()));
+                    labels.push(("reason", condition.reason.clone()));
+                    let since = condition.last_transition_time.0.as_second();
+                    self.seconds.insert(labels, (now - since).max(0));
+                }
+            }
+            self.ready.insert(labels, ready.into());
+        }
+    }
+
+    fn encode(&self, encoder: &mut DescriptorEncoder<'_>) -> fmt::Result {
+        for (name, help, series) in [
+            (
+                "millrace_resource_ready",
+                "1 while the resource's Ready condition holds",
+                &self.ready,
+            ),
+            (
+                "millrace_resource_condition_seconds",
+                "Time for which an abnormal condition of the resource has been true",
+                &self.seconds,
+            ),
+        ] {
+            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+            for (labels, value) in series {
+                ConstGauge::new(*value).encode(family.encode_family(labels)?)?;
+            }
+        }
+        Ok(())
     }
 }

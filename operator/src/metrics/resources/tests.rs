@@ -47,6 +47,11 @@ fn series_follow_their_resources_and_end_with_them() {
         [
             r#"millrace_resource_ready{kind="BrokerCluster",name="main"} 0"#,
             r#"millrace_resource_ready{kind="ConsumerGroup",name="g"} 1"#,
+            r#"millrace_cluster_brokers_wanted{cluster="main"} 3"#,
+            r#"millrace_cluster_brokers_ready{cluster="main"} 0"#,
+            r#"millrace_cluster_roll_brokers_left{cluster="main"} 0"#,
+            r#"millrace_cluster_roll_waiting_seconds{cluster="main"} 0"#,
+            r#"millrace_cluster_roll_healthy{cluster="main"} 0"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="a"} 1.5"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="b"} 1.5"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="a"} 10"#,
@@ -68,4 +73,64 @@ fn series_follow_their_resources_and_end_with_them() {
     group_writer.apply_watcher_event(&Event::Init);
     group_writer.apply_watcher_event(&Event::InitDone);
     assert_eq!(series(), [""; 0]);
+}
+
+#[test]
+fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
+    for (allowed, counts) in [("team", true), ("other", false)] {
+        let (clusters, mut cluster_writer, _) = Watched::new();
+        let (groups, mut group_writer, _) = Watched::new();
+        let spec = json!({ "storage": { "size": "1Gi" }, "allowedNamespaces": [allowed] });
+        cluster_writer.apply_watcher_event(&Event::Apply(parsed("main", &spec, 1)));
+        let spec = json!({
+            "clusterRef": { "name": "main", "namespace": "shop" },
+            "topics": ["a"], "slo": { "maxLagRecords": 10 },
+        });
+        let mut group = parsed("g", &spec, 1);
+        group.meta_mut().namespace = Some("team".to_owned());
+        group_writer.apply_watcher_event(&Event::Apply(group));
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(Resources {
+            clusters,
+            topics: Watched::new().0,
+            queues: Watched::new().0,
+            exchanges: Watched::new().0,
+            groups,
+        }));
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        let series = r#"millrace_group_slo_lag_records{namespace="shop",cluster="main""#;
+        assert_eq!(text.contains(series), counts, "{text}");
+    }
+}
+
+#[test]
+fn only_abnormal_conditions_that_are_true_have_an_age() {
+    let condition = |kind: &str, status: &str| {
+        json!({
+            "type": kind, "status": status, "reason": "Why", "message": "",
+            "lastTransitionTime": "1970-01-01T00:01:00Z",
+        })
+    };
+    let status = json!({ "conditions": [
+        condition("Available", "True"),
+        condition("Degraded", "False"),
+        condition("Progressing", "Unknown"),
+        condition("Paused", "True"),
+    ]});
+    let spec = json!({ "clusterRef": { "name": "main" } });
+    let topic = serde_json::from_str(&resource("t", &spec, &status)).unwrap();
+    let (topics, mut writer, _) = Watched::<crds::topic::Topic>::new();
+    writer.apply_watcher_event(&Event::Apply(topic));
+    let mut conditions = Conditions::default();
+    conditions.add(&topics, 100);
+    let labels = [
+        ("kind", "Topic"),
+        ("namespace", "shop"),
+        ("name", "t"),
+        ("condition", "Paused"),
+        ("reason", "Why"),
+    ];
+    let labels = labels.map(|(name, value)| (name, value.to_owned()));
+    assert_eq!(conditions.seconds, Series::from([(labels.to_vec(), 40)]));
 }
