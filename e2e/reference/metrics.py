@@ -15,13 +15,13 @@ HEADER = ["Metric", "Type", "Labels", "Meaning"]
 # A broker's metric is listed under the first title whose pattern matches its name after `millrace_`.
 TITLES = {
     "AMQP clients": r"amqp_",
-    "Cluster": r"broker_|controller_",
+    "Cluster": r"brokers?_|controller_|quorums_|rebalance_",
     "Consumer groups": r"group_",
-    "Dead letters": r"dead_letter_|queue_dropped_",
+    "Dead letters": r"dead_letter_|queue_dropped_|queue_held_",
     "Disk and logs": r"disk_|log_",
     "Kafka clients": r"kafka_",
-    "Queues": r"queue_",
-    "Topics and partitions": r"topic_|partitions_",
+    "Queues": r"queues?_",
+    "Topics and partitions": r"topic_|partitions_|unclean_",
     "Other metrics": r"",
 }
 

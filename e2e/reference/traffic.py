@@ -17,6 +17,7 @@ QUORUM = {"x-queue-type": "quorum"}
 REJECTING: dict[str, dict[str, object]] = {
     "dropping": {},
     "dead-lettering": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dropping"},
+    "holding": {"x-dead-letter-exchange": "absent", "x-dead-letter-strategy": "at-least-once"},
     "parking": {"x-group-key": "customer", "x-max-parked": 10},
 }
 
@@ -61,7 +62,7 @@ def limit_producer(bootstrap: str, client_id: str) -> None:
 
 
 def fill_queues(channel: BlockingChannel) -> None:
-    """Leaves messages that are ready, unacknowledged, dropped, dead-lettered and parked."""
+    """Leaves messages that are ready, unacknowledged, dropped, dead-lettered, held and parked."""
     channel.confirm_delivery()
     channel.queue_declare("fed", durable=True, arguments={**QUORUM, "x-source-topic": TOPIC})
     for queue, arguments in REJECTING.items():

@@ -21,15 +21,17 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/dead-letter-topic-grows.md
+          dashboard: /d/millrace-topic?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-topic={{ $labels.topic }}
           summary: Dead-letter topic {{ $labels.topic }} grows
           description: |
             Records reached dead-letter topic {{ $labels.topic }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} in the last ten
             minutes. Their headers say where each came from and why.
       - alert: MillraceQueueKeysParked
-        expr: sum by (namespace, cluster, vhost, queue) (millrace_queue_parked_keys) > 0
+        expr: last_over_time((max by (namespace, cluster, vhost, queue) (millrace_queue_parked_keys))[2m:15s]) > 0
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/queue-keys-parked.md
+          dashboard: /d/millrace-queue?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-vhost={{ $labels.vhost | urlquery }}&var-queue={{ $labels.queue | urlquery }}
           summary: Queue {{ $labels.queue }} holds the messages of {{ $value }} keys
           description: |
             A message of each failed in queue {{ $labels.queue }} (virtual host {{ $labels.vhost }}) of cluster
@@ -58,7 +60,52 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/queue-dead-letters.md
+          dashboard: /d/millrace-queue?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-vhost={{ $labels.vhost | urlquery }}&var-queue={{ $labels.queue | urlquery }}
           summary: Queue {{ $labels.queue }} dead-letters messages ({{ $labels.reason }})
           description: |
             Messages of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
             were dead-lettered in the last ten minutes. Their x-death headers say why.
+      # The same three tests as above, for one reason.
+      - alert: MillraceQueueDeliveryLimitHit
+        expr: |
+          sum by (namespace, cluster, vhost, queue) (
+            increase(millrace_dead_letter_queue_messages_total{reason="delivery_limit"}[10m]) > 0
+            or
+            (
+              last_over_time(millrace_dead_letter_queue_messages_total{reason="delivery_limit"}[10m]) > 0
+              unless
+              last_over_time(millrace_dead_letter_queue_messages_total{reason="delivery_limit"}[10m])
+                == last_over_time(millrace_dead_letter_queue_messages_total{reason="delivery_limit"}[6h] offset 10m)
+            )
+            or
+            (
+              (
+                millrace_dead_letter_queue_messages_total{reason="delivery_limit"} > 0
+                unless millrace_dead_letter_queue_messages_total{reason="delivery_limit"} offset 10m
+              )
+              and on (namespace, pod, instance)
+              up offset 10m == 1
+            )
+          )
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/queue-delivery-limit-hit.md
+          dashboard: /d/millrace-queue?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-vhost={{ $labels.vhost | urlquery }}&var-queue={{ $labels.queue | urlquery }}
+          summary: Messages of queue {{ $labels.queue }} failed every delivery
+          description: |
+            In the last ten minutes, messages of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster
+            {{ $labels.namespace }}/{{ $labels.cluster }} passed its delivery limit. They were dead-lettered or parked. Read the consumers' logs.
+      # The gauge also counts letters on their way, so a queue whose letters arrive is left to MillraceQueueDeadLetters.
+      - alert: MillraceQueueDeadLettersHeld
+        expr: |
+          last_over_time((max by (namespace, cluster, vhost, queue) (millrace_queue_held_letters))[2m:15s]) > 0
+          unless sum by (namespace, cluster, vhost, queue) (increase(millrace_dead_letter_queue_messages_total[5m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/queue-dead-letters-held.md
+          dashboard: /d/millrace-queue?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-vhost={{ $labels.vhost | urlquery }}&var-queue={{ $labels.queue | urlquery }}
+          summary: Queue {{ $labels.queue }} holds {{ $value | humanize }} dead letters that it cannot deliver
+          description: |
+            The dead letters of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
+            have no route, or their destination refuses them. They stay in the queue until they can be delivered.

@@ -11,6 +11,7 @@ groups:
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/disk-filling.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: The disk of {{ $labels.pod }} has {{ $value | humanizePercentage }} left
           description: |
             The disk of broker {{ $labels.pod }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} is filling. Lower the retention of the
@@ -27,6 +28,7 @@ groups:
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/disk-full-soon.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: The disk of {{ $labels.pod }} is full in less than four hours
           description: |
             If the disk of broker {{ $labels.pod }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} goes on filling as in the last six

@@ -1,4 +1,5 @@
-# Labels namespace and cluster come from the scrape (templates/podmonitor.yaml).
+# Labels namespace and cluster come from the scrape (templates/podmonitor.yaml). A subquery over two minutes reads the newest
+# value of any pod, so that a new coordinator or operator neither ends an alert nor restarts its wait.
 groups:
   - name: millrace-lag
     rules:
@@ -6,13 +7,14 @@ groups:
       # what a group reads beside them does not count.
       - alert: MillraceLagTimeAboveSLO
         expr: |
-          max by (namespace, cluster, group, topic) (millrace_group_lag_seconds_max)
+          last_over_time((max by (namespace, cluster, group, topic) (millrace_group_lag_seconds_max))[2m:15s])
             > on (namespace, cluster, group, topic)
-          max by (namespace, cluster, group, topic) (millrace_group_slo_lag_seconds)
+          last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_lag_seconds))[2m:15s])
         for: 1m
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/lag-time-above-slo.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
           summary: Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}
           description: |
             The oldest record of topic {{ $labels.topic }} that group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
@@ -20,17 +22,20 @@ groups:
             millrace lag {{ $labels.group }}.
       - alert: MillraceLagRecordsAboveSLO
         expr: |
-          sum by (namespace, cluster, group) (
-            max by (namespace, cluster, group, topic, partition) (millrace_group_lag_records)
-              and on (namespace, cluster, group, topic)
-            millrace_group_slo_lag_records
-          )
+          last_over_time((
+            sum by (namespace, cluster, group) (
+              max by (namespace, cluster, group, topic, partition) (millrace_group_lag_records)
+                and on (namespace, cluster, group, topic)
+              millrace_group_slo_lag_records
+            )
+          )[2m:15s])
             > on (namespace, cluster, group)
-          max by (namespace, cluster, group) (millrace_group_slo_lag_records)
+          last_over_time((max by (namespace, cluster, group) (millrace_group_slo_lag_records))[2m:15s])
         for: 1m
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/lag-records-above-slo.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
           summary: Group {{ $labels.group }} is {{ $value | humanize }} records behind
           description: |
             Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has more records of its topics uncommitted than
@@ -39,12 +44,13 @@ groups:
       # and commits between two scrapes.
       - alert: MillraceGroupOvertaken
         expr: |
-          max by (namespace, cluster, group, topic) (millrace_group_overtaken_records) > 0
+          last_over_time((max by (namespace, cluster, group, topic) (millrace_group_overtaken_records))[2m:15s]) > 0
             or
           max by (namespace, cluster, group, topic) (increase(millrace_group_lost_records_total[15m])) > 0
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/group-overtaken.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
           summary: Group {{ $labels.group }} has lost records of {{ $labels.topic }}
           description: |
             Records of topic {{ $labels.topic }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} were deleted before group {{ $labels.group }}

@@ -1,33 +1,53 @@
+# A healthy roll takes away what has too few replicas to outlast a restart, such as a topic with one replica. The brokers allow
+# no restart that harms anything else. So these alerts do not begin during a healthy roll, but one that fires already goes on.
 groups:
   - name: millrace-partitions
     rules:
       - alert: MillracePartitionUnderMinIsr
-        expr: sum by (namespace, cluster) (millrace_partitions_under_min_isr) > 0
+        expr: |
+          sum by (namespace, cluster) (millrace_partitions_under_min_isr) > 0
+          unless on (namespace, cluster) (
+            last_over_time(millrace_cluster_roll_healthy[2m]) == 1
+            unless on (namespace, cluster) ALERTS{alertname="MillracePartitionUnderMinIsr",alertstate="firing"}
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/partition-under-min-isr.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: "{{ $value }} partitions of {{ $labels.cluster }} refuse acks=all"
           description: |
             Partitions of cluster {{ $labels.namespace }}/{{ $labels.cluster }} have fewer in-sync replicas than min.insync.replicas: producers
             with acks=all get NOT_ENOUGH_REPLICAS. See which brokers are down or behind.
       - alert: MillracePartitionOffline
-        expr: max by (namespace, cluster) (millrace_partitions_offline) > 0
+        expr: |
+          max by (namespace, cluster) (millrace_partitions_offline) > 0
+          unless on (namespace, cluster) (
+            last_over_time(millrace_cluster_roll_healthy[2m]) == 1
+            unless on (namespace, cluster) ALERTS{alertname="MillracePartitionOffline",alertstate="firing"}
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/partition-offline.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: "{{ $value }} partitions of {{ $labels.cluster }} are offline"
           description: |
             Partitions of cluster {{ $labels.namespace }}/{{ $labels.cluster }} have no leader: nobody can read or write them. Bring a broker
             that was in sync back. If all of those have lost their disks for good, kafka-leader-election --election-type unclean has another
             replica lead: what that one lacks is lost.
+      # A cluster of one or two brokers has one voter, and a roll restarts that too.
       - alert: MillraceNoController
-        expr: sum by (namespace, cluster) (millrace_controller_active) != 1
+        expr: |
+          sum by (namespace, cluster) (millrace_controller_active) != 1
+          unless on (namespace, cluster) (
+            last_over_time(millrace_cluster_roll_healthy[2m]) == 1 and last_over_time(millrace_cluster_brokers_wanted[2m]) < 3
+          )
         for: 1m
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/no-controller.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
           summary: "{{ $labels.cluster }} has {{ $value }} active controllers"
           description: |
             The metadata group of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no leader, or more than one broker believes to be

@@ -22,7 +22,9 @@ descriptions:
   millrace_amqp_messages_returned_total: Mandatory messages returned to the publisher as unroutable.
   millrace_amqp_messages_unroutable_total: Messages that were routed to no queue, whether returned or dropped.
   millrace_amqp_replies_dropped_total: Direct replies dropped because the requester had disconnected or had too many replies waiting.
+  millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
   millrace_broker_unfenced: 1 while the named broker is registered and not fenced. Every broker reports all brokers.
+  millrace_brokers_cordoned: Brokers that are being emptied, or have been. Only the controller reports it.
   millrace_controller_active: 1 on the broker that is the controller, and 0 on the others.
   millrace_dead_letter_queue_messages_total: Messages that a queue dead-lettered. `reason` is `rejected`, `expired`, `maxlen` or `delivery_limit`.
   millrace_dead_letter_topic_records_total: End offset of a partition of a dead-letter topic. The topic key `millrace.dead.letter` says which topics count.
@@ -46,23 +48,35 @@ descriptions:
   millrace_partitions_isr_expands_total: ISR expansions of the partitions that this broker leads.
   millrace_partitions_isr_shrinks_total: ISR shrinks of the partitions that this broker leads.
   millrace_partitions_led: Partitions that this broker leads.
+  millrace_partitions_misplaced: Partitions that break a zone rule of their topic, or could be spread over more zones. Only the controller reports it.
   millrace_partitions_offline: Partitions without a leader in the whole cluster. Every broker reports this count, so do not sum it.
   millrace_partitions_under_min_isr: Partitions that this broker leads whose ISR is below `min.insync.replicas`.
   millrace_partitions_under_replicated: Partitions that this broker leads whose ISR lacks a replica.
+  millrace_queue_acknowledged_messages_total: Messages that were acknowledged since this broker hosts or leads the queue.
   millrace_queue_consumers: Consumers of the queue.
   millrace_queue_delayed: Messages that wait for a delivery delay or a delayed retry.
   millrace_queue_dropped_messages_total: Messages that a queue dropped because it has no dead-letter exchange, or that exchange routed them nowhere.
+  millrace_queue_held_letters: Dead letters of an `at-least-once` queue that no destination has confirmed. Absent when there are none.
   millrace_queue_memory_bytes: Bytes of message bodies in memory, over all queues of this broker. `millrace.queue.memory.bytes` limits it.
   millrace_queue_oldest_ready_seconds: Age of the oldest ready message. Absent when no message is ready.
   millrace_queue_oldest_unacked_seconds: Time since the oldest unacknowledged message entered the queue. Absent when there is none.
   millrace_queue_parked: Messages parked because a message with their key failed. Absent until the queue parks one.
   millrace_queue_parked_keys: Keys that are parked. Absent until the queue parks one.
+  millrace_queue_published_messages_total: Messages that entered the queue since this broker hosts or leads it.
   millrace_queue_ready: Messages ready for delivery.
   millrace_queue_source_lag: Offsets of the `x-source-topic` that the queue has not read yet. Absent while a partition has no leader.
   millrace_queue_time_seconds: Time from a message's arrival in a queue to its acknowledgement. `queue_type` is `classic` or `quorum`.
   millrace_queue_unacked: Messages delivered and not yet acknowledged.
+  millrace_queues_degraded: Quorum queues that have a majority but miss a member. Only the controller reports it.
+  millrace_queues_unavailable: Quorum queues without a majority of their members, and durable classic queues whose broker is down. Only the controller reports it.
+  millrace_quorums_critical: Raft groups (the metadata group and the shards) that miss a member, and lose their majority with one more. Only the controller reports it.
+  millrace_rebalance_blocked: Number of reasons why required moves cannot start. Only the controller reports it.
+  millrace_rebalance_bytes_left: Estimate of the bytes that the remaining moves of partitions copy. Only the controller reports it.
+  millrace_rebalance_moves_left: Moves of replicas that are not complete, including those under way. Only the controller reports it.
+  millrace_rebalance_moves_started_total: Moves of replicas that this broker has started as the controller. Only the controller reports it.
   millrace_topic_records_total: Records appended to the partitions of the topic that this broker leads.
   millrace_topic_waiting_records: Records that wait for the topic's delivery delay or for their `millrace-deliver-at` time.
+  millrace_unclean_election_timestamp_seconds: Unix time of the latest unclean election, or 0. A broker does not know of elections before the snapshot that it started from.
 
   rabbitmq_alarms_file_descriptor_limit: Always 0.
   rabbitmq_alarms_free_disk_space_watermark: 1 while the disk alarm blocks AMQP publishers.
@@ -75,22 +89,62 @@ descriptions:
   rabbitmq_queues: Queues that this broker hosts.
   rabbitmq_resident_memory_limit_bytes: Bytes of queued messages in memory at which the memory alarm is raised.
 
-  MillraceClusterNotReady: A `BrokerCluster` is not ready.
+  MillraceClusterNotReady: A `BrokerCluster` is not ready, outside a healthy roll and outside moves of replicas among ready brokers.
   MillraceDeadLetterTopicGrows: A dead-letter topic received records in the last 10 minutes.
   MillraceDiskFilling: A broker's disk has less than 15 % free.
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.
+  MillraceDriftUncorrected: A resource has had the condition `Drifted` for more than 30 minutes.
   MillraceGroupOvertaken: A group's committed offset is below the log start offset, or the group lost records in the last 15 minutes.
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.
   MillraceLagTimeAboveSLO: A group's lag on a declared topic exceeds `spec.slo.maxLagTime` of its `ConsumerGroup`.
+  MillraceMessagesUnroutable: AMQP messages were routed to no queue in the last 10 minutes.
   MillraceNoController: A cluster has no active controller, or more than one.
   MillraceNoOperator: No operator leads.
-  MillracePartitionOffline: A partition has no leader.
-  MillracePartitionUnderMinIsr: A partition's ISR is below `min.insync.replicas`, so the partition refuses `acks=all`.
+  MillraceOperatorNoLeader: The operators of a release run, and none of them leads.
+  MillracePartitionOffline: A partition has no leader, outside a healthy roll.
+  MillracePartitionUnderMinIsr: A partition's ISR is below `min.insync.replicas`, so the partition refuses `acks=all`, outside a healthy roll.
+  MillracePartitionUnderReplicated: A partition's ISR lacks a replica, outside a healthy roll.
+  MillracePausedTooLong: A resource has had the condition `Paused` for more than 24 hours.
+  MillraceQueueBacklog: A queue with consumers has more ready messages than 5 minutes earlier, and the oldest is older than 1 minute.
   MillraceQueueDeadLetters: A queue dead-lettered messages in the last 10 minutes.
+  MillraceQueueDeadLettersHeld: A queue holds dead letters, and has delivered none in the last 5 minutes.
+  MillraceQueueDeliveryLimitHit: Messages of a queue passed its delivery limit in the last 10 minutes.
+  MillraceQueueHeadAge: The oldest ready message of a queue with consumers is older than 15 minutes.
   MillraceQueueKeysParked: A queue has parked keys.
+  MillraceQueueNoConsumers: A queue has ready messages, no consumer, and no acknowledgement in the last 5 minutes. Queues of dead letters are left out by their names.
+  MillraceQueueNoQuorum: A quorum queue has no majority, or the broker of a durable classic queue is down, outside a healthy roll.
+  MillraceQueueUnacked: A queue has unacknowledged messages. None was acknowledged in the last 5 minutes, or one is older than 5 minutes while the queue has no backlog.
+  MillraceQuorumCritical: The metadata group or a shard misses a member and cannot lose another, outside a healthy roll.
+  MillraceRebalanceStuck: Moves are left or blocked. In the last 5 minutes none has started or ended, and the bytes that are left have not fallen.
+  MillraceReconcileStuck: A reconcile has run for more than 10 minutes.
+  MillraceResourceNotReady: A `Topic`, `Queue`, `Exchange` or `ConsumerGroup` is not ready, and is neither paused nor moving replicas.
+  MillraceRestartPermitStuck: The restart permit is held for one broker.
+  MillraceRollBlocked: A roll has waited for 10 minutes.
+  MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.
+  MillraceZoneSpreadViolated: Partitions are in the wrong zones, and neither moves nor a healthy roll are under way.
 
 # By the name in the operator's code. Types and labels are not compared with the code.
 operator:
+  millrace_cluster_brokers_ready:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: Brokers whose pod is ready.
+  millrace_cluster_brokers_wanted:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: Brokers that should run now. During a scale-in it includes those that are being emptied.
+  millrace_cluster_roll_brokers_left:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: Brokers that the roll under way has not finished. 0 without a roll, and while it is paused.
+  millrace_cluster_roll_healthy:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: 1 while a roll is under way, has waited for less than 10 minutes, and no broker is down but the one that it restarts.
+  millrace_cluster_roll_waiting_seconds:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: Time since `status.roll.waitingSince`. 0 without a roll, and while it is paused.
   millrace_group_slo_lag_records:
     type: gauge
     labels: [cluster, group, namespace, topic]
@@ -103,6 +157,10 @@ operator:
     type: gauge
     labels: []
     meaning: 1 on the operator that leads.
+  millrace_operator_reconcile_running_seconds:
+    type: gauge
+    labels: [kind]
+    meaning: Age of the oldest reconcile under way, or 0.
   millrace_operator_reconcile_seconds:
     type: histogram
     labels: [kind]
@@ -111,6 +169,10 @@ operator:
     type: counter
     labels: [kind, result]
     meaning: "Reconciles. `result` is `ok`, or the source of the failure: `kubernetes`, `brokers` or `object`."
+  millrace_resource_condition_seconds:
+    type: gauge
+    labels: [condition, kind, name, namespace, reason]
+    meaning: Time for which `Reconciling`, `Stalled`, `Progressing`, `Degraded`, `Paused` or `Drifted` has been true. Absent while it is not.
   millrace_resource_ready:
     type: gauge
     labels: [kind, name, namespace]

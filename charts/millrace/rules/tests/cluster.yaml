@@ -15,6 +15,7 @@ tests:
           - exp_labels: { severity: critical, namespace: shop, name: main }
             exp_annotations:
               runbook: docs/runbooks/cluster-not-ready.md
+              dashboard: /d/millrace-operator?var-namespace=shop
               summary: Cluster main has not been ready for five minutes
               description: |
                 kubectl -n shop describe brokercluster main says which brokers are down, and why.

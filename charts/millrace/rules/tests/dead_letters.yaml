@@ -65,14 +65,14 @@ tests:
       - { expr: 'ALERTS', eval_time: 29m, exp_samples: [] }
       - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 31m, exp_samples: [{ labels: '{}', value: 1 }] }
       - { expr: 'ALERTS', eval_time: 42m, exp_samples: [] }
-  - name: a restarted broker that counts as many dead letters as before fires
+  - name: a restarted broker that counts as many dead letters as before fires both alerts
     interval: 1m
     input_series:
       - { series: 'up{namespace="shop",pod="main-0",instance="a"}', values: '1+0x70' }
-      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="rejected",pod="main-0",instance="a"}', values: '1+0x20 stale _x18 1+0x30' }
+      - { series: 'millrace_dead_letter_queue_messages_total{namespace="shop",cluster="main",vhost="/",queue="work",reason="delivery_limit",pod="main-0",instance="a"}', values: '1+0x20 stale _x18 1+0x30' }
     promql_expr_test:
       - { expr: 'ALERTS', eval_time: 39m, exp_samples: [] }
-      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 41m, exp_samples: [{ labels: '{}', value: 1 }] }
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 41m, exp_samples: [{ labels: '{}', value: 2 }] }
       - { expr: 'ALERTS', eval_time: 52m, exp_samples: [] }
   - name: a moved partition and a failed scrape are quiet, also ten minutes later
     interval: 1m

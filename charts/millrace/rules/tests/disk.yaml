@@ -14,6 +14,7 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, pod: main-0 }
             exp_annotations:
               runbook: docs/runbooks/disk-filling.md
+              dashboard: /d/millrace-cluster?var-namespace=shop&var-cluster=main
               summary: The disk of main-0 has 14% left
               description: |
                 The disk of broker main-0 of cluster shop/main is filling. Lower the retention of the

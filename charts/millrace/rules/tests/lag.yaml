@@ -19,6 +19,7 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: billing, topic: orders }
             exp_annotations:
               runbook: docs/runbooks/lag-time-above-slo.md
+              dashboard: /d/millrace-group?var-namespace=shop&var-cluster=main&var-group=billing
               summary: Group billing is 6m 40s behind on orders
               description: |
                 The oldest record of topic orders that group billing of cluster shop/main
@@ -67,6 +68,7 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: billing }
             exp_annotations:
               runbook: docs/runbooks/lag-records-above-slo.md
+              dashboard: /d/millrace-group?var-namespace=shop&var-cluster=main&var-group=billing
               summary: Group billing is 101 records behind
               description: |
                 Group billing of cluster shop/main has more records of its topics uncommitted than
@@ -99,6 +101,7 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: slow, topic: ticks }
             exp_annotations:
               runbook: docs/runbooks/group-overtaken.md
+              dashboard: /d/millrace-group?var-namespace=shop&var-cluster=main&var-group=slow
               summary: Group slow has lost records of ticks
               description: |
                 Records of topic ticks in cluster shop/main were deleted before group slow
@@ -117,6 +120,7 @@ tests:
           - exp_labels: { severity: warning, namespace: shop, cluster: main, group: reset, topic: ticks }
             exp_annotations:
               runbook: docs/runbooks/group-overtaken.md
+              dashboard: /d/millrace-group?var-namespace=shop&var-cluster=main&var-group=reset
               summary: Group reset has lost records of ticks
               description: |
                 Records of topic ticks in cluster shop/main were deleted before group reset

@@ -1,0 +1,87 @@
+MillraceDeadLetterTopicGrows:
+  labels: $main,topic="orders.dlq"
+  fires:
+    millrace_dead_letter_topic_records_total{$main,topic="orders.dlq",partition="0"}: 0x14 1+1x5
+    firing: [15, 20]
+  quiet:
+    millrace_dead_letter_topic_records_total{$main,topic="orders.dlq",partition="0"}: 0x20
+  recovers:
+    millrace_dead_letter_topic_records_total{$main,topic="orders.dlq",partition="0"}: 0x14 1x15
+    firing: [15, 24]
+  # Old records fire when Prometheus first sees them, and not again under the new leader.
+  leader moves:
+    millrace_dead_letter_topic_records_total{$main,topic="orders.dlq",partition="0"}: 7x14 | 7x20
+    firing: [0, 9]
+  pod replaced:
+    millrace_dead_letter_topic_records_total{$main,topic="orders.dlq",partition="0"}: 0x14 | 2x20
+    firing: [17, 26]
+
+MillraceQueueKeysParked:
+  labels: $jobs
+  fires:
+    millrace_queue_parked_keys{$jobs}: _x3 2x5
+    firing: [3, 8]
+  quiet:
+    millrace_queue_parked_keys{$jobs}: 0x10
+  recovers:
+    millrace_queue_parked_keys{$jobs}: 2x4 0x5
+    firing: [0, 4]
+  leader moves:
+    millrace_queue_parked_keys{$jobs}: 0 2x3 | 2x4
+    firing: [1, 10]
+  pod replaced:
+    millrace_queue_parked_keys{$jobs}: 0 2x3 | 2x3
+    firing: [1, 10]
+
+MillraceQueueDeadLetters:
+  labels: $jobs,reason="rejected"
+  fires:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: _x15 1x5
+    firing: [15, 20]
+  quiet:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: 0x20
+  recovers:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: _x15 1x15
+    firing: [15, 24]
+  leader moves:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: 0x14 | 2x20
+    firing: [16, 25]
+  pod replaced:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: 3x4 | 3x20
+    firing: [0, 16]
+
+MillraceQueueDeliveryLimitHit:
+  labels: $jobs
+  fires:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="delivery_limit"}: _x15 1x5
+    firing: [15, 20]
+  quiet:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="rejected"}: 1+1x20
+  recovers:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="delivery_limit"}: _x15 1x15
+    firing: [15, 24]
+  leader moves:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="delivery_limit"}: 0x14 | 2x20
+    firing: [16, 25]
+  pod replaced:
+    millrace_dead_letter_queue_messages_total{$jobs,reason="delivery_limit"}: 3x4 | 3x20
+    firing: [0, 16]
+
+MillraceQueueDeadLettersHeld:
+  labels: $jobs
+  fires:
+    millrace_queue_held_letters{$jobs}: _x2 3x10
+    firing: [7, 12]
+  # Each scrape sees letters on their way.
+  quiet:
+    millrace_queue_held_letters{$jobs}: 3x12
+    millrace_dead_letter_queue_messages_total{$jobs,reason="expired"}: 0+500x12
+  recovers:
+    millrace_queue_held_letters{$jobs}: 3x7 stale _x6
+    firing: [5, 9]
+  leader moves:
+    millrace_queue_held_letters{$jobs}: 3x2 | 3x8
+    firing: [5, 12]
+  pod replaced:
+    millrace_queue_held_letters{$jobs}: 3x6 | 3x3
+    firing: [5, 12]

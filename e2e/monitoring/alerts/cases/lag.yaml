@@ -1,0 +1,63 @@
+MillraceLagTimeAboveSLO:
+  labels: $billing
+  fires:
+    millrace_group_lag_seconds_max{$billing}: 0+60x10
+    millrace_group_slo_lag_seconds{$billing}: 300x10
+    firing: [7, 10]
+  quiet:
+    millrace_group_lag_seconds_max{$billing}: 300x4 400 0x4
+    millrace_group_slo_lag_seconds{$billing}: 300x10
+  recovers:
+    millrace_group_lag_seconds_max{$billing}: 400x4 0x5
+    millrace_group_slo_lag_seconds{$billing}: 300x10
+    firing: [1, 4]
+  leader moves:
+    millrace_group_lag_seconds_max{$billing}: 400x4 | 400x4
+    millrace_group_slo_lag_seconds{$billing}: 300x10
+    firing: [1, 10]
+  pod replaced:
+    millrace_group_lag_seconds_max{$billing}: 400x10
+    millrace_group_slo_lag_seconds{$billing}: 300x4 | 300x3
+    firing: [1, 10]
+
+MillraceLagRecordsAboveSLO:
+  labels: $main,group="billing"
+  fires:
+    millrace_group_lag_records{$billing,partition="0"}: 0+10x10
+    millrace_group_lag_records{$billing,partition="1"}: 50x10
+    millrace_group_slo_lag_records{$billing}: 100x10
+    firing: [7, 10]
+  quiet:
+    millrace_group_lag_records{$billing,partition="0"}: 100x10
+    millrace_group_slo_lag_records{$billing}: 100x10
+  recovers:
+    millrace_group_lag_records{$billing,partition="0"}: 400x4 0x5
+    millrace_group_slo_lag_records{$billing}: 100x10
+    firing: [1, 4]
+  leader moves:
+    millrace_group_lag_records{$billing,partition="0"}: 400x4 | 400x4
+    millrace_group_slo_lag_records{$billing}: 100x10
+    firing: [1, 10]
+  pod replaced:
+    millrace_group_lag_records{$billing,partition="0"}: 400x10
+    millrace_group_slo_lag_records{$billing}: 100x4 | 100x3
+    firing: [1, 10]
+
+MillraceGroupOvertaken:
+  labels: $billing
+  fires:
+    millrace_group_overtaken_records{$billing}: 0 0 6x8
+    firing: [2, 10]
+  quiet:
+    millrace_group_overtaken_records{$billing}: 0x20
+    millrace_group_lost_records_total{$billing}: 6x20
+  recovers:
+    millrace_group_overtaken_records{$billing}: 0 0 6 0x17
+    millrace_group_lost_records_total{$billing}: 0 0 6x18
+    firing: [2, 16]
+  leader moves:
+    millrace_group_overtaken_records{$billing}: 6x4 | 6x4
+    firing: [0, 10]
+  pod replaced:
+    millrace_group_overtaken_records{$billing}: 6x4 | 6x3
+    firing: [0, 10]

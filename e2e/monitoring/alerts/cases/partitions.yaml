@@ -1,0 +1,86 @@
+MillracePartitionUnderMinIsr:
+  labels: $main
+  fires:
+    millrace_partitions_under_min_isr{$main}: 0 0 2x8
+    firing: [3, 10]
+  quiet:
+    millrace_partitions_under_min_isr{$main}: 0 0 2 0x7
+  quiet while a roll restarts a replica of a topic that needs all of them:
+    millrace_partitions_under_min_isr{$main}: 0 0 2x4 0x3
+    millrace_cluster_roll_healthy{$main}: 0 1x7 0 0
+  fires when a second broker fails during a roll:
+    millrace_partitions_under_min_isr{$main}: 0x4 2x5
+    millrace_cluster_roll_healthy{$main}: 1x4 0x5
+    firing: [6, 10]
+  goes on when a roll begins:
+    millrace_partitions_under_min_isr{$main}: 2x10
+    millrace_cluster_roll_healthy{$main}: 0x4 1x5
+    firing: [1, 10]
+  recovers:
+    millrace_partitions_under_min_isr{$main}: 2x4 0x5
+    firing: [1, 4]
+  leader moves:
+    millrace_partitions_under_min_isr{$main}: 2x4 0x5
+    millrace_partitions_under_min_isr{$main,pod="main-1",instance="b"}: 0x4 2x5
+    firing: [1, 10]
+  pod replaced:
+    millrace_partitions_under_min_isr{$main}: 0x4 | 0x3
+    millrace_partitions_under_min_isr{$main,pod="main-1",instance="c"}: 2x10
+    firing: [1, 10]
+
+MillracePartitionOffline:
+  labels: $main
+  fires:
+    millrace_partitions_offline{$main}: 0 0 2x8
+    firing: [3, 10]
+  quiet:
+    millrace_partitions_offline{$main}: 0 0 2 0x7
+  quiet while a roll restarts the only replica:
+    millrace_partitions_offline{$main}: 0 0 2x4 0x3
+    millrace_cluster_roll_healthy{$main}: 0 1x7 0 0
+  fires when the restarted broker cannot start:
+    millrace_partitions_offline{$main}: 0 0 2x8
+    millrace_cluster_roll_healthy{$main}: 0 1x3 0x5
+    firing: [6, 10]
+  goes on when a roll begins:
+    millrace_partitions_offline{$main}: 2x10
+    millrace_cluster_roll_healthy{$main}: 0x4 1x5
+    firing: [1, 10]
+  recovers:
+    millrace_partitions_offline{$main}: 2x4 0x5
+    firing: [1, 4]
+  # Two elections, each seen by one broker for one scrape.
+  leader moves:
+    millrace_partitions_offline{$main}: 0 2 0x8
+    millrace_partitions_offline{$main,pod="main-1",instance="b"}: 0x4 2 0x4
+  pod replaced:
+    millrace_partitions_offline{$main}: 2x4 | 2x3
+    millrace_partitions_offline{$main,pod="main-1",instance="c"}: 2x10
+    firing: [1, 10]
+
+MillraceNoController:
+  labels: $main
+  fires:
+    millrace_controller_active{$main}: 1 1 0x8
+    firing: [3, 10]
+  quiet:
+    millrace_controller_active{$main}: 1x10
+    millrace_controller_active{$main,cluster="other"}: 1x10
+  quiet while a roll restarts the only voter:
+    millrace_controller_active{$main}: 1 1 0x4 1x3
+    millrace_cluster_roll_healthy{$main}: 0 1x7 0 0
+    millrace_cluster_brokers_wanted{$main}: 2x10
+  fires during a roll of three voters:
+    millrace_controller_active{$main}: 1 1 0x8
+    millrace_cluster_roll_healthy{$main}: 1x10
+    millrace_cluster_brokers_wanted{$main}: 3x10
+    firing: [3, 10]
+  recovers:
+    millrace_controller_active{$main}: 0x4 1x5
+    firing: [1, 4]
+  leader moves:
+    millrace_controller_active{$main}: 1x3 0x6
+    millrace_controller_active{$main,pod="main-1",instance="b"}: 0x4 1x5
+  pod replaced:
+    millrace_controller_active{$main}: 1x3 | 0x4
+    millrace_controller_active{$main,pod="main-1",instance="c"}: 0x4 1x5
