@@ -30,7 +30,7 @@ def generated() -> dict[Path, str]:
 
 
 def dashboard(name: str, source: Json) -> Json:
-    variables = CLUSTER_VARIABLES | source.get("variables", {})
+    variables = (CLUSTER_VARIABLES if source.get("perCluster", True) else {}) | source.get("variables", {})
     return {
         "uid": f"millrace-{name}",
         "title": f"Millrace / {name.capitalize()}",
@@ -91,6 +91,8 @@ def stat(source: Json) -> Json:
         # Without the mapping, a missing value would have the colour of 0.
         missing = {"type": "special", "options": {"match": "null", "result": {"text": "No data", "color": "text"}}}
         shown: Json = {**defaults, "thresholds": {"mode": "absolute", "steps": steps}, "mappings": [missing]}
+    elif "zero" in source:
+        shown = {**defaults, "mappings": [{"type": "value", "options": {"0": {"text": source["zero"]}}}]}
     else:
         shown = defaults
     return {

@@ -1,6 +1,5 @@
 """Tests the dashboards and the runbooks. `run` calls this in a private network, with MILLRACE and HELM set."""
 
-import json
 import os
 import signal
 import subprocess
@@ -13,7 +12,7 @@ import pages
 import queries
 import servers
 import workload
-import yaml
+from alerts import catalogue
 
 # The reason of the `skip` marker on a runbook's block that this test runs.
 RUNS_HERE = "e2e/monitoring/run runs this block"
@@ -28,14 +27,16 @@ def main() -> None:
         sys.exit("charts/millrace/dashboards differs from panels/: run e2e/monitoring/run --update")
 
     manifests = rendered_chart()
-    maps = [manifest for manifest in yaml.safe_load_all(manifests) if manifest and manifest["kind"] == "ConfigMap"]
-    installed = {board["uid"]: board for config in maps for board in map(json.loads, config["data"].values())}
-    expected = yaml.safe_load((servers.HERE / "expected.yaml").read_text())
+    installed, expected = queries.installed(manifests), queries.expectations()
     if installed.keys() != expected.keys():
         sys.exit(f"the chart installs {sorted(installed)}, and expected.yaml has {sorted(expected)}")
     if found := [problem for uid, board in installed.items() for problem in queries.static_problems(board, expected[uid])]:
         sys.exit("\n".join(found))
 
+    # on_kubernetes.py runs its queries.
+    del installed[queries.OPERATOR]
+    read = {metric for alert in catalogue.alerts(catalogue.ROOT) for metric in catalogue.METRIC.findall(alert.expression)}
+    read -= catalogue.operator_metrics(catalogue.ROOT)
     binary = os.environ["MILLRACE"]
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,
@@ -43,8 +44,9 @@ def main() -> None:
         workload.running(),
     ):
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
+        servers.await_none(lambda: [*queries.absent(read), *servers.failing_rules()])
         blocks = run_runbooks(binary, Path(folder))
-    count = sum(len(panel["targets"]) for board in installed.values() for panel in queries.panels(board))
+    count = queries.count(installed.values())
     print(f"monitoring: ok ({count} queries of {len(installed)} dashboards, {blocks} blocks of runbooks)")
 
 

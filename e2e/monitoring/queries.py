@@ -1,19 +1,43 @@
 """Runs the queries of a dashboard as Grafana would, and compares the answers with an entry of expected.yaml."""
 
+import json
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-from servers import ask
+import yaml
+from servers import HERE, ask
 
 Json = dict[str, Any]
 
 SELECTOR = re.compile(r"(\w+)\{([^}]*)\}")
-RATE = re.compile(r"rate\((\w+\{[^}]*\})\[\$__rate_interval\]\)")
+RATE = re.compile(r"rate\((\w+(?:\{[^}]*\})?)\[\$__rate_interval\]\)")
 LEGEND_LABEL = re.compile(r"\{\{(\w+)\}\}")
 # Longer than any run, so that a rate covers the whole workload.
 RATE_INTERVAL = "1h"
+# The dashboard that needs an operator, and so Kubernetes.
+OPERATOR = "millrace-operator"
+
+
+def installed(manifests: str) -> dict[str, Json]:
+    """The dashboards of a rendered chart, by their UIDs."""
+    maps = [manifest for manifest in yaml.safe_load_all(manifests) if manifest and manifest["kind"] == "ConfigMap"]
+    return {board["uid"]: board for config in maps for board in map(json.loads, config["data"].values())}
+
+
+def expectations() -> dict[str, Json]:
+    return dict(yaml.safe_load((HERE / "expected.yaml").read_text()))
+
+
+def count(dashboards: Iterable[Json]) -> int:
+    return sum(len(panel["targets"]) for dashboard in dashboards for panel in panels(dashboard))
+
+
+def absent(metrics: set[str]) -> Iterator[str]:
+    """A histogram is found by its `_count`."""
+    scraped = {name.removesuffix("_count") for name in ask("label/__name__/values", {})}
+    yield from (f"Prometheus has no series of {metric}" for metric in sorted(metrics - scraped))
 
 
 def static_problems(dashboard: Json, expected: Json) -> Iterator[str]:
@@ -22,6 +46,8 @@ def static_problems(dashboard: Json, expected: Json) -> Iterator[str]:
     for title in {*expected["panels"], *titles}:
         if titles.count(title) != 1:
             yield f"{dashboard['uid']}: {titles.count(title)} panels have the title {title}"
+    if dashboard["uid"] == OPERATOR:
+        return
     for panel in panels(dashboard):
         for target in panel["targets"]:
             selectors = SELECTOR.findall(target["expr"])

@@ -43,6 +43,11 @@ def await_data(expression: str) -> None:
     await_none(lambda: [] if ask("query", {"query": expression})["result"] else [f"no data for {expression}"])
 
 
+def failing_rules() -> list[str]:
+    rules = [rule for group in ask("rules", {})["groups"] for rule in group["rules"]]
+    return [f"{rule['name']} is {rule['health']}: {rule.get('lastError', '')}" for rule in rules if rule["health"] != "ok"]
+
+
 @contextlib.contextmanager
 def running(binary: str, manifests: str, folder: Path) -> Iterator[None]:
     """`manifests` is the rendered chart."""

@@ -23,6 +23,7 @@ QUEUES: dict[str, dict[str, object]] = {
              "x-delayed-retry-type": "all", "x-delayed-retry-min": 3_600_000},
     "payments": {**QUORUM, "x-group-key": "customer", "x-max-parked": 100},
     "fed": {**QUORUM, "x-source-topic": "orders.dlq"},
+    "refunds": {**QUORUM, "x-dead-letter-exchange": "absent", "x-dead-letter-strategy": "at-least-once"},
     "mail": {"x-queue-type": "classic"},
     "idle": {"x-queue-type": "classic"},
 }
@@ -39,6 +40,8 @@ def running() -> Iterator[None]:
         await_none(unsettled_shards)
         channel.basic_consume("idle", lambda *_: None)
         park(channel)
+        hold(channel)
+        take_restart_permit(broker=1)
         limit_producer(BOOTSTRAP, "throttled")
         produce()
         publish(channel)
@@ -57,6 +60,12 @@ def unsettled_shards() -> list[str]:
     with urllib.request.urlopen(f"http://127.0.0.1:{ADMIN_PORTS[0]}/v1/shards", timeout=DEADLINE_S) as answer:
         shards = json.load(answer)
     return [f"the preferred broker does not lead {shard}" for shard in shards if shard["leader"] != shard["preferred"]]
+
+
+def take_restart_permit(broker: int) -> None:
+    body = json.dumps({"broker": broker, "holder": "workload", "ttl_ms": 1_800_000}).encode()
+    request = urllib.request.Request(f"http://127.0.0.1:{ADMIN_PORTS[0]}/v1/restart-permit", body, {"content-type": "application/json"})
+    urllib.request.urlopen(request, timeout=DEADLINE_S).close()
 
 
 def await_scrape() -> None:
@@ -93,6 +102,11 @@ def park(channel: BlockingChannel) -> None:
     channel.basic_reject(take(channel, "payments"), requeue=False)
     # The later messages of the key are parked when a delivery reaches them.
     assert channel.basic_get("payments")[0] is None
+
+
+def hold(channel: BlockingChannel) -> None:
+    channel.basic_publish("", "refunds", b"body")
+    channel.basic_reject(take(channel, "refunds"), requeue=False)
 
 
 @contextlib.contextmanager

@@ -55,6 +55,53 @@ rows:
         queries:
           "{{pod}}": max by (pod) (up{$scope})
 
+  - title: Quorums and moves
+    stats:
+      - title: Unavailable queues
+        description: Quorum queues without a majority, and durable classic queues whose broker is down. Without a controller there is no value.
+        query: max(millrace_queues_unavailable{$scope})
+        colours: { 0: green, 1: red }
+      - title: Critical quorums
+        description: The metadata group and shards, where they miss a member and cannot lose another. This is normal while a broker restarts.
+        query: max(millrace_quorums_critical{$scope})
+        colours: { 0: green, 1: orange }
+      - title: Misplaced partitions
+        description: Partitions that break a zone rule of their topic, or could be spread over more zones.
+        query: max(millrace_partitions_misplaced{$scope})
+        colours: { 0: green, 1: orange }
+      - title: Cordoned brokers
+        description: Brokers that are being emptied, for example by a scale-in.
+        query: max(millrace_brokers_cordoned{$scope})
+      - title: Blocked moves
+        description: Reasons why required moves cannot start. The runbook of MillraceRebalanceStuck says how to read them.
+        query: max(millrace_rebalance_blocked{$scope})
+        colours: { 0: green, 1: orange }
+      - title: Last unclean election
+        description: The latest one that a running broker knows of. It may have lost acknowledged records.
+        unit: dateTimeFromNow
+        zero: None
+        query: max(millrace_unclean_election_timestamp_seconds{$scope}) * 1000
+    graphs:
+      - title: Queues at risk
+        description: A degraded queue has a majority, but misses a member.
+        queries:
+          unavailable: max(millrace_queues_unavailable{$scope})
+          degraded: max(millrace_queues_degraded{$scope})
+      - title: Restart permit
+        description: 1 while the operator or another holder may restart the broker. A roll passes the permit from broker to broker.
+        queries:
+          "broker {{broker}}": min by (broker) (millrace_broker_restart_permitted{$scope})
+      - title: Moves
+        description: Moves of replicas for a rebalance, a scale-in or a new replication factor.
+        queries:
+          left: max(millrace_rebalance_moves_left{$scope})
+          started per minute: sum(rate(millrace_rebalance_moves_started_total{$scope}[$__rate_interval])) * 60
+      - title: Bytes left to move
+        description: An estimate.
+        unit: bytes
+        queries:
+          bytes: max(millrace_rebalance_bytes_left{$scope})
+
   - title: Kafka
     graphs:
       - title: Records in, by broker
@@ -158,6 +205,12 @@ rows:
           "{{topic}}": >-
             topk(10, sum by (topic) (max by (topic, partition)
             (rate(millrace_dead_letter_topic_records_total{$scope}[$__rate_interval]))))
+      - title: Held dead letters, top 10 queues
+        description: Letters of at-least-once queues that no destination has confirmed. Click a line to open the queue.
+        empty: No letter is held
+        opens: queue
+        queries:
+          "{{queue}} in {{vhost}}": topk(10, max by (vhost, queue) (millrace_queue_held_letters{$scope}))
 
   - title: Disk and memory
     graphs:

@@ -54,6 +54,11 @@ rows:
         opens: topic
         queries:
           "{{topic}}": max by (topic) (millrace_group_lost_records_total{$scope,group="$group"})
+      - title: Overtaken records
+        description: Deleted records between the committed offsets and the starts of the logs. MillraceGroupOvertaken fires above 0.
+        opens: topic
+        queries:
+          "{{topic}}": max by (topic) (millrace_group_overtaken_records{$scope,group="$group"})
       - title: Firing alerts
         description: Alerts about this group, such as a lag above its objective. The panel needs the chart's rules.
         empty: No alert fires

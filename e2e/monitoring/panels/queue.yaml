@@ -33,6 +33,12 @@ rows:
           ready: max(millrace_queue_ready{$scope,vhost="$vhost",queue="$queue"})
           unacknowledged: max(millrace_queue_unacked{$scope,vhost="$vhost",queue="$queue"})
           delayed: max(millrace_queue_delayed{$scope,vhost="$vhost",queue="$queue"})
+      - title: Message rates
+        description: The backlog grows while more is published than acknowledged, rejected or expired.
+        unit: suffix:msg/s
+        queries:
+          published: sum(rate(millrace_queue_published_messages_total{$scope,vhost="$vhost",queue="$queue"}[$__rate_interval]))
+          acknowledged: sum(rate(millrace_queue_acknowledged_messages_total{$scope,vhost="$vhost",queue="$queue"}[$__rate_interval]))
       - title: Age of the oldest message
         description: Both ages count from the message's arrival in the queue.
         unit: s
@@ -69,6 +75,11 @@ rows:
         empty: No dead letters
         queries:
           "{{reason}}": sum by (reason) (millrace_dead_letter_queue_messages_total{$scope,vhost="$vhost",queue="$queue"})
+      - title: Held dead letters
+        description: Letters of an at-least-once queue that no destination has confirmed. They stay until they have a route.
+        empty: No letter is held
+        queries:
+          held: max(millrace_queue_held_letters{$scope,vhost="$vhost",queue="$queue"})
       - title: Dropped messages
         description: Total of the messages that had no dead-letter route, by reason. Each broker counts from its start.
         empty: No message was dropped

@@ -35,6 +35,11 @@ rows:
         empty: No record is delayed
         queries:
           waiting: sum(max by (partition) (millrace_topic_waiting_records{$scope,topic="$topic"}))
+      - title: Dead letters
+        description: All records that were ever appended, if this is a dead-letter topic.
+        empty: Not a dead-letter topic
+        queries:
+          dead letters: sum(max by (partition) (millrace_dead_letter_topic_records_total{$scope,topic="$topic"}))
       - title: Firing alerts
         description: Alerts about this topic, by name. The panel needs the chart's rules.
         empty: No alert fires
