@@ -62,16 +62,10 @@ impl Assembly {
         if later.identity() != first.identity() {
             return false;
         }
-        self.output.remarks.push(if later.object == first.object {
-            later
-                .origin
-                .note("", format!("it repeats {}", first.origin))
-        } else {
-            let reason = "declares the same object otherwise; remove one of them";
-            later
-                .origin
-                .left_out("", format!("{} {reason}", first.origin))
-        });
+        let is_equal =
+            later.object == first.object && later.envelope.deletion == first.envelope.deletion;
+        let remark = later.origin.repeats(&first.origin, is_equal);
+        self.output.remarks.push(remark);
         true
     }
 

@@ -78,6 +78,7 @@ fn of_documents(
     for part in assembly.unstated {
         remainder::add_unstated(&mut all, part);
     }
+    remainder::drop_repeated(&mut all);
     let defined = usize::from(options.definitions) * all.remainder.len();
     let definitions = remainder::finish(&mut all)?;
     // An unread folder, a replaced key and a damaged byte each lose a part of the input.

@@ -85,6 +85,15 @@ impl Origin {
         self.remark(Severity::Note, field, text.as_ref())
     }
 
+    /// This object has the name of `first`, which is kept.
+    pub(super) fn repeats(&self, first: &Self, is_equal: bool) -> Remark {
+        if is_equal {
+            return self.note("", format!("it repeats {first}"));
+        }
+        let reason = format!("{first} declares the same object otherwise; remove one of them");
+        self.left_out("", reason)
+    }
+
     /// The object is malformed.
     pub(super) fn problem(&self, field: &str, reason: impl AsRef<str>) -> Problem {
         let Remark { place, text, .. } = self.left_out(field, reason);

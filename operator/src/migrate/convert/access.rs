@@ -10,6 +10,7 @@ use super::{fields, remainder, topology};
 use crate::local::manifest::Problem;
 
 /// The keys of a Secret that the operator reads.
+#[derive(PartialEq)]
 pub(super) struct Credentials {
     username: String,
     password: Option<String>,
@@ -96,6 +97,16 @@ pub(super) fn secret(all: &mut Collected<'_>, resource: &Resource) -> Result<(),
             password_hash: read("passwordHash")?,
         };
         let key = resource.key(all, &resource.metadata()?.name);
+        if all
+            .secrets
+            .get(&key)
+            .is_some_and(|first| *first != credentials)
+        {
+            // A user must not get the password of another.
+            let reason =
+                "an earlier Secret has the same name and other credentials; remove one of them";
+            return Err(origin.problem("", reason));
+        }
         all.secrets.insert(key, credentials);
     }
     let text = "a Secret is read only for the credentials of a User; it is not in the output";

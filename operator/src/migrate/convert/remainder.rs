@@ -12,6 +12,9 @@ use super::super::remark::Origin;
 use super::collected::Collected;
 use super::routing::{QUEUE_TYPE, exchange_type_name, queue_type_name};
 
+/// The fields that tell the objects of a list apart.
+const NAME_FIELDS: [&str; 5] = ["vhost", "name", "component", "user", "exchange"];
+
 /// One object of a definitions file.
 pub(super) struct Definition {
     origin: Origin,
@@ -124,6 +127,25 @@ fn binding(source: &Scoped, binding: &api::admin::Binding) -> Value {
         "vhost": source.vhost, "source": source.name, "destination": name, "destination_type": kind,
         "routing_key": binding.routing_key, "arguments": binding.arguments,
     })
+}
+
+/// Keeps the first of two objects of one name, as for resources. An import would keep the last without a word.
+pub(super) fn drop_repeated(all: &mut Collected<'_>) {
+    let mut seen: BTreeMap<_, (Origin, Value)> = BTreeMap::new();
+    all.remainder.retain(|of| {
+        let name = match of.list {
+            "bindings" => of.value.to_string(),
+            _ => json!(NAME_FIELDS.map(|field| &of.value[field])).to_string(),
+        };
+        let key = (of.cluster.clone(), of.list, name);
+        let Some((first, value)) = seen.get(&key) else {
+            seen.insert(key, (of.origin.clone(), of.value.clone()));
+            return true;
+        };
+        all.remarks
+            .push(of.origin.repeats(first, *value == of.value));
+        false
+    });
 }
 
 /// Adds a remark for each object, and returns the file if the options ask for it.

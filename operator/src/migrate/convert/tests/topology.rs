@@ -228,3 +228,23 @@ fn one_definitions_file_never_mixes_two_clusters() {
         "{error}"
     );
 }
+
+#[test]
+fn a_second_policy_or_secret_of_one_name_never_replaces_the_first() {
+    let policy = |pattern| named("Policy", "p", json!({"pattern": pattern, "definition": {}}));
+    let (output, definitions) = with_definitions(&[policy("a"), policy("b")]);
+    assert_eq!(definitions["policies"].as_array().unwrap().len(), 1);
+    assert_remarks(
+        &output,
+        &[
+            "in:1: note: ",
+            "in:2: left out: Policy 'p': Policy 'p' at in:1 declares the same object otherwise",
+        ],
+    );
+    let secret = |user| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "stringData": {"username": user}});
+    let text = refusal(&[secret("a"), secret("a"), secret("b")]);
+    assert!(
+        text.starts_with("in:3: Secret 's': an earlier Secret"),
+        "{text}"
+    );
+}
