@@ -84,6 +84,16 @@ spec:
           spec:
             description: A cluster of brokers.
             properties:
+              allowedNamespaces:
+                description: |-
+                  Other namespaces whose resources may name this cluster in clusterRef. "*" allows every
+                  namespace. The cluster's own namespace is always allowed.
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
               amqp:
                 description: Who may log in by AMQP.
                 properties:
@@ -138,7 +148,8 @@ spec:
                   maxLength: 1024
                   pattern: ^[^\n]*$
                   x-kubernetes-preserve-unknown-fields: true
-                description: Broker configs by their Kafka names.
+                description: Broker configs by their Kafka names. A dynamic key takes
+                  effect without a restart.
                 maxProperties: 128
                 type: object
               defaults:
@@ -172,6 +183,14 @@ spec:
                 - message: defaults.minInSync cannot be above defaults.replicationFactor
                   rule: '!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync
                     <= self.replicationFactor'
+              featureLevel:
+                description: |-
+                  Lowest feature level of the cluster. The operator raises the level once every broker
+                  supports it. A level is never lowered. Absent: the operator leaves the level alone.
+                format: int32
+                maximum: 1000
+                minimum: 1
+                type: integer
               image:
                 description: 'Image of the brokers. Absent: the operator''s own.'
                 maxLength: 512
@@ -280,17 +299,60 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              rebalance:
+                description: A request to spread replicas and leaders evenly over
+                  the brokers.
+                properties:
+                  action:
+                    default: Run
+                    description: |-
+                      Run starts the rebalance. DryRun only writes its plan to status.rebalance.plan. Cancel ends
+                      the rebalance that is under way.
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    type: string
+                  id:
+                    description: Any text, such as a date. The operator acts once
+                      for each new id or action.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - id
+                type: object
+              rebuild:
+                description: What happens to a broker whose node or volume is lost.
+                properties:
+                  after:
+                    default: 10m
+                    description: How long the node or volume has to be lost first.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rebuild.after must be at least 10s
+                      rule: duration(self) >= duration('10s')
+                  policy:
+                    default: Auto
+                    description: |-
+                      Auto: the operator replaces the pod, and a lost local volume too once the brokers confirm
+                      that its data exists elsewhere. Never: the operator only reports the loss.
+                    enum:
+                    - Auto
+                    - Never
+                    type: string
+                type: object
               replicas:
                 default: 3
-                description: Number of brokers. It can grow.
+                description: |-
+                  Number of brokers. When it is lowered, the brokers with the highest ids are emptied and then
+                  removed with their volumes.
                 format: int32
                 maximum: 100
                 minimum: 1
                 type: integer
-                x-kubernetes-validations:
-                - message: 'replicas cannot shrink: what a removed broker holds would
-                    be lost'
-                  rule: self >= oldSelf
               resources:
                 description: Compute resources of each broker.
                 properties:
@@ -308,7 +370,8 @@ spec:
                     type: object
                 type: object
               storage:
-                description: The disk of each broker. Its size and class are immutable.
+                description: The disk of each broker. Its size can grow; its class
+                  is immutable.
                 properties:
                   class:
                     description: 'StorageClass. Absent: the cluster''s default class.'
@@ -335,9 +398,1578 @@ spec:
                 - size
                 type: object
                 x-kubernetes-validations:
-                - message: storage is fixed when the cluster is created
-                  rule: self.size == oldSelf.size && has(self.class) == has(oldSelf.class)
-                    && (!has(self.class) || self.class == oldSelf.class)
+                - message: storage.class is fixed when the cluster is created
+                  rule: has(self.class) == has(oldSelf.class) && (!has(self.class)
+                    || self.class == oldSelf.class)
+              template:
+                description: Additions to the brokers' pods and Services.
+                properties:
+                  brokersService:
+                    description: The headless Service NAME-brokers, which gives each
+                      broker its DNS name.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations of the Service.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                    type: object
+                  pod:
+                    description: The brokers' pods. A change restarts the brokers
+                      one at a time.
+                    properties:
+                      affinity:
+                        description: The pod's affinity, as in a PodSpec. The brokers
+                          are still spread over racks and nodes.
+                        properties:
+                          nodeAffinity:
+                            description: Describes node affinity scheduling rules
+                              for the pod.
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule
+                                  pods to nodes that satisfy the affinity expressions
+                                  specified by this field, but it may choose a node
+                                  that violates one or more of the expressions. The
+                                  node that is most preferred is the one with the
+                                  greatest sum of weights, i.e. for each node that
+                                  meets all of the scheduling requirements (resource
+                                  request, requiredDuringScheduling affinity expressions,
+                                  etc.), compute a sum by iterating through the elements
+                                  of this field and adding "weight" to the sum if
+                                  the node matches the corresponding matchExpressions;
+                                  the node(s) with the highest sum are the most preferred.
+                                items:
+                                  description: An empty preferred scheduling term
+                                    matches all objects with implicit weight 0 (i.e.
+                                    it's a no-op). A null preferred scheduling term
+                                    matches no objects (i.e. is also a no-op).
+                                  properties:
+                                    preference:
+                                      description: A node selector term, associated
+                                        with the corresponding weight.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements
+                                            by node's labels.
+                                          items:
+                                            description: A node selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the
+                                                  selector applies to.
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship
+                                                  to a set of values. Valid operators
+                                                  are In, NotIn, Exists, DoesNotExist.
+                                                  Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: An array of string values.
+                                                  If the operator is In or NotIn,
+                                                  the values array must be non-empty.
+                                                  If the operator is Exists or DoesNotExist,
+                                                  the values array must be empty.
+                                                  If the operator is Gt or Lt, the
+                                                  values array must have a single
+                                                  element, which will be interpreted
+                                                  as an integer. This array is replaced
+                                                  during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements
+                                            by node's fields.
+                                          items:
+                                            description: A node selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the
+                                                  selector applies to.
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship
+                                                  to a set of values. Valid operators
+                                                  are In, NotIn, Exists, DoesNotExist.
+                                                  Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: An array of string values.
+                                                  If the operator is In or NotIn,
+                                                  the values array must be non-empty.
+                                                  If the operator is Exists or DoesNotExist,
+                                                  the values array must be empty.
+                                                  If the operator is Gt or Lt, the
+                                                  values array must have a single
+                                                  element, which will be interpreted
+                                                  as an integer. This array is replaced
+                                                  during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      description: Weight associated with matching
+                                        the corresponding nodeSelectorTerm, in the
+                                        range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - preference
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the affinity requirements specified
+                                  by this field are not met at scheduling time, the
+                                  pod will not be scheduled onto the node. If the
+                                  affinity requirements specified by this field cease
+                                  to be met at some point during pod execution (e.g.
+                                  due to an update), the system may or may not try
+                                  to eventually evict the pod from its node.
+                                properties:
+                                  nodeSelectorTerms:
+                                    description: Required. A list of node selector
+                                      terms. The terms are ORed.
+                                    items:
+                                      description: A null or empty node selector term
+                                        matches no objects. The requirements of them
+                                        are ANDed. The TopologySelectorTerm type implements
+                                        a subset of the NodeSelectorTerm.
+                                      properties:
+                                        matchExpressions:
+                                          description: A list of node selector requirements
+                                            by node's labels.
+                                          items:
+                                            description: A node selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the
+                                                  selector applies to.
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship
+                                                  to a set of values. Valid operators
+                                                  are In, NotIn, Exists, DoesNotExist.
+                                                  Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: An array of string values.
+                                                  If the operator is In or NotIn,
+                                                  the values array must be non-empty.
+                                                  If the operator is Exists or DoesNotExist,
+                                                  the values array must be empty.
+                                                  If the operator is Gt or Lt, the
+                                                  values array must have a single
+                                                  element, which will be interpreted
+                                                  as an integer. This array is replaced
+                                                  during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          description: A list of node selector requirements
+                                            by node's fields.
+                                          items:
+                                            description: A node selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: The label key that the
+                                                  selector applies to.
+                                                type: string
+                                              operator:
+                                                description: Represents a key's relationship
+                                                  to a set of values. Valid operators
+                                                  are In, NotIn, Exists, DoesNotExist.
+                                                  Gt, and Lt.
+                                                type: string
+                                              values:
+                                                description: An array of string values.
+                                                  If the operator is In or NotIn,
+                                                  the values array must be non-empty.
+                                                  If the operator is Exists or DoesNotExist,
+                                                  the values array must be empty.
+                                                  If the operator is Gt or Lt, the
+                                                  values array must have a single
+                                                  element, which will be interpreted
+                                                  as an integer. This array is replaced
+                                                  during a strategic merge patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                required:
+                                - nodeSelectorTerms
+                                type: object
+                            type: object
+                          podAffinity:
+                            description: Describes pod affinity scheduling rules (e.g.
+                              co-locate this pod in the same node, zone, etc. as some
+                              other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule
+                                  pods to nodes that satisfy the affinity expressions
+                                  specified by this field, but it may choose a node
+                                  that violates one or more of the expressions. The
+                                  node that is most preferred is the one with the
+                                  greatest sum of weights, i.e. for each node that
+                                  meets all of the scheduling requirements (resource
+                                  request, requiredDuringScheduling affinity expressions,
+                                  etc.), compute a sum by iterating through the elements
+                                  of this field and adding "weight" to the sum if
+                                  the node has pods which matches the corresponding
+                                  podAffinityTerm; the node(s) with the highest sum
+                                  are the most preferred.
+                                items:
+                                  description: The weights of all of the matched WeightedPodAffinityTerm
+                                    fields are added per-node to find the most preferred
+                                    node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term,
+                                        associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: A label query over a set of
+                                            resources, in this case pods. If it's
+                                            null, this PodAffinityTerm matches with
+                                            no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list
+                                                of label selector requirements. The
+                                                requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement
+                                                  is a selector that contains values,
+                                                  a key, and an operator that relates
+                                                  the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label
+                                                      key that the selector applies
+                                                      to.
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents
+                                                      a key's relationship to a set
+                                                      of values. Valid operators are
+                                                      In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: values is an array
+                                                      of string values. If the operator
+                                                      is In or NotIn, the values array
+                                                      must be non-empty. If the operator
+                                                      is Exists or DoesNotExist, the
+                                                      values array must be empty.
+                                                      This array is replaced during
+                                                      a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: matchLabels is a map of
+                                                {key,value} pairs. A single {key,value}
+                                                in the matchLabels map is equivalent
+                                                to an element of matchExpressions,
+                                                whose key field is "key", the operator
+                                                is "In", and the values array contains
+                                                only "value". The requirements are
+                                                ANDed.
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: MatchLabelKeys is a set of
+                                            pod label keys to select which pods will
+                                            be taken into consideration. The keys
+                                            are used to lookup values from the incoming
+                                            pod labels, those key-value labels are
+                                            merged with `labelSelector` as `key in
+                                            (value)` to select the group of existing
+                                            pods which pods will be taken into consideration
+                                            for the incoming pod's pod (anti) affinity.
+                                            Keys that don't exist in the incoming
+                                            pod labels will be ignored. The default
+                                            value is empty. The same key is forbidden
+                                            to exist in both matchLabelKeys and labelSelector.
+                                            Also, matchLabelKeys cannot be set when
+                                            labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: MismatchLabelKeys is a set
+                                            of pod label keys to select which pods
+                                            will be taken into consideration. The
+                                            keys are used to lookup values from the
+                                            incoming pod labels, those key-value labels
+                                            are merged with `labelSelector` as `key
+                                            notin (value)` to select the group of
+                                            existing pods which pods will be taken
+                                            into consideration for the incoming pod's
+                                            pod (anti) affinity. Keys that don't exist
+                                            in the incoming pod labels will be ignored.
+                                            The default value is empty. The same key
+                                            is forbidden to exist in both mismatchLabelKeys
+                                            and labelSelector. Also, mismatchLabelKeys
+                                            cannot be set when labelSelector isn't
+                                            set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          description: A label query over the set
+                                            of namespaces that the term applies to.
+                                            The term is applied to the union of the
+                                            namespaces selected by this field and
+                                            the ones listed in the namespaces field.
+                                            null selector and null or empty namespaces
+                                            list means "this pod's namespace". An
+                                            empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list
+                                                of label selector requirements. The
+                                                requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement
+                                                  is a selector that contains values,
+                                                  a key, and an operator that relates
+                                                  the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label
+                                                      key that the selector applies
+                                                      to.
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents
+                                                      a key's relationship to a set
+                                                      of values. Valid operators are
+                                                      In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: values is an array
+                                                      of string values. If the operator
+                                                      is In or NotIn, the values array
+                                                      must be non-empty. If the operator
+                                                      is Exists or DoesNotExist, the
+                                                      values array must be empty.
+                                                      This array is replaced during
+                                                      a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: matchLabels is a map of
+                                                {key,value} pairs. A single {key,value}
+                                                in the matchLabels map is equivalent
+                                                to an element of matchExpressions,
+                                                whose key field is "key", the operator
+                                                is "In", and the values array contains
+                                                only "value". The requirements are
+                                                ANDed.
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: namespaces specifies a static
+                                            list of namespace names that the term
+                                            applies to. The term is applied to the
+                                            union of the namespaces listed in this
+                                            field and the ones selected by namespaceSelector.
+                                            null or empty namespaces list and null
+                                            namespaceSelector means "this pod's namespace".
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          description: This pod should be co-located
+                                            (affinity) or not co-located (anti-affinity)
+                                            with the pods matching the labelSelector
+                                            in the specified namespaces, where co-located
+                                            is defined as running on a node whose
+                                            value of the label with key topologyKey
+                                            matches that of any node on which any
+                                            of the selected pods is running. Empty
+                                            topologyKey is not allowed.
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: weight associated with matching
+                                        the corresponding podAffinityTerm, in the
+                                        range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the affinity requirements specified
+                                  by this field are not met at scheduling time, the
+                                  pod will not be scheduled onto the node. If the
+                                  affinity requirements specified by this field cease
+                                  to be met at some point during pod execution (e.g.
+                                  due to a pod label update), the system may or may
+                                  not try to eventually evict the pod from its node.
+                                  When there are multiple elements, the lists of nodes
+                                  corresponding to each podAffinityTerm are intersected,
+                                  i.e. all terms must be satisfied.
+                                items:
+                                  description: Defines a set of pods (namely those
+                                    matching the labelSelector relative to the given
+                                    namespace(s)) that this pod should be co-located
+                                    (affinity) or not co-located (anti-affinity) with,
+                                    where co-located is defined as running on a node
+                                    whose value of the label with key <topologyKey>
+                                    matches that of any node on which a pod of the
+                                    set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: A label query over a set of resources,
+                                        in this case pods. If it's null, this PodAffinityTerm
+                                        matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list
+                                            of label selector requirements. The requirements
+                                            are ANDed.
+                                          items:
+                                            description: A label selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key
+                                                  that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: operator represents a
+                                                  key's relationship to a set of values.
+                                                  Valid operators are In, NotIn, Exists
+                                                  and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: values is an array of
+                                                  string values. If the operator is
+                                                  In or NotIn, the values array must
+                                                  be non-empty. If the operator is
+                                                  Exists or DoesNotExist, the values
+                                                  array must be empty. This array
+                                                  is replaced during a strategic merge
+                                                  patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: matchLabels is a map of {key,value}
+                                            pairs. A single {key,value} in the matchLabels
+                                            map is equivalent to an element of matchExpressions,
+                                            whose key field is "key", the operator
+                                            is "In", and the values array contains
+                                            only "value". The requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: MatchLabelKeys is a set of pod
+                                        label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup
+                                        values from the incoming pod labels, those
+                                        key-value labels are merged with `labelSelector`
+                                        as `key in (value)` to select the group of
+                                        existing pods which pods will be taken into
+                                        consideration for the incoming pod's pod (anti)
+                                        affinity. Keys that don't exist in the incoming
+                                        pod labels will be ignored. The default value
+                                        is empty. The same key is forbidden to exist
+                                        in both matchLabelKeys and labelSelector.
+                                        Also, matchLabelKeys cannot be set when labelSelector
+                                        isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: MismatchLabelKeys is a set of pod
+                                        label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup
+                                        values from the incoming pod labels, those
+                                        key-value labels are merged with `labelSelector`
+                                        as `key notin (value)` to select the group
+                                        of existing pods which pods will be taken
+                                        into consideration for the incoming pod's
+                                        pod (anti) affinity. Keys that don't exist
+                                        in the incoming pod labels will be ignored.
+                                        The default value is empty. The same key is
+                                        forbidden to exist in both mismatchLabelKeys
+                                        and labelSelector. Also, mismatchLabelKeys
+                                        cannot be set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      description: A label query over the set of namespaces
+                                        that the term applies to. The term is applied
+                                        to the union of the namespaces selected by
+                                        this field and the ones listed in the namespaces
+                                        field. null selector and null or empty namespaces
+                                        list means "this pod's namespace". An empty
+                                        selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list
+                                            of label selector requirements. The requirements
+                                            are ANDed.
+                                          items:
+                                            description: A label selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key
+                                                  that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: operator represents a
+                                                  key's relationship to a set of values.
+                                                  Valid operators are In, NotIn, Exists
+                                                  and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: values is an array of
+                                                  string values. If the operator is
+                                                  In or NotIn, the values array must
+                                                  be non-empty. If the operator is
+                                                  Exists or DoesNotExist, the values
+                                                  array must be empty. This array
+                                                  is replaced during a strategic merge
+                                                  patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: matchLabels is a map of {key,value}
+                                            pairs. A single {key,value} in the matchLabels
+                                            map is equivalent to an element of matchExpressions,
+                                            whose key field is "key", the operator
+                                            is "In", and the values array contains
+                                            only "value". The requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: namespaces specifies a static list
+                                        of namespace names that the term applies to.
+                                        The term is applied to the union of the namespaces
+                                        listed in this field and the ones selected
+                                        by namespaceSelector. null or empty namespaces
+                                        list and null namespaceSelector means "this
+                                        pod's namespace".
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      description: This pod should be co-located (affinity)
+                                        or not co-located (anti-affinity) with the
+                                        pods matching the labelSelector in the specified
+                                        namespaces, where co-located is defined as
+                                        running on a node whose value of the label
+                                        with key topologyKey matches that of any node
+                                        on which any of the selected pods is running.
+                                        Empty topologyKey is not allowed.
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            description: Describes pod anti-affinity scheduling rules
+                              (e.g. avoid putting this pod in the same node, zone,
+                              etc. as some other pod(s)).
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                description: The scheduler will prefer to schedule
+                                  pods to nodes that satisfy the anti-affinity expressions
+                                  specified by this field, but it may choose a node
+                                  that violates one or more of the expressions. The
+                                  node that is most preferred is the one with the
+                                  greatest sum of weights, i.e. for each node that
+                                  meets all of the scheduling requirements (resource
+                                  request, requiredDuringScheduling anti-affinity
+                                  expressions, etc.), compute a sum by iterating through
+                                  the elements of this field and subtracting "weight"
+                                  from the sum if the node has pods which matches
+                                  the corresponding podAffinityTerm; the node(s) with
+                                  the highest sum are the most preferred.
+                                items:
+                                  description: The weights of all of the matched WeightedPodAffinityTerm
+                                    fields are added per-node to find the most preferred
+                                    node(s)
+                                  properties:
+                                    podAffinityTerm:
+                                      description: Required. A pod affinity term,
+                                        associated with the corresponding weight.
+                                      properties:
+                                        labelSelector:
+                                          description: A label query over a set of
+                                            resources, in this case pods. If it's
+                                            null, this PodAffinityTerm matches with
+                                            no Pods.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list
+                                                of label selector requirements. The
+                                                requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement
+                                                  is a selector that contains values,
+                                                  a key, and an operator that relates
+                                                  the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label
+                                                      key that the selector applies
+                                                      to.
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents
+                                                      a key's relationship to a set
+                                                      of values. Valid operators are
+                                                      In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: values is an array
+                                                      of string values. If the operator
+                                                      is In or NotIn, the values array
+                                                      must be non-empty. If the operator
+                                                      is Exists or DoesNotExist, the
+                                                      values array must be empty.
+                                                      This array is replaced during
+                                                      a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: matchLabels is a map of
+                                                {key,value} pairs. A single {key,value}
+                                                in the matchLabels map is equivalent
+                                                to an element of matchExpressions,
+                                                whose key field is "key", the operator
+                                                is "In", and the values array contains
+                                                only "value". The requirements are
+                                                ANDed.
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          description: MatchLabelKeys is a set of
+                                            pod label keys to select which pods will
+                                            be taken into consideration. The keys
+                                            are used to lookup values from the incoming
+                                            pod labels, those key-value labels are
+                                            merged with `labelSelector` as `key in
+                                            (value)` to select the group of existing
+                                            pods which pods will be taken into consideration
+                                            for the incoming pod's pod (anti) affinity.
+                                            Keys that don't exist in the incoming
+                                            pod labels will be ignored. The default
+                                            value is empty. The same key is forbidden
+                                            to exist in both matchLabelKeys and labelSelector.
+                                            Also, matchLabelKeys cannot be set when
+                                            labelSelector isn't set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          description: MismatchLabelKeys is a set
+                                            of pod label keys to select which pods
+                                            will be taken into consideration. The
+                                            keys are used to lookup values from the
+                                            incoming pod labels, those key-value labels
+                                            are merged with `labelSelector` as `key
+                                            notin (value)` to select the group of
+                                            existing pods which pods will be taken
+                                            into consideration for the incoming pod's
+                                            pod (anti) affinity. Keys that don't exist
+                                            in the incoming pod labels will be ignored.
+                                            The default value is empty. The same key
+                                            is forbidden to exist in both mismatchLabelKeys
+                                            and labelSelector. Also, mismatchLabelKeys
+                                            cannot be set when labelSelector isn't
+                                            set.
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          description: A label query over the set
+                                            of namespaces that the term applies to.
+                                            The term is applied to the union of the
+                                            namespaces selected by this field and
+                                            the ones listed in the namespaces field.
+                                            null selector and null or empty namespaces
+                                            list means "this pod's namespace". An
+                                            empty selector ({}) matches all namespaces.
+                                          properties:
+                                            matchExpressions:
+                                              description: matchExpressions is a list
+                                                of label selector requirements. The
+                                                requirements are ANDed.
+                                              items:
+                                                description: A label selector requirement
+                                                  is a selector that contains values,
+                                                  a key, and an operator that relates
+                                                  the key and values.
+                                                properties:
+                                                  key:
+                                                    description: key is the label
+                                                      key that the selector applies
+                                                      to.
+                                                    type: string
+                                                  operator:
+                                                    description: operator represents
+                                                      a key's relationship to a set
+                                                      of values. Valid operators are
+                                                      In, NotIn, Exists and DoesNotExist.
+                                                    type: string
+                                                  values:
+                                                    description: values is an array
+                                                      of string values. If the operator
+                                                      is In or NotIn, the values array
+                                                      must be non-empty. If the operator
+                                                      is Exists or DoesNotExist, the
+                                                      values array must be empty.
+                                                      This array is replaced during
+                                                      a strategic merge patch.
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              description: matchLabels is a map of
+                                                {key,value} pairs. A single {key,value}
+                                                in the matchLabels map is equivalent
+                                                to an element of matchExpressions,
+                                                whose key field is "key", the operator
+                                                is "In", and the values array contains
+                                                only "value". The requirements are
+                                                ANDed.
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          description: namespaces specifies a static
+                                            list of namespace names that the term
+                                            applies to. The term is applied to the
+                                            union of the namespaces listed in this
+                                            field and the ones selected by namespaceSelector.
+                                            null or empty namespaces list and null
+                                            namespaceSelector means "this pod's namespace".
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          description: This pod should be co-located
+                                            (affinity) or not co-located (anti-affinity)
+                                            with the pods matching the labelSelector
+                                            in the specified namespaces, where co-located
+                                            is defined as running on a node whose
+                                            value of the label with key topologyKey
+                                            matches that of any node on which any
+                                            of the selected pods is running. Empty
+                                            topologyKey is not allowed.
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      description: weight associated with matching
+                                        the corresponding podAffinityTerm, in the
+                                        range 1-100.
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                description: If the anti-affinity requirements specified
+                                  by this field are not met at scheduling time, the
+                                  pod will not be scheduled onto the node. If the
+                                  anti-affinity requirements specified by this field
+                                  cease to be met at some point during pod execution
+                                  (e.g. due to a pod label update), the system may
+                                  or may not try to eventually evict the pod from
+                                  its node. When there are multiple elements, the
+                                  lists of nodes corresponding to each podAffinityTerm
+                                  are intersected, i.e. all terms must be satisfied.
+                                items:
+                                  description: Defines a set of pods (namely those
+                                    matching the labelSelector relative to the given
+                                    namespace(s)) that this pod should be co-located
+                                    (affinity) or not co-located (anti-affinity) with,
+                                    where co-located is defined as running on a node
+                                    whose value of the label with key <topologyKey>
+                                    matches that of any node on which a pod of the
+                                    set of pods is running
+                                  properties:
+                                    labelSelector:
+                                      description: A label query over a set of resources,
+                                        in this case pods. If it's null, this PodAffinityTerm
+                                        matches with no Pods.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list
+                                            of label selector requirements. The requirements
+                                            are ANDed.
+                                          items:
+                                            description: A label selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key
+                                                  that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: operator represents a
+                                                  key's relationship to a set of values.
+                                                  Valid operators are In, NotIn, Exists
+                                                  and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: values is an array of
+                                                  string values. If the operator is
+                                                  In or NotIn, the values array must
+                                                  be non-empty. If the operator is
+                                                  Exists or DoesNotExist, the values
+                                                  array must be empty. This array
+                                                  is replaced during a strategic merge
+                                                  patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: matchLabels is a map of {key,value}
+                                            pairs. A single {key,value} in the matchLabels
+                                            map is equivalent to an element of matchExpressions,
+                                            whose key field is "key", the operator
+                                            is "In", and the values array contains
+                                            only "value". The requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      description: MatchLabelKeys is a set of pod
+                                        label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup
+                                        values from the incoming pod labels, those
+                                        key-value labels are merged with `labelSelector`
+                                        as `key in (value)` to select the group of
+                                        existing pods which pods will be taken into
+                                        consideration for the incoming pod's pod (anti)
+                                        affinity. Keys that don't exist in the incoming
+                                        pod labels will be ignored. The default value
+                                        is empty. The same key is forbidden to exist
+                                        in both matchLabelKeys and labelSelector.
+                                        Also, matchLabelKeys cannot be set when labelSelector
+                                        isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      description: MismatchLabelKeys is a set of pod
+                                        label keys to select which pods will be taken
+                                        into consideration. The keys are used to lookup
+                                        values from the incoming pod labels, those
+                                        key-value labels are merged with `labelSelector`
+                                        as `key notin (value)` to select the group
+                                        of existing pods which pods will be taken
+                                        into consideration for the incoming pod's
+                                        pod (anti) affinity. Keys that don't exist
+                                        in the incoming pod labels will be ignored.
+                                        The default value is empty. The same key is
+                                        forbidden to exist in both mismatchLabelKeys
+                                        and labelSelector. Also, mismatchLabelKeys
+                                        cannot be set when labelSelector isn't set.
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      description: A label query over the set of namespaces
+                                        that the term applies to. The term is applied
+                                        to the union of the namespaces selected by
+                                        this field and the ones listed in the namespaces
+                                        field. null selector and null or empty namespaces
+                                        list means "this pod's namespace". An empty
+                                        selector ({}) matches all namespaces.
+                                      properties:
+                                        matchExpressions:
+                                          description: matchExpressions is a list
+                                            of label selector requirements. The requirements
+                                            are ANDed.
+                                          items:
+                                            description: A label selector requirement
+                                              is a selector that contains values,
+                                              a key, and an operator that relates
+                                              the key and values.
+                                            properties:
+                                              key:
+                                                description: key is the label key
+                                                  that the selector applies to.
+                                                type: string
+                                              operator:
+                                                description: operator represents a
+                                                  key's relationship to a set of values.
+                                                  Valid operators are In, NotIn, Exists
+                                                  and DoesNotExist.
+                                                type: string
+                                              values:
+                                                description: values is an array of
+                                                  string values. If the operator is
+                                                  In or NotIn, the values array must
+                                                  be non-empty. If the operator is
+                                                  Exists or DoesNotExist, the values
+                                                  array must be empty. This array
+                                                  is replaced during a strategic merge
+                                                  patch.
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          description: matchLabels is a map of {key,value}
+                                            pairs. A single {key,value} in the matchLabels
+                                            map is equivalent to an element of matchExpressions,
+                                            whose key field is "key", the operator
+                                            is "In", and the values array contains
+                                            only "value". The requirements are ANDed.
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      description: namespaces specifies a static list
+                                        of namespace names that the term applies to.
+                                        The term is applied to the union of the namespaces
+                                        listed in this field and the ones selected
+                                        by namespaceSelector. null or empty namespaces
+                                        list and null namespaceSelector means "this
+                                        pod's namespace".
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      description: This pod should be co-located (affinity)
+                                        or not co-located (anti-affinity) with the
+                                        pods matching the labelSelector in the specified
+                                        namespaces, where co-located is defined as
+                                        running on a node whose value of the label
+                                        with key topologyKey matches that of any node
+                                        on which any of the selected pods is running.
+                                        Empty topologyKey is not allowed.
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      containerSecurityContext:
+                        description: The security context of each container. Each
+                          field replaces the operator's value.
+                        properties:
+                          allowPrivilegeEscalation:
+                            description: 'AllowPrivilegeEscalation controls whether
+                              a process can gain more privileges than its parent process.
+                              This bool directly controls if the no_new_privs flag
+                              will be set on the container process. AllowPrivilegeEscalation
+                              is true always when the container is: 1) run as Privileged
+                              2) has CAP_SYS_ADMIN Note that this field cannot be
+                              set when spec.os.name is windows.'
+                            type: boolean
+                          appArmorProfile:
+                            description: appArmorProfile is the AppArmor options to
+                              use by this container. If set, this profile overrides
+                              the pod's appArmorProfile. Note that this field cannot
+                              be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: localhostProfile indicates a profile
+                                  loaded on the node that should be used. The profile
+                                  must be preconfigured on the node to work. Must
+                                  match the loaded name of the profile. Must be set
+                                  if and only if type is "Localhost".
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of AppArmor profile will be applied. Valid options are:
+                                    Localhost - a profile pre-loaded on the node.
+                                    RuntimeDefault - the container runtime's default profile.
+                                    Unconfined - no AppArmor enforcement.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          capabilities:
+                            description: The capabilities to add/drop when running
+                              containers. Defaults to the default set of capabilities
+                              granted by the container runtime. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            properties:
+                              add:
+                                description: Added capabilities
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                description: Removed capabilities
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            description: Run container in privileged mode. Processes
+                              in privileged containers are essentially equivalent
+                              to root on the host. Defaults to false. Note that this
+                              field cannot be set when spec.os.name is windows.
+                            type: boolean
+                          procMount:
+                            description: procMount denotes the type of proc mount
+                              to use for the containers. The default value is Default
+                              which uses the container runtime defaults for readonly
+                              paths and masked paths. This requires the ProcMountType
+                              feature flag to be enabled. Note that this field cannot
+                              be set when spec.os.name is windows.
+                            type: string
+                          readOnlyRootFilesystem:
+                            description: Whether this container has a read-only root
+                              filesystem. Default is false. Note that this field cannot
+                              be set when spec.os.name is windows.
+                            type: boolean
+                          runAsGroup:
+                            description: The GID to run the entrypoint of the container
+                              process. Uses runtime default if unset. May also be
+                              set in PodSecurityContext.  If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence. Note that this field cannot be set
+                              when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            description: Indicates that the container must run as
+                              a non-root user. If true, the Kubelet will validate
+                              the image at runtime to ensure that it does not run
+                              as UID 0 (root) and fail to start the container if it
+                              does. If unset or false, no such validation will be
+                              performed. May also be set in PodSecurityContext.  If
+                              set in both SecurityContext and PodSecurityContext,
+                              the value specified in SecurityContext takes precedence.
+                            type: boolean
+                          runAsUser:
+                            description: The UID to run the entrypoint of the container
+                              process. Defaults to user specified in image metadata
+                              if unspecified. May also be set in PodSecurityContext.  If
+                              set in both SecurityContext and PodSecurityContext,
+                              the value specified in SecurityContext takes precedence.
+                              Note that this field cannot be set when spec.os.name
+                              is windows.
+                            format: int64
+                            type: integer
+                          seLinuxOptions:
+                            description: The SELinux context to be applied to the
+                              container. If unspecified, the container runtime will
+                              allocate a random SELinux context for each container.  May
+                              also be set in PodSecurityContext.  If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence. Note that this field cannot be set
+                              when spec.os.name is windows.
+                            properties:
+                              level:
+                                description: Level is SELinux level label that applies
+                                  to the container.
+                                type: string
+                              role:
+                                description: Role is a SELinux role label that applies
+                                  to the container.
+                                type: string
+                              type:
+                                description: Type is a SELinux type label that applies
+                                  to the container.
+                                type: string
+                              user:
+                                description: User is a SELinux user label that applies
+                                  to the container.
+                                type: string
+                            type: object
+                          seccompProfile:
+                            description: The seccomp options to use by this container.
+                              If seccomp options are provided at both the pod & container
+                              level, the container options override the pod options.
+                              Note that this field cannot be set when spec.os.name
+                              is windows.
+                            properties:
+                              localhostProfile:
+                                description: localhostProfile indicates a profile
+                                  defined in a file on the node should be used. The
+                                  profile must be preconfigured on the node to work.
+                                  Must be a descending path, relative to the kubelet's
+                                  configured seccomp profile location. Must be set
+                                  if type is "Localhost". Must NOT be set for any
+                                  other type.
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of seccomp profile will be applied. Valid options are:
+
+                                  Localhost - a profile defined in a file on the node should be used. RuntimeDefault - the container runtime default profile should be used. Unconfined - no profile should be applied.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          windowsOptions:
+                            description: The Windows specific settings applied to
+                              all containers. If unspecified, the options from the
+                              PodSecurityContext will be used. If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence. Note that this field cannot be set
+                              when spec.os.name is linux.
+                            properties:
+                              gmsaCredentialSpec:
+                                description: GMSACredentialSpec is where the GMSA
+                                  admission webhook (https://github.com/kubernetes-sigs/windows-gmsa)
+                                  inlines the contents of the GMSA credential spec
+                                  named by the GMSACredentialSpecName field.
+                                type: string
+                              gmsaCredentialSpecName:
+                                description: GMSACredentialSpecName is the name of
+                                  the GMSA credential spec to use.
+                                type: string
+                              hostProcess:
+                                description: HostProcess determines if a container
+                                  should be run as a 'Host Process' container. All
+                                  of a Pod's containers must have the same effective
+                                  HostProcess value (it is not allowed to have a mix
+                                  of HostProcess containers and non-HostProcess containers).
+                                  In addition, if HostProcess is true then HostNetwork
+                                  must also be set to true.
+                                type: boolean
+                              runAsUserName:
+                                description: The UserName in Windows to run the entrypoint
+                                  of the container process. Defaults to the user specified
+                                  in image metadata if unspecified. May also be set
+                                  in PodSecurityContext. If set in both SecurityContext
+                                  and PodSecurityContext, the value specified in SecurityContext
+                                  takes precedence.
+                                type: string
+                            type: object
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                      priorityClassName:
+                        description: The pod's PriorityClass.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      securityContext:
+                        description: The pod's security context, as in a PodSpec.
+                          Each field replaces the operator's value.
+                        properties:
+                          appArmorProfile:
+                            description: appArmorProfile is the AppArmor options to
+                              use by the containers in this pod. Note that this field
+                              cannot be set when spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: localhostProfile indicates a profile
+                                  loaded on the node that should be used. The profile
+                                  must be preconfigured on the node to work. Must
+                                  match the loaded name of the profile. Must be set
+                                  if and only if type is "Localhost".
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of AppArmor profile will be applied. Valid options are:
+                                    Localhost - a profile pre-loaded on the node.
+                                    RuntimeDefault - the container runtime's default profile.
+                                    Unconfined - no AppArmor enforcement.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          fsGroup:
+                            description: |-
+                              A special supplemental group that applies to all containers in a pod. Some volume types allow the Kubelet to change the ownership of that volume to be owned by the pod:
+
+                              1. The owning GID will be the FSGroup 2. The setgid bit is set (new files created in the volume will be owned by FSGroup) 3. The permission bits are OR'd with rw-rw----
+
+                              If unset, the Kubelet will not modify the ownership and permissions of any volume. Note that this field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          fsGroupChangePolicy:
+                            description: 'fsGroupChangePolicy defines behavior of
+                              changing ownership and permission of the volume before
+                              being exposed inside Pod. This field will only apply
+                              to volume types which support fsGroup based ownership(and
+                              permissions). It will have no effect on ephemeral volume
+                              types such as: secret, configmaps and emptydir. Valid
+                              values are "OnRootMismatch" and "Always". If not specified,
+                              "Always" is used. Note that this field cannot be set
+                              when spec.os.name is windows.'
+                            type: string
+                          runAsGroup:
+                            description: The GID to run the entrypoint of the container
+                              process. Uses runtime default if unset. May also be
+                              set in SecurityContext.  If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence for that container. Note that this
+                              field cannot be set when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            description: Indicates that the container must run as
+                              a non-root user. If true, the Kubelet will validate
+                              the image at runtime to ensure that it does not run
+                              as UID 0 (root) and fail to start the container if it
+                              does. If unset or false, no such validation will be
+                              performed. May also be set in SecurityContext.  If set
+                              in both SecurityContext and PodSecurityContext, the
+                              value specified in SecurityContext takes precedence.
+                            type: boolean
+                          runAsUser:
+                            description: The UID to run the entrypoint of the container
+                              process. Defaults to user specified in image metadata
+                              if unspecified. May also be set in SecurityContext.  If
+                              set in both SecurityContext and PodSecurityContext,
+                              the value specified in SecurityContext takes precedence
+                              for that container. Note that this field cannot be set
+                              when spec.os.name is windows.
+                            format: int64
+                            type: integer
+                          seLinuxChangePolicy:
+                            description: |-
+                              seLinuxChangePolicy defines how the container's SELinux label is applied to all volumes used by the Pod. It has no effect on nodes that do not support SELinux or to volumes does not support SELinux. Valid values are "MountOption" and "Recursive".
+
+                              "Recursive" means relabeling of all files on all Pod volumes by the container runtime. This may be slow for large volumes, but allows mixing privileged and unprivileged Pods sharing the same volume on the same node.
+
+                              "MountOption" mounts all eligible Pod volumes with `-o context` mount option. This requires all Pods that share the same volume to use the same SELinux label. It is not possible to share the same volume among privileged and unprivileged Pods. Eligible volumes are in-tree FibreChannel and iSCSI volumes, and all CSI volumes whose CSI driver announces SELinux support by setting spec.seLinuxMount: true in their CSIDriver instance. Other volumes are always re-labelled recursively. "MountOption" value is allowed only when SELinuxMount feature gate is enabled.
+
+                              If not specified and SELinuxMount feature gate is enabled, "MountOption" is used. If not specified and SELinuxMount feature gate is disabled, "MountOption" is used for ReadWriteOncePod volumes and "Recursive" for all other volumes.
+
+                              This field affects only Pods that have SELinux label set, either in PodSecurityContext or in SecurityContext of all containers.
+
+                              All Pods that use the same volume should use the same seLinuxChangePolicy, otherwise some pods can get stuck in ContainerCreating state. Note that this field cannot be set when spec.os.name is windows.
+                            type: string
+                          seLinuxOptions:
+                            description: The SELinux context to be applied to all
+                              containers. If unspecified, the container runtime will
+                              allocate a random SELinux context for each container.  May
+                              also be set in SecurityContext.  If set in both SecurityContext
+                              and PodSecurityContext, the value specified in SecurityContext
+                              takes precedence for that container. Note that this
+                              field cannot be set when spec.os.name is windows.
+                            properties:
+                              level:
+                                description: Level is SELinux level label that applies
+                                  to the container.
+                                type: string
+                              role:
+                                description: Role is a SELinux role label that applies
+                                  to the container.
+                                type: string
+                              type:
+                                description: Type is a SELinux type label that applies
+                                  to the container.
+                                type: string
+                              user:
+                                description: User is a SELinux user label that applies
+                                  to the container.
+                                type: string
+                            type: object
+                          seccompProfile:
+                            description: The seccomp options to use by the containers
+                              in this pod. Note that this field cannot be set when
+                              spec.os.name is windows.
+                            properties:
+                              localhostProfile:
+                                description: localhostProfile indicates a profile
+                                  defined in a file on the node should be used. The
+                                  profile must be preconfigured on the node to work.
+                                  Must be a descending path, relative to the kubelet's
+                                  configured seccomp profile location. Must be set
+                                  if type is "Localhost". Must NOT be set for any
+                                  other type.
+                                type: string
+                              type:
+                                description: |-
+                                  type indicates which kind of seccomp profile will be applied. Valid options are:
+
+                                  Localhost - a profile defined in a file on the node should be used. RuntimeDefault - the container runtime default profile should be used. Unconfined - no profile should be applied.
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          supplementalGroups:
+                            description: A list of groups applied to the first process
+                              run in each container, in addition to the container's
+                              primary GID and fsGroup (if specified).  If the SupplementalGroupsPolicy
+                              feature is enabled, the supplementalGroupsPolicy field
+                              determines whether these are in addition to or instead
+                              of any group memberships defined in the container image.
+                              If unspecified, no additional groups are added, though
+                              group memberships defined in the container image may
+                              still be used, depending on the supplementalGroupsPolicy
+                              field. Note that this field cannot be set when spec.os.name
+                              is windows.
+                            items:
+                              format: int64
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            description: Defines how supplemental groups of the first
+                              container processes are calculated. Valid values are
+                              "Merge" and "Strict". If not specified, "Merge" is used.
+                              (Alpha) Using the field requires the SupplementalGroupsPolicy
+                              feature gate to be enabled and the container runtime
+                              must implement support for this feature. Note that this
+                              field cannot be set when spec.os.name is windows.
+                            type: string
+                          sysctls:
+                            description: Sysctls hold a list of namespaced sysctls
+                              used for the pod. Pods with unsupported sysctls (by
+                              the container runtime) might fail to launch. Note that
+                              this field cannot be set when spec.os.name is windows.
+                            items:
+                              description: Sysctl defines a kernel parameter to be
+                                set
+                              properties:
+                                name:
+                                  description: Name of a property to set
+                                  type: string
+                                value:
+                                  description: Value of a property to set
+                                  type: string
+                              required:
+                              - name
+                              - value
+                              type: object
+                            type: array
+                          windowsOptions:
+                            description: The Windows specific settings applied to
+                              all containers. If unspecified, the options within a
+                              container's SecurityContext will be used. If set in
+                              both SecurityContext and PodSecurityContext, the value
+                              specified in SecurityContext takes precedence. Note
+                              that this field cannot be set when spec.os.name is linux.
+                            properties:
+                              gmsaCredentialSpec:
+                                description: GMSACredentialSpec is where the GMSA
+                                  admission webhook (https://github.com/kubernetes-sigs/windows-gmsa)
+                                  inlines the contents of the GMSA credential spec
+                                  named by the GMSACredentialSpecName field.
+                                type: string
+                              gmsaCredentialSpecName:
+                                description: GMSACredentialSpecName is the name of
+                                  the GMSA credential spec to use.
+                                type: string
+                              hostProcess:
+                                description: HostProcess determines if a container
+                                  should be run as a 'Host Process' container. All
+                                  of a Pod's containers must have the same effective
+                                  HostProcess value (it is not allowed to have a mix
+                                  of HostProcess containers and non-HostProcess containers).
+                                  In addition, if HostProcess is true then HostNetwork
+                                  must also be set to true.
+                                type: boolean
+                              runAsUserName:
+                                description: The UserName in Windows to run the entrypoint
+                                  of the container process. Defaults to the user specified
+                                  in image metadata if unspecified. May also be set
+                                  in PodSecurityContext. If set in both SecurityContext
+                                  and PodSecurityContext, the value specified in SecurityContext
+                                  takes precedence.
+                                type: string
+                            type: object
+                        type: object
+                      terminationGracePeriodSeconds:
+                        description: |-
+                          Seconds that a deleted pod has to stop. It waits for the brokers' verdict during all but the
+                          last 40. Absent: 120.
+                        format: int64
+                        maximum: 3600
+                        minimum: 45
+                        type: integer
+                      userIds:
+                        description: |-
+                          Fixed: user and group 10001. Platform: the pods name no ids, and the platform assigns them.
+                          Absent: Platform for a cluster that is created on OpenShift, otherwise Fixed.
+                        enum:
+                        - Fixed
+                        - Platform
+                        - null
+                        type: string
+                    type: object
+                  service:
+                    description: The Service NAME, which clients connect to.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Annotations of the Service.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Labels beside the operator's own.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                    type: object
+                type: object
               tolerations:
                 description: Taints of nodes that the brokers run on all the same.
                 items:
@@ -385,13 +2017,21 @@ spec:
                   strategy: Auto
                 description: How a change that needs a restart reaches the brokers.
                 properties:
+                  restart:
+                    description: Any text, such as a date. Each new value restarts
+                      every broker once. Removing it restarts none.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   strategy:
                     default: Auto
-                    description: 'Auto: one broker at a time, as soon as the brokers
-                      allow it. Paused: no broker is restarted.'
+                    description: |-
+                      Auto: one broker at a time, as soon as the brokers allow it. Supervised: each restart also
+                      waits for the annotation millrace.dev/approve-restart. Paused: no broker is restarted.
                     enum:
                     - Auto
                     - Paused
+                    - Supervised
                     type: string
                 type: object
             required:
@@ -433,7 +2073,15 @@ spec:
                     id:
                       format: int32
                       type: integer
+                    lostSince:
+                      description: When the operator first saw that the broker's node
+                        or volume is lost.
+                      format: date-time
+                      type: string
                     pod:
+                      type: string
+                    problem:
+                      description: Why the broker is not ready, if that is known.
                       type: string
                     ready:
                       type: boolean
@@ -501,6 +2149,10 @@ spec:
                 description: Broker that leads the metadata group.
                 format: int32
                 type: integer
+              featureLevel:
+                description: The feature level that the cluster is at.
+                format: int32
+                type: integer
               health:
                 description: Partitions that are not as they should be.
                 properties:
@@ -526,14 +2178,133 @@ spec:
               kafkaBootstrap:
                 description: Address that Kafka clients start from.
                 type: string
+              liveConfig:
+                description: Config keys that the operator has set in the running
+                  brokers.
+                items:
+                  type: string
+                type: array
               observedGeneration:
                 description: Generation of the spec that the rest speaks of.
                 format: int64
                 type: integer
+              pendingRestart:
+                description: Config keys that take effect only when the brokers have
+                  restarted.
+                items:
+                  type: string
+                type: array
               readyReplicas:
                 description: Brokers that are ready.
                 format: int32
                 type: integer
+              rebalance:
+                description: The brokers' work of moving replicas, and the answer
+                  to spec.rebalance.
+                properties:
+                  action:
+                    description: The action of that request.
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    - null
+                    type: string
+                  blocked:
+                    description: Why required moves cannot start.
+                    items:
+                      type: string
+                    type: array
+                  bytesLeft:
+                    default: 0
+                    description: Estimate of the bytes that those moves copy.
+                    format: int64
+                    type: integer
+                  cause:
+                    description: 'Cause of the latest rebalance: Request, ScaleOut
+                      or ZoneReturned.'
+                    type: string
+                  id:
+                    description: The last spec.rebalance.id that the operator has
+                      passed to the brokers.
+                    type: string
+                  movesLeft:
+                    default: 0
+                    description: Moves that are not complete, for any cause.
+                    format: int64
+                    type: integer
+                  plan:
+                    description: The plan that the brokers made for that request.
+                    properties:
+                      brokers:
+                        description: The load of each broker before and after the
+                          moves.
+                        items:
+                          properties:
+                            id:
+                              description: The broker's node.id.
+                              format: int32
+                              type: integer
+                            leadersAfter:
+                              description: Preferred leaderships after the moves.
+                              format: int64
+                              type: integer
+                            leadersBefore:
+                              description: Preferred leaderships before the moves.
+                              format: int64
+                              type: integer
+                            replicasAfter:
+                              description: Partition replicas after the moves.
+                              format: int64
+                              type: integer
+                            replicasBefore:
+                              description: Partition replicas before the moves.
+                              format: int64
+                              type: integer
+                          required:
+                          - id
+                          - leadersAfter
+                          - leadersBefore
+                          - replicasAfter
+                          - replicasBefore
+                          type: object
+                        type: array
+                      bytes:
+                        description: Bytes that the moves copy.
+                        format: int64
+                        type: integer
+                      moves:
+                        description: Number of moves.
+                        format: int64
+                        type: integer
+                    required:
+                    - bytes
+                    - moves
+                    type: object
+                  state:
+                    description: 'State of the latest rebalance: Waiting, Running,
+                      Done or Cancelled.'
+                    type: string
+                type: object
+              rebuild:
+                description: The rebuild of a lost broker. Written before anything
+                  is deleted.
+                properties:
+                  broker:
+                    description: The broker's node.id.
+                    format: int32
+                    type: integer
+                  claimUid:
+                    description: Uid of the claim that is deleted. Absent when the
+                      volume can move to another node.
+                    type: string
+                  podUid:
+                    description: Uid of the pod that is deleted.
+                    type: string
+                required:
+                - broker
+                - podUid
+                type: object
               replicas:
                 description: Brokers that exist, for /scale.
                 format: int32
@@ -541,6 +2312,10 @@ spec:
               roll:
                 description: A rolling restart.
                 properties:
+                  approval:
+                    description: The value of the annotation millrace.dev/approve-restart
+                      that allows the next restart.
+                    type: string
                   current:
                     description: The restart under way. Written before the pod is
                       deleted, so that nobody deletes it twice.
@@ -562,6 +2337,12 @@ spec:
                     description: Brokers that run the target, of `total`.
                     format: int32
                     type: integer
+                  exposed:
+                    description: Partitions and quorums with too few replicas to serve
+                      during the current or next restart.
+                    items:
+                      type: string
+                    type: array
                   phase:
                     enum:
                     - Idle
@@ -580,15 +2361,91 @@ spec:
                     items:
                       type: string
                     type: array
+                  waitingSince:
+                    description: When the wait began.
+                    format: date-time
+                    type: string
                 required:
                 - done
                 - phase
                 - target
                 - total
                 type: object
+              scaleIn:
+                description: The removal of brokers. Absent when none is under way.
+                properties:
+                  brokers:
+                    description: The brokers that are leaving, with what each still
+                      holds.
+                    items:
+                      properties:
+                        cordonedBefore:
+                          description: The broker was cordoned before the scale-in,
+                            and stays cordoned if that is cancelled.
+                          type: boolean
+                        id:
+                          description: The broker's node.id.
+                          format: int32
+                          type: integer
+                        partitions:
+                          description: Partitions with a replica on the broker.
+                          format: int64
+                          type: integer
+                        queues:
+                          description: Durable classic queues on the broker.
+                          format: int64
+                          type: integer
+                        shards:
+                          description: Shards of quorum queues with a member on the
+                            broker.
+                          format: int64
+                          type: integer
+                        voter:
+                          description: The broker votes in the metadata quorum.
+                          type: boolean
+                      required:
+                      - cordonedBefore
+                      - id
+                      - partitions
+                      - queues
+                      - shards
+                      - voter
+                      type: object
+                    type: array
+                  phase:
+                    description: |-
+                      Emptying: replicas move off the brokers. Removing: the empty brokers are deleted one at a
+                      time. Refused: the brokers cannot be emptied.
+                    enum:
+                    - Emptying
+                    - Removing
+                    - Refused
+                    type: string
+                required:
+                - phase
+                type: object
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              storage:
+                description: The brokers' volumes.
+                properties:
+                  capacity:
+                    description: Capacity of the smallest volume.
+                    type: string
+                  size:
+                    description: The size that claims have been asked for. spec.storage.size
+                      cannot go below it.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                required:
+                - size
+                type: object
+              supportedFeatureLevel:
+                description: The highest feature level that every broker supports.
+                format: int32
+                type: integer
             type: object
         required:
         - spec
@@ -601,6 +2458,11 @@ spec:
           optionalOldSelf: true
           rule: (size(self.metadata.name) <= 40 && self.metadata.name.matches('^[a-z][-a-z0-9]*$'))
             || (oldSelf != null && oldSelf.hasValue())
+        - fieldPath: .spec.storage.size
+          message: 'storage.size cannot shrink, because Kubernetes cannot shrink a
+            volume: keep at least status.storage.size'
+          rule: '!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))
+            || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
     served: true
     storage: true
     subresources:
@@ -672,13 +2534,20 @@ spec:
             description: A consumer group that is watched.
             properties:
               clusterRef:
-                description: The BrokerCluster, in this namespace, that serves the
-                  group. Immutable.
+                description: The BrokerCluster that serves the group. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -689,12 +2558,17 @@ spec:
               deletionPolicy:
                 default: Retain
                 description: |-
-                  What happens to the group and its offsets when this resource is deleted. Delete waits until
-                  the group has no members.
+                  What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
+                  both wait until the group has no members.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
                 type: string
+                x-kubernetes-validations:
+                - message: 'DeleteIfEmpty is for topics and queues: use DeleteIfUnused'
+                  rule: self != 'DeleteIfEmpty'
               groupId:
                 description: The group's id, where it differs from metadata.name.
                   Immutable.
@@ -902,11 +2776,59 @@ spec:
           spec:
             description: An AMQP exchange and the bindings that leave it.
             properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with an exchange that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
               alternateExchange:
                 description: Exchange that takes what no binding here matches. Immutable.
                 maxLength: 255
                 minLength: 1
                 type: string
+              arguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: Other exchange arguments by their AMQP names. Immutable.
+                maxProperties: 64
+                type: object
+              autoDelete:
+                description: |-
+                  The brokers delete the exchange when its last binding goes. The operator then declares it again, unless
+                  driftPolicy is Report. Immutable.
+                type: boolean
               bindingPolicy:
                 default: Additive
                 description: 'Additive: bindings made by others stay. Exclusive: a
@@ -922,6 +2844,40 @@ spec:
                   description: One binding from the exchange to a queue or another
                     exchange.
                   properties:
+                    arguments:
+                      additionalProperties:
+                        additionalProperties:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        items:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxLength: 1024
+                        x-kubernetes-preserve-unknown-fields: true
+                      description: The binding's arguments by their AMQP names, in
+                        place of headers.
+                      maxProperties: 64
+                      type: object
                     destination:
                       description: A queue or an exchange of the same vhost, by its
                         name in the brokers.
@@ -1005,13 +2961,20 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               clusterRef:
-                description: The BrokerCluster, in this namespace, that holds the
-                  exchange. Immutable.
+                description: The BrokerCluster that holds the exchange. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -1019,13 +2982,38 @@ spec:
                 x-kubernetes-validations:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
+              delayedType:
+                description: How an exchange of type DelayedMessage routes. Required
+                  for that type. Immutable.
+                enum:
+                - Direct
+                - Fanout
+                - Topic
+                - Headers
+                - null
+                type: string
               deletionPolicy:
                 description: |-
-                  What happens to the exchange when this resource is deleted. Absent: Delete if this resource
+                  What happens to the exchange when this resource is deleted. DeleteIfUnused waits until it has no
+                  bindings but those of this resource. Absent: Delete if this resource
                   created the exchange, Retain if it was there before.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: 'DeleteIfEmpty is for topics and queues: use DeleteIfUnused'
+                  rule: self != 'DeleteIfEmpty'
+              driftPolicy:
+                description: |-
+                  What to do when the exchange is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
                 - null
                 type: string
               durable:
@@ -1056,15 +3044,30 @@ spec:
                 x-kubernetes-validations:
                 - message: hashOn is exactly one of header and property
                   rule: has(self.header) != has(self.property)
+              historyLength:
+                description: 'Messages that an exchange of type RecentHistory remembers.
+                  Absent: 20. Immutable.'
+                format: int64
+                maximum: 1000000
+                minimum: 1
+                type: integer
+              internal:
+                description: Only other exchanges can send to it; clients cannot publish
+                  to it. Immutable.
+                type: boolean
               name:
-                description: Name of the exchange in the brokers, where it differs
-                  from metadata.name. Immutable.
+                description: |-
+                  Name of the exchange in the brokers, where it differs from metadata.name. A predefined exchange such as
+                  amq.topic gets the bindings and is never deleted. Immutable.
                 maxLength: 255
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: names that begin with 'amq.' belong to the broker
-                  rule: '!self.startsWith(''amq.'')'
+                - message: names that begin with 'amq.' belong to the broker; only
+                    amq.direct, amq.fanout, amq.topic, amq.headers and amq.match can
+                    be given bindings
+                  rule: '!self.startsWith(''amq.'') || self in [''amq.direct'', ''amq.fanout'',
+                    ''amq.topic'', ''amq.headers'', ''amq.match'']'
               type:
                 description: How a message finds its bindings. Immutable.
                 enum:
@@ -1076,6 +3079,8 @@ spec:
                 - ModulusHash
                 - Random
                 - LocalRandom
+                - DelayedMessage
+                - RecentHistory
                 type: string
                 x-kubernetes-validations:
                 - message: type is fixed when the exchange is declared
@@ -1103,9 +3108,14 @@ spec:
               rule: has(self.alternateExchange) == has(oldSelf.alternateExchange)
                 && (!has(self.alternateExchange) || self.alternateExchange == oldSelf.alternateExchange)
             - fieldPath: .bindings
-              message: a binding has headers only at an exchange of type Headers
-              rule: self.type == 'Headers' || !has(self.bindings) || self.bindings.all(b,
-                !has(b.headers))
+              message: a binding has headers only at an exchange of type Headers,
+                or with delayedType Headers
+              rule: self.type == 'Headers' || (has(self.delayedType) && self.delayedType
+                == 'Headers') || !has(self.bindings) || self.bindings.all(b, !has(b.headers))
+            - fieldPath: .bindings
+              message: a binding has either headers or arguments
+              rule: '!has(self.bindings) || self.bindings.all(b, !has(b.headers) ||
+                !has(dyn(b).arguments))'
             - fieldPath: .bindings
               message: at an exchange of type ConsistentHash the routing key of a
                 binding is its weight, 1 to 10000
@@ -1123,11 +3133,49 @@ spec:
               message: hashOn is fixed when the exchange is declared
               rule: has(self.hashOn) == has(oldSelf.hashOn) && (!has(self.hashOn)
                 || self.hashOn == oldSelf.hashOn)
+            - fieldPath: .delayedType
+              message: an exchange of type DelayedMessage needs delayedType, and no
+                other type has it
+              rule: (self.type == 'DelayedMessage') == has(self.delayedType)
+            - fieldPath: .historyLength
+              message: only an exchange of type RecentHistory has historyLength
+              rule: self.type == 'RecentHistory' || !has(self.historyLength)
+            - fieldPath: .delayedType
+              message: delayedType is fixed when the exchange is declared
+              rule: has(self.delayedType) == has(oldSelf.delayedType) && (!has(self.delayedType)
+                || self.delayedType == oldSelf.delayedType)
+            - fieldPath: .historyLength
+              message: historyLength is fixed when the exchange is declared
+              rule: has(self.historyLength) == has(oldSelf.historyLength) && (!has(self.historyLength)
+                || self.historyLength == oldSelf.historyLength)
+            - fieldPath: .autoDelete
+              message: autoDelete is fixed when the exchange is declared
+              rule: (has(self.autoDelete) && self.autoDelete) == (has(oldSelf.autoDelete)
+                && oldSelf.autoDelete)
+            - fieldPath: .internal
+              message: internal is fixed when the exchange is declared
+              rule: (has(self.internal) && self.internal) == (has(oldSelf.internal)
+                && oldSelf.internal)
+            - fieldPath: .arguments
+              message: arguments are fixed when the exchange is declared
+              rule: has(dyn(self).arguments) == has(dyn(oldSelf).arguments) && (!has(dyn(self).arguments)
+                || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: alternateExchange, hashOn, delayedType and historyLength are
+                fields of their own
+              rule: '!has(dyn(self).arguments) || ![''alternate-exchange'', ''hash-header'',
+                ''hash-property'', ''x-delayed-type'', ''x-recent-history-length''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
           status:
             default:
               observedGeneration: -1
             description: What the operator last saw and did.
             properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
               bindings:
                 description: |-
                   Bindings that this resource has made or is waiting to make. An entry that leaves the spec is
@@ -1137,6 +3185,40 @@ spec:
                     binding:
                       description: What was bound.
                       properties:
+                        arguments:
+                          additionalProperties:
+                            additionalProperties:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            items:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxLength: 1024
+                            x-kubernetes-preserve-unknown-fields: true
+                          description: The binding's arguments by their AMQP names,
+                            in place of headers.
+                          maxProperties: 64
+                          type: object
                         destination:
                           description: A queue or an exchange of the same vhost, by
                             its name in the brokers.
@@ -1373,6 +3455,16 @@ spec:
           spec:
             description: An AMQP queue.
             properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a queue that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
               arguments:
                 additionalProperties:
                   additionalProperties:
@@ -1403,18 +3495,26 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   maxLength: 1024
                   x-kubernetes-preserve-unknown-fields: true
-                description: 'Other queue arguments by their AMQP names: strings,
-                  numbers, booleans, lists or tables. Immutable.'
+                description: |-
+                  Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
+                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
                 maxProperties: 64
                 type: object
               clusterRef:
-                description: The BrokerCluster, in this namespace, that holds the
-                  queue. Immutable.
+                description: The BrokerCluster that holds the queue. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -1424,7 +3524,7 @@ spec:
                   rule: self == oldSelf
               deadLetter:
                 description: Where rejected, expired, overflowing and too often delivered
-                  messages go. Immutable.
+                  messages go.
                 properties:
                   exchange:
                     description: |-
@@ -1437,25 +3537,45 @@ spec:
                       own.'
                     maxLength: 255
                     type: string
+                  strategy:
+                    description: With AtLeastOnce the queue keeps a dead letter until
+                      a destination has confirmed it. Quorum only.
+                    enum:
+                    - AtMostOnce
+                    - AtLeastOnce
+                    - null
+                    type: string
                 required:
                 - exchange
                 type: object
               deletionPolicy:
                 description: |-
-                  What happens to the queue and its messages when this resource is deleted. Absent: Delete if
+                  What happens to the queue and its messages when this resource is deleted. DeleteIfEmpty waits until
+                  the queue has no messages, DeleteIfUnused until it has no consumers. Absent: Delete if
                   this resource created the queue, Retain if it was there before.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
                 - null
                 type: string
               deliveryLimit:
                 description: Deliveries of one message before it is dead-lettered
-                  or dropped. Quorum only. Immutable.
+                  or dropped; -1 is no limit. Quorum only.
                 format: int64
                 maximum: 1000000
-                minimum: 1
+                minimum: -1
                 type: integer
+              driftPolicy:
+                description: |-
+                  What to do when the queue is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
               durable:
                 default: true
                 description: Whether the queue outlives a restart of its broker. Immutable.
@@ -1463,21 +3583,47 @@ spec:
                 x-kubernetes-validations:
                 - message: durable is fixed when the queue is declared
                   rule: self == oldSelf
-              maxLength:
-                description: Ready messages kept; the oldest go first. Immutable.
-                format: int64
-                maximum: 1000000000000
-                minimum: 1
-                type: integer
-              messageTtl:
-                description: Age at which a message expires. Immutable.
+              expires:
+                description: |-
+                  Time without use after which the brokers delete the queue and its messages. The operator then declares it
+                  again, unless driftPolicy is Report.
                 maxLength: 32
                 pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
                 type: string
                 x-kubernetes-validations:
-                - message: messageTtl must be at least 1ms and below 292 years, like
-                    90s, 168h or 1h30m
-                  rule: duration(self) >= duration('1ms') && duration(self) <= duration('2562047h')
+                - message: expires must be at least 1s and below 292 years, like 90s,
+                    168h or 1h30m
+                  rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+              maxLength:
+                description: Ready messages kept; see overflow.
+                format: int64
+                maximum: 1000000000000
+                minimum: 0
+                type: integer
+              maxLengthBytes:
+                description: Bytes of ready messages kept; see overflow.
+                maxLength: 32
+                pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: maxLengthBytes must be above 0, like 1048576, 500M or 10Gi
+                  rule: quantity(string(self)).isGreaterThan(quantity('0'))
+              maxPriority:
+                description: Highest message priority that the queue tells apart.
+                  Classic only. Immutable.
+                format: int32
+                maximum: 255
+                minimum: 1
+                type: integer
+              messageTtl:
+                description: Age at which a message expires. With 0s a message expires
+                  unless a consumer takes it at once.
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: messageTtl must be below 292 years, like 90s, 168h or 1h30m
+                  rule: duration(self) >= duration('0s') && duration(self) <= duration('2562047h')
               name:
                 description: Name of the queue in the brokers, where it differs from
                   metadata.name. Immutable.
@@ -1487,6 +3633,20 @@ spec:
                 x-kubernetes-validations:
                 - message: names that begin with 'amq.' belong to the broker
                   rule: '!self.startsWith(''amq.'')'
+              overflow:
+                description: |-
+                  What a full queue does. DropHead: drops or dead-letters its oldest message. RejectPublish: refuses the new
+                  one. RejectPublishDlx (Classic only): refuses and dead-letters the new one. Absent: DropHead.
+                enum:
+                - DropHead
+                - RejectPublish
+                - RejectPublishDlx
+                - null
+                type: string
+              singleActiveConsumer:
+                description: One consumer gets all messages, and the next takes over
+                  when it leaves. Immutable.
+                type: boolean
               type:
                 default: Quorum
                 description: |-
@@ -1528,26 +3688,78 @@ spec:
                 it by the arguments x-max-age and x-max-length-bytes'
               rule: self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength)
                 && !has(self.messageTtl))
+            - fieldPath: .type
+              message: 'a Stream has no expires, overflow or singleActiveConsumer:
+                remove them, or use type Quorum'
+              rule: self.type != 'Stream' || (!has(self.expires) && !has(self.overflow)
+                && !(has(self.singleActiveConsumer) && self.singleActiveConsumer))
+            - fieldPath: .maxPriority
+              message: maxPriority needs type Classic; a Quorum queue has the priorities
+                0 to 31 without it
+              rule: self.type == 'Classic' || !has(self.maxPriority)
+            - fieldPath: .overflow
+              message: overflow RejectPublishDlx needs type Classic; use RejectPublish
+              rule: self.type == 'Classic' || !has(self.overflow) || self.overflow
+                != 'RejectPublishDlx'
             - fieldPath: .deadLetter
-              message: deadLetter is fixed when the queue is declared
-              rule: has(self.deadLetter) == has(oldSelf.deadLetter) && (!has(self.deadLetter)
-                || self.deadLetter == oldSelf.deadLetter)
-            - fieldPath: .deliveryLimit
-              message: deliveryLimit is fixed when the queue is declared
-              rule: has(self.deliveryLimit) == has(oldSelf.deliveryLimit) && (!has(self.deliveryLimit)
-                || self.deliveryLimit == oldSelf.deliveryLimit)
-            - fieldPath: .maxLength
-              message: maxLength is fixed when the queue is declared
-              rule: has(self.maxLength) == has(oldSelf.maxLength) && (!has(self.maxLength)
-                || self.maxLength == oldSelf.maxLength)
-            - fieldPath: .messageTtl
-              message: messageTtl is fixed when the queue is declared
-              rule: has(self.messageTtl) == has(oldSelf.messageTtl) && (!has(self.messageTtl)
-                || duration(self.messageTtl) == duration(oldSelf.messageTtl))
+              message: deadLetter.strategy needs type Quorum
+              rule: self.type == 'Quorum' || !has(self.deadLetter) || !has(self.deadLetter.strategy)
+            - fieldPath: .maxPriority
+              message: 'maxPriority (x-max-priority) is fixed when the queue is declared:
+                create another queue'
+              rule: '[has(self.maxPriority) ? dyn(self.maxPriority) : (has(dyn(self).arguments)
+                ? optional.of(dyn(self).arguments)[''x-max-priority''].orValue(dyn(0))
+                : dyn(0))] == [has(oldSelf.maxPriority) ? dyn(oldSelf.maxPriority)
+                : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[''x-max-priority''].orValue(dyn(0))
+                : dyn(0))]'
+            - fieldPath: .singleActiveConsumer
+              message: 'singleActiveConsumer (x-single-active-consumer) is fixed when
+                the queue is declared: create another queue'
+              rule: '[has(self.singleActiveConsumer) ? dyn(self.singleActiveConsumer)
+                : (has(dyn(self).arguments) ? optional.of(dyn(self).arguments)[''x-single-active-consumer''].orValue(dyn(false))
+                : dyn(false))] == [has(oldSelf.singleActiveConsumer) ? dyn(oldSelf.singleActiveConsumer)
+                : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[''x-single-active-consumer''].orValue(dyn(false))
+                : dyn(false))]'
             - fieldPath: .arguments
-              message: arguments are fixed when the queue is declared
-              rule: has(dyn(self).arguments) == has(dyn(oldSelf).arguments) && (!has(dyn(self).arguments)
-                || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+              message: 'arguments are fixed when the queue is declared, except x-expires,
+                x-max-length-bytes, x-overflow and x-dead-letter-strategy: create
+                another queue'
+              rule: '[''x-consumer-disconnected-timeout'', ''x-consumer-timeout'',
+                ''x-delayed-retry-jitter'', ''x-delayed-retry-max'', ''x-delayed-retry-min'',
+                ''x-delayed-retry-multiplier'', ''x-delayed-retry-type'', ''x-group-key'',
+                ''x-initial-cluster-size'', ''x-max-age'', ''x-max-in-memory-bytes'',
+                ''x-max-in-memory-length'', ''x-max-parked'', ''x-nack-counts'', ''x-queue-leader-locator'',
+                ''x-queue-master-locator'', ''x-queue-mode'', ''x-queue-version'',
+                ''x-quorum-initial-group-size'', ''x-retain'', ''x-retain-bytes'',
+                ''x-source-headers'', ''x-source-key'', ''x-source-offset'', ''x-source-topic'',
+                ''x-stream-filter-size-bytes'', ''x-stream-max-segment-size-bytes'',
+                ''x-topic''].all(k, [(has(dyn(self).arguments) ? optional.of(dyn(self).arguments)[k].orValue(dyn(''absent''))
+                : dyn(''absent''))] == [(has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[k].orValue(dyn(''absent''))
+                : dyn(''absent''))])'
+            - fieldPath: .arguments
+              message: state either spec.expires or the argument x-expires
+              rule: '!(has(self.expires)) || !has(dyn(self).arguments) || ![''x-expires''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.maxLengthBytes or the argument x-max-length-bytes
+              rule: '!(has(self.maxLengthBytes)) || !has(dyn(self).arguments) || ![''x-max-length-bytes''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.overflow or the argument x-overflow
+              rule: '!(has(self.overflow)) || !has(dyn(self).arguments) || ![''x-overflow''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.maxPriority or the argument x-max-priority
+              rule: '!(has(self.maxPriority)) || !has(dyn(self).arguments) || ![''x-max-priority''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.singleActiveConsumer or the argument x-single-active-consumer
+              rule: '!(has(self.singleActiveConsumer)) || !has(dyn(self).arguments)
+                || ![''x-single-active-consumer''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.deadLetter.strategy or the argument x-dead-letter-strategy
+              rule: '!(has(self.deadLetter) && has(self.deadLetter.strategy)) || !has(dyn(self).arguments)
+                || ![''x-dead-letter-strategy''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
             - fieldPath: .arguments
               message: type, deadLetter, deliveryLimit, maxLength and messageTtl are
                 fields of their own
@@ -1559,6 +3771,11 @@ spec:
               observedGeneration: -1
             description: What the operator last saw and did.
             properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
               conditions:
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1611,6 +3828,39 @@ spec:
               consumers:
                 format: int64
                 type: integer
+              effectiveArguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: The arguments in effect, without those that a policy
+                  in the brokers adds.
+                type: object
               name:
                 description: Name in the brokers.
                 type: string
@@ -1625,6 +3875,12 @@ spec:
                 - Created
                 - Adopted
                 type: string
+              overriddenArguments:
+                description: Arguments that were changed after the queue was declared.
+                  Applications may declare any value for them.
+                items:
+                  type: string
+                type: array
               ready:
                 description: Messages ready to be delivered.
                 format: int64
@@ -1705,14 +3961,41 @@ spec:
           spec:
             description: 'A topic: a partitioned, replicated log.'
             properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a topic that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              cleanup:
+                description: |-
+                  How old records go (cleanup.policy). Delete: by retention. Compact: the latest record of each key stays.
+                  CompactDelete: both. Absent: the cluster's default.
+                enum:
+                - Delete
+                - Compact
+                - CompactDelete
+                - null
+                type: string
               clusterRef:
-                description: The BrokerCluster, in this namespace, that holds the
-                  topic. Immutable.
+                description: The BrokerCluster that holds the topic. Immutable.
                 properties:
                   name:
                     description: Name of the BrokerCluster.
                     maxLength: 63
                     minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                     type: string
                 required:
                 - name
@@ -1720,6 +4003,52 @@ spec:
                 x-kubernetes-validations:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
+              compaction:
+                description: When a compacted topic drops superseded records.
+                properties:
+                  deleteRetention:
+                    description: Time for which a tombstone stays readable (delete.retention.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.deleteRetention must be below 292 years,
+                        like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('0s') && duration(self) <=
+                        duration('2562047h')
+                  maxLag:
+                    description: Age at which a record is due for compaction, however
+                      little of the log is dirty (max.compaction.lag.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.maxLag must be at least 1ms and below 292
+                        years, like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('1ms') && duration(self) <=
+                        duration('2562047h')
+                  minDirtyPercent:
+                    description: Share of the log, in percent, that must be uncompacted
+                      before a pass starts (min.cleanable.dirty.ratio).
+                    format: int32
+                    maximum: 100
+                    minimum: 0
+                    type: integer
+                  minLag:
+                    description: Age below which a record is never compacted (min.compaction.lag.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.minLag must be below 292 years, like 90s,
+                        168h or 1h30m
+                      rule: duration(self) >= duration('0s') && duration(self) <=
+                        duration('2562047h')
+                type: object
+                x-kubernetes-validations:
+                - message: compaction.minLag cannot be above compaction.maxLag
+                  rule: '!has(self.minLag) || !has(self.maxLag) || duration(self.minLag)
+                    <= duration(self.maxLag)'
               config:
                 additionalProperties:
                   additionalProperties:
@@ -1756,11 +4085,23 @@ spec:
                 type: object
               deletionPolicy:
                 description: |-
-                  What happens to the topic and its records when this resource is deleted. Absent: Delete if
+                  What happens to the topic and its records when this resource is deleted. DeleteIfEmpty waits until the
+                  topic has no records, DeleteIfUnused until no group with members reads it. Absent: Delete if
                   this resource created the topic, Retain if the topic was there before.
                 enum:
                 - Delete
                 - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+              driftPolicy:
+                description: |-
+                  What to do when the topic is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
                 - null
                 type: string
               minInSync:
@@ -1795,9 +4136,52 @@ spec:
                 - message: 'partitions cannot shrink: records of a removed partition
                     would be lost; create another topic instead'
                   rule: self >= oldSelf
+              placement:
+                description: 'The zones of replicas and leaders. Absent: replicas
+                  are spread over all zones.'
+                properties:
+                  avoidedZones:
+                    description: No replica is placed in these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                  leaderZones:
+                    description: The preferred leader of each partition is in one
+                      of these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                  requiredZones:
+                    description: Each partition has a replica in each of these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                type: object
+                x-kubernetes-validations:
+                - message: 'a zone cannot be both required and avoided: remove it
+                    from one list'
+                  rule: '!has(self.avoidedZones) || !has(self.requiredZones) || self.requiredZones.all(z,
+                    !(z in self.avoidedZones))'
+                - message: 'an avoided zone has no replica that could lead: remove
+                    it from one list'
+                  rule: '!has(self.avoidedZones) || !has(self.leaderZones) || self.leaderZones.all(z,
+                    !(z in self.avoidedZones))'
               replicationFactor:
-                description: 'Replicas of each partition, at most the number of brokers.
-                  Absent: the cluster''s default.'
+                description: |-
+                  Replicas of each partition, at most the number of brokers. After a change the brokers add or remove
+                  replicas while the topic serves. Absent: the cluster's default at creation.
                 format: int32
                 maximum: 15
                 minimum: 1
@@ -1807,14 +4191,15 @@ spec:
                   default.'
                 properties:
                   bytes:
-                    description: Bytes kept per partition (retention.bytes).
+                    description: Bytes kept per partition (retention.bytes), or Unlimited.
                     maxLength: 32
-                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    pattern: ^Unlimited$|^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: retention.bytes must be above 0, like 1048576, 500M
-                        or 10Gi; leave it out for the default of the cluster
-                      rule: quantity(string(self)).isGreaterThan(quantity('0'))
+                        or 10Gi, or Unlimited; leave it out for the default of the
+                        cluster
+                      rule: string(self) == 'Unlimited' || quantity(string(self)).isGreaterThan(quantity('0'))
                   time:
                     description: |-
                       Age of the newest record of a segment at which the segment goes (retention.ms), or
@@ -1854,11 +4239,43 @@ spec:
             - fieldPath: .config
               message: state retention.bytes as spec.retention.bytes
               rule: '!has(dyn(self).config) || ![''retention.bytes''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.cleanup or cleanup.policy in spec.config
+              rule: '!(has(self.cleanup)) || !has(dyn(self).config) || ![''cleanup.policy''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: 'state either spec.compaction or the compaction configs in
+                spec.config: min.compaction.lag.ms, max.compaction.lag.ms, delete.retention.ms,
+                min.cleanable.dirty.ratio'
+              rule: '!(has(self.compaction)) || !has(dyn(self).config) || ![''min.compaction.lag.ms'',
+                ''max.compaction.lag.ms'', ''delete.retention.ms'', ''min.cleanable.dirty.ratio''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.placement or millrace.placement.* in spec.config
+              rule: '!(has(self.placement)) || !has(dyn(self).config) || ![''millrace.placement.required.zones'',
+                ''millrace.placement.avoided.zones'', ''millrace.placement.leader.zones''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .compaction
+              message: 'compaction has no effect with cleanup Delete: set cleanup
+                to Compact or CompactDelete'
+              rule: '!has(self.compaction) || !has(self.cleanup) || self.cleanup !=
+                ''Delete'''
+            - fieldPath: .placement
+              message: 'each required zone needs a replica: raise replicationFactor
+                or require fewer zones'
+              rule: '!has(self.placement) || !has(self.placement.requiredZones) ||
+                !has(self.replicationFactor) || size(self.placement.requiredZones)
+                <= self.replicationFactor'
           status:
             default:
               observedGeneration: -1
             description: What the operator last saw and did.
             properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
               conditions:
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1951,6 +4368,22 @@ spec:
               partitions:
                 format: int32
                 type: integer
+              replicationChange:
+                description: Present while the brokers change the replication factor.
+                properties:
+                  partitionsLeft:
+                    description: Partitions that do not have that number of complete
+                      replicas yet.
+                    format: int32
+                    type: integer
+                  target:
+                    description: The factor that the topic will have.
+                    format: int32
+                    type: integer
+                required:
+                - partitionsLeft
+                - target
+                type: object
               replicationFactor:
                 format: int32
                 type: integer
@@ -1958,6 +4391,12 @@ spec:
                 description: The brokers' id of the topic; another one means that
                   it was deleted and created anew.
                 type: string
+              zones:
+                additionalProperties:
+                  format: int32
+                  type: integer
+                description: Replicas in each zone. Present only with spec.placement.
+                type: object
             type: object
         required:
         - spec
@@ -1985,6 +4424,10 @@ rules:
   - apiGroups: [millrace.dev]
     resources: [brokerclusters, topics, queues, exchanges, consumergroups]
     verbs: [list, watch]
+  # Reads a cluster's status afresh: it records the operations under way.
+  - apiGroups: [millrace.dev]
+    resources: [brokerclusters]
+    verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
     resources: [topics, queues, exchanges, consumergroups]
@@ -1997,9 +4440,10 @@ rules:
     resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
+  # Deletes a StatefulSet, without its pods, to change its claim template.
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [configmaps, services, serviceaccounts]
     verbs: [get, create, patch]
@@ -2007,10 +4451,10 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, delete]
-  # Finds the volumes that an earlier cluster of the same name left.
+  # Finds and expands the brokers' volumes. Deletes those of removed and of rebuilt brokers.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [list]
+    verbs: [list, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch]
@@ -2018,7 +4462,7 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, create, patch, delete]
-  # Reads why a StatefulSet cannot create a pod.
+  # Reads why a StatefulSet cannot create a pod, and why a pod cannot mount its volume.
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
@@ -2026,7 +4470,7 @@ rules:
     resources: [events]
     verbs: [create, patch]
 ---
-# A broker's rack is a label of its node.
+# Reads that no namespace can grant.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -2037,8 +4481,18 @@ metadata:
     app.kubernetes.io/instance: "millrace"
     app.kubernetes.io/version: "0.1.0"
 rules:
+  # A broker's rack is a label of its node. A local volume names its node by a label.
   - apiGroups: [""]
     resources: [nodes]
+    verbs: [get, list]
+  # Tells a local volume, which is lost with its node, from one that can follow its pod.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+  # The uid of this namespace tells Kubernetes clusters apart in the brokers' ownership records.
+  - apiGroups: [""]
+    resources: [namespaces]
+    resourceNames: [kube-system]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -2175,6 +4629,8 @@ spec:
             - { name: MILLRACE_BROKER_IMAGE, value: "millrace:0.1.0" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MILLRACE_LEASE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: MILLRACE_DELETION_LIMIT, value: "10" }
+            - { name: MILLRACE_DELETION_WINDOW_MINUTES, value: "10" }
           ports:
             - { name: metrics, containerPort: 8080 }
           readinessProbe:

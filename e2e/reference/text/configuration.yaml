@@ -20,6 +20,9 @@ descriptions:
   millrace.delivery.at.max.ms: Maximum time by which the `millrace-deliver-at` header of a record may lie in the future.
   millrace.delivery.delay.ms: Time from the append of a record until consumers can read it. With a delay, records carry the broker's append time.
   millrace.delivery.held.bytes: Maximum bytes of records in a partition that wait for their `millrace-deliver-at` time. Further such records get a retriable error.
+  millrace.placement.avoided.zones: Zones in which no partition has a replica. The controller moves replicas that are there.
+  millrace.placement.leader.zones: Zones of which one holds the preferred leader of every partition. Empty allows all zones.
+  millrace.placement.required.zones: Zones in each of which every partition has a replica.
   min.cleanable.dirty.ratio: Minimum share of a log that is uncompacted before the log is compacted again.
   min.compaction.lag.ms: Minimum age of a record before it can be compacted.
   min.insync.replicas: Minimum size of the ISR for a write with `acks=all`. A partition with fewer replicas needs all of them.
@@ -151,6 +154,10 @@ descriptions:
   millrace.queue.session.inflight.bytes.max: Maximum bytes that one connection has published and that the queues have not accepted yet.
   millrace.queue.stranded.grace.ms: Time for which a broker may be fenced before its exclusive and transient queues are deleted.
   millrace.quorum.size: Number of metadata voters, and of members of each shard, that the cluster grows to when it has enough brokers. 1 turns growth off.
+  millrace.rebalance.auto: Whether the controller rebalances by itself after a broker is added or a zone returns.
+  millrace.rebalance.bytes.per.second: Bytes each second that a broker sends, and that it receives, for the controller's moves of partitions. Moves of classic queues have a limit of the same size.
+  millrace.rebalance.delay.ms: Wait before an automatic rebalance. Each further broker restarts the wait.
+  millrace.rebalance.max.moves: Maximum number of partitions that the controller moves at once.
   millrace.raft.entry.bytes: Maximum bytes of commands in one Raft entry. It must be at most half of `millrace.wal.file.bytes` and of `millrace.peer.frame.bytes`.
   millrace.raft.entry.commands: Maximum number of commands in one Raft entry.
   millrace.raft.snapshot.log.bytes: Bytes of log after which a Raft group takes a snapshot.
