@@ -246,6 +246,12 @@ impl Machine {
         self.advance(now_ms, effects);
     }
 
+    /// Gives the consumers of a decoded classic queue these windows (see [`Attach`]), with nothing unwritten. A
+    /// snapshot does not hold all that windows count.
+    pub fn set_windows(&mut self, window: u32, window_bytes: u64) {
+        self.consumers.set_windows(window, window_bytes);
+    }
+
     /// Somebody has declared the queue again: `x-expires` counts from now.
     pub fn declared(&mut self, now_ms: i64) {
         self.disuse.used(now_ms);

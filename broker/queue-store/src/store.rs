@@ -6,6 +6,7 @@
 //! one write per wake-up. After a failure nothing is forgotten: the append is tried again, or
 //! `store/recovery.rs` opens the log anew.
 
+pub mod copy;
 mod live;
 pub mod read_ahead;
 pub mod record;
@@ -22,6 +23,7 @@ use commitlog::{Log, Shutdown, SyncTask};
 use model::Offset;
 use model::batch;
 
+use self::copy::Outbound;
 use self::live::Live;
 use self::read_ahead::{Extent, ReadAhead};
 use self::record::{Batches, Unwritten};
@@ -52,6 +54,8 @@ pub enum Error {
     Remove(#[source] std::io::Error),
     #[error("the log of a queue is closed after a failure")]
     Closed,
+    #[error("the copy of a queue lacks {0} messages")]
+    Incomplete(u64),
 }
 
 #[derive(Clone, Debug)]
@@ -91,6 +95,8 @@ pub struct Store {
     links: Option<Box<HardLinks>>,
     /// Bytes appended since the head was last looked at.
     untrimmed: u64,
+    /// While it is being copied to another broker.
+    outbound: Option<Box<Outbound>>,
 }
 
 impl Store {
@@ -113,6 +119,7 @@ impl Store {
             live: Live::default(),
             links: None,
             untrimmed: 0,
+            outbound: None,
         }
     }
 
@@ -157,6 +164,9 @@ impl Store {
     pub fn put(&mut self, now_ms: i64, message: Packed, durable: bool, cached: bool) {
         let at = self.next;
         self.next += 1;
+        if let Some(outbound) = &mut self.outbound {
+            outbound.uncopied.insert(at);
+        }
         let room = self
             .config
             .cache_bytes_max
@@ -275,12 +285,16 @@ impl Store {
             _ => return Ok(()),
         };
         let wanted = |at| at >= from && !self.logged.has(at) && !self.unlogged.has(at);
-        record::messages(runs, extent, wanted, &self.config.dir, &mut self.ahead)
+        let add = |at, _, message| self.ahead.insert(at, &message);
+        record::messages(runs, extent, wanted, &self.config.dir, add)
     }
 
     /// The message at `position` is done with.
     #[inline]
     pub fn settle(&mut self, position: u64) {
+        if let Some(outbound) = &mut self.outbound {
+            outbound.uncopied.remove(position);
+        }
         if !self.logged.remove(position) {
             if self.unlogged.remove(position) {
                 return;
@@ -392,7 +406,10 @@ impl Store {
 
     /// Deletes segments at the head that hold nothing unsettled.
     fn trim(&mut self) -> Result<(), Error> {
-        let needed = self.live.first().unwrap_or(self.next);
+        self.trim_before(self.live.first().unwrap_or(self.next))
+    }
+
+    fn trim_before(&mut self, needed: u64) -> Result<(), Error> {
         if let Some(log) = &mut self.log {
             let needed = offset(needed).min(log.end_offset());
             log.delete_before(needed)?;

@@ -1,11 +1,12 @@
 //! Are the arguments of a queue, exchange or binding ones that it can have? (as RabbitMQ's
 //! `rabbit_amqqueue:check_arguments_type_and_value`, whose words these are)
 
+use api::admin::OVERRIDABLE_ARGUMENTS;
 use machine::age::age_ms;
 use machine::metadata::command::Command;
-use machine::metadata::image::{Exchange, ExchangeKind, Image};
+use machine::metadata::image::{Exchange, ExchangeKind, Image, Queue, QueueKind};
 use machine::metadata::topology::equivalence::{text_of, type_name};
-use machine::metadata::topology::{SOURCE_TOPIC, retention};
+use machine::metadata::topology::{SOURCE_TOPIC, overrides, retention};
 use machine::queue::{Config, Kind, MAX_PARKED, NACK_COUNTS};
 use machine::routing::filter::{self, Filter};
 use machine::routing::headers::has_known_mode;
@@ -145,16 +146,17 @@ fn invalid(subject: &str, argument: &str, why: &str) -> Invalid {
     Invalid(format!("invalid arg '{argument}' for {subject}: {why}"))
 }
 
-/// Whether the queue exists with exactly these arguments. Its declaration is then not checked again: an older build
+/// Whether the queue exists with exactly these arguments, overridden ones aside. Its declaration is then not checked again: an older build
 /// may have accepted arguments that a new queue cannot have.
 pub fn are_stored(image: &Image, vhost: &str, name: &str, arguments: &Table) -> bool {
     let queue = image
         .vhosts
         .get(vhost)
         .and_then(|vhost| vhost.queues.get(name));
-    // A classic queue may be declared with or without its type.
-    let is_compared = |(name, _): &(&String, &Value)| *name != "x-queue-type";
     queue.is_some_and(|queue| {
+        // A classic queue may be declared with or without its type.
+        let is_compared =
+            |(name, _): &(&String, &Value)| *name != "x-queue-type" && !queue.is_overridden(name);
         let stored = queue.arguments.iter().filter(is_compared);
         stored.eq(arguments.iter().filter(is_compared))
     })
@@ -216,6 +218,33 @@ pub fn check_queue(
     match Config::from_arguments(kind, arguments) {
         Ok(_) => Ok(()),
         Err(invalid) => refuse(invalid.name, invalid.reason),
+    }
+}
+
+/// Checks the overridable arguments that `queue` would have with `asked`, as a declaration is checked.
+///
+/// # Errors
+/// [`Invalid`], which names the argument.
+pub fn check_overrides(queue: &Queue, asked: &Table) -> Result<(), Invalid> {
+    let (vhost, name) = (&*queue.vhost, &*queue.name);
+    let is_overridable = |argument: &str| OVERRIDABLE_ARGUMENTS.contains(&argument);
+    if let Some(argument) = asked.keys().find(|argument| !is_overridable(argument)) {
+        return Err(Invalid(format!(
+            "'{argument}' cannot change while a queue exists; only these can: {}",
+            OVERRIDABLE_ARGUMENTS.join(", ")
+        )));
+    }
+    let mut arguments = overrides::applied(&queue.arguments, asked);
+    arguments.retain(|argument, _| is_overridable(argument));
+    match queue.kind {
+        // Also where an older build has accepted arguments that are refused today.
+        _ if asked.is_empty() => Ok(()),
+        QueueKind::Classic { .. } => check_queue(vhost, name, false, &arguments),
+        QueueKind::Quorum { .. } => check_queue(vhost, name, true, &arguments),
+        QueueKind::Stream { owned: true, .. } => check_stream(vhost, name, &arguments),
+        QueueKind::Stream { owned: false, .. } => Err(Invalid(format!(
+            "stream '{name}' in vhost '{vhost}' shows a topic that is not its own; change the configs of that topic instead"
+        ))),
     }
 }
 

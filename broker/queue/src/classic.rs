@@ -5,6 +5,7 @@
 //! them; all else is answered by the driver itself. A queue begins and ends with the metadata image.
 
 mod hosted;
+pub(crate) mod moving;
 mod outage;
 #[cfg(test)]
 mod tests;
@@ -21,16 +22,19 @@ use commitlog::Shutdown;
 use imbl::ordmap::DiffItem;
 use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
 use model::BrokerId;
+use roaring::RoaringTreemap;
 use tokio::sync::oneshot;
 
-use self::hosted::Hosted;
+use self::hosted::arriving::Arriving;
+pub(crate) use self::hosted::salvage::causes;
+use self::hosted::{Hosted, leaving};
 use super::dead_letter::Publisher;
 use super::host;
 use super::links::{Batch, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
 use super::policies::Both;
-use super::protocol::QueueId;
+use super::protocol::{QueueId, Request};
 use super::salvage::SalvageError;
 use super::shared_store::SharedStore;
 use super::sync::{Syncer, Unsynced};
@@ -66,6 +70,8 @@ pub(crate) enum Input {
         queue: QueueId,
         answer: oneshot::Sender<Result<Salvaged, SalvageError>>,
     },
+    /// A step of a move, to or from this broker.
+    Move(moving::Step),
     /// Memory is tight: the caches give way.
     Shrink,
     /// Write, close, end.
@@ -103,6 +109,10 @@ struct Driver {
     image: Arc<Image>,
     /// Boxed, for up to half of a tree is empty.
     queues: BTreeMap<QueueId, Box<Hosted>>,
+    /// Copies of queues that are being moved here.
+    arriving: BTreeMap<QueueId, Arriving>,
+    /// Durable classic queues of other brokers. A request for one comes from a broker that has missed a move.
+    elsewhere: RoaringTreemap,
     /// Next look at a queue's clock.
     timers: BTreeSet<(i64, QueueId)>,
     touched: BTreeSet<QueueId>,
@@ -129,6 +139,8 @@ impl Driver {
             letters: Publisher::start(&context.links, metrics, settled, None),
             image: Arc::default(),
             queues: BTreeMap::new(),
+            arriving: BTreeMap::new(),
+            elsewhere: RoaringTreemap::new(),
             timers: BTreeSet::new(),
             touched: BTreeSet::new(),
             busy: VecDeque::new(),
@@ -157,7 +169,7 @@ impl Driver {
                 Err(RecvTimeoutError::Disconnected) => return self.close(),
             };
             let inputs = first.into_iter().chain(inbox.try_iter());
-            let mut bytes = 0;
+            let (mut bytes, mut steps) = (0, Vec::new());
             for input in inputs.take(BATCHES_MAX) {
                 match input {
                     Input::Batch(batch) => {
@@ -176,6 +188,7 @@ impl Driver {
                     Input::Salvage { queue, answer } => {
                         drop(answer.send(self.salvage(queue, now_ms)))
                     }
+                    Input::Move(step) => steps.push(step),
                     Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
                     Input::Stop => stop = true,
                 }
@@ -191,13 +204,18 @@ impl Driver {
             }
             self.write(now_ms);
             self.context.links.answer(&mut self.outbox);
+            if !steps.is_empty() {
+                self.run_steps(steps);
+                self.write(now_ms);
+                self.context.links.answer(&mut self.outbox);
+            }
             if stop {
                 return self.close();
             }
         }
     }
 
-    fn take(&mut self, batch: Batch, now_ms: i64) {
+    fn take(&mut self, mut batch: Batch, now_ms: i64) {
         let session = batch.session;
         let mut requests = batch.requests.into_iter().peekable();
         while let Some(id) = requests.peek().map(|request| request.queue) {
@@ -208,10 +226,15 @@ impl Driver {
             }
             let run = std::iter::from_fn(|| requests.next_if(|request| request.queue == id));
             let Some(queue) = self.queues.get_mut(&id) else {
-                let deleted = self.image.has_declared(id);
-                for request in run {
-                    host::missing(session, &request.op, deleted, &mut self.outbox);
-                }
+                let requests: Vec<Request> = run.collect();
+                let bytes = requests.iter().map(Request::memory_bytes).sum();
+                let permit = batch.permit.split(bytes);
+                let batch = Batch {
+                    session,
+                    requests,
+                    permit,
+                };
+                self.take_for_missing(id, batch);
                 continue;
             };
             for request in run {
@@ -223,6 +246,21 @@ impl Driver {
         drop(batch.permit);
     }
 
+    /// Requests for one queue that this driver does not carry.
+    fn take_for_missing(&mut self, id: QueueId, batch: Batch) {
+        if let Some(arriving) = self.arriving.get_mut(&id).filter(|of| of.is_complete()) {
+            return arriving.keep(batch);
+        }
+        let deleted = self.image.has_declared(id);
+        for Request { op, .. } in batch.requests {
+            if self.elsewhere.contains(id) {
+                leaving::refuse(id, batch.session, op, &mut self.outbox);
+            } else {
+                host::missing(batch.session, &op, deleted, &mut self.outbox);
+            }
+        }
+    }
+
     /// Brings the queues in line with the image.
     fn follow(&mut self, image: &Arc<Image>) {
         if image.index < self.image.index {
@@ -231,6 +269,7 @@ impl Driver {
         let before = std::mem::replace(&mut self.image, image.clone());
         let mut ended = Vec::new();
         let mut begun = Vec::new();
+        let mut updated = Vec::new();
         let mut changed = Vec::new();
         for change in before.vhosts.diff(&image.vhosts) {
             let (old, new): (Option<&Arc<Vhost>>, Option<&Arc<Vhost>>) = match change {
@@ -251,21 +290,57 @@ impl Driver {
                         ended.push(old.1.clone());
                         begun.push(new.1.clone());
                     }
-                    DiffItem::Update { .. } => {}
+                    DiffItem::Update { new, .. } => updated.push(new.1.clone()),
                     DiffItem::Remove(_, old) => ended.push(old.clone()),
                 }
             }
         }
         for queue in ended {
+            self.elsewhere.remove(queue.id);
             self.end(&queue);
         }
-        begun.retain(|queue| self.carries(queue));
-        for queue in &begun {
-            self.begin(queue);
+        let mut early = Vec::new();
+        for queue in begun.iter().chain(&updated) {
+            early.extend(self.place(queue));
         }
         for id in changed {
             self.configure(id);
         }
+        self.discard_ended();
+        for batch in early {
+            self.take(batch, host::now_ms());
+        }
+    }
+
+    /// A queue is new in the image, or has changed. Returns the requests that have waited for it to move here.
+    fn place(&mut self, queue: &Arc<Queue>) -> Vec<Batch> {
+        let (id, now_ms) = (queue.id, host::now_ms());
+        if !self.carries(queue) {
+            if queue.durable && matches!(queue.kind, QueueKind::Classic { .. }) {
+                self.elsewhere.insert(id);
+            }
+            if let Some(hosted) = self.take_out(id) {
+                tracing::info!(vhost = %queue.vhost, queue = %queue.name, to = ?queue.kind, "queue has moved to another broker");
+                hosted.leave(&mut self.outbox, &self.context);
+            }
+            return Vec::new();
+        }
+        self.elsewhere.remove(id);
+        let (image, context, outbox) = (&self.image, &self.context, &mut self.outbox);
+        let mut early = Vec::new();
+        if let Some(hosted) = self.queues.get_mut(&id) {
+            hosted.update(queue.clone(), image, context, now_ms, outbox);
+            hosted.settle_effects(now_ms, context, outbox);
+        } else if let Some(arriving) = self.arriving.remove(&id) {
+            let mut hosted;
+            (hosted, early) = arriving.into_hosted(queue.clone(), image, context, now_ms);
+            hosted.settle_effects(now_ms, context, outbox);
+            self.queues.insert(id, Box::new(hosted));
+        } else {
+            self.begin(queue);
+        }
+        self.touched.insert(id);
+        early
     }
 
     /// The policies of a queue's virtual host have changed.
@@ -292,20 +367,28 @@ impl Driver {
         let (image, context) = (&self.image, &self.context);
         let hosted = Hosted::open(queue.clone(), dir, image, context, host::now_ms());
         self.queues.insert(queue.id, Box::new(hosted));
-        self.touched.insert(queue.id);
     }
 
     fn end(&mut self, queue: &Queue) {
-        if let Some(mut hosted) = self.queues.remove(&queue.id) {
+        if let Some(mut hosted) = self.take_out(queue.id) {
+            hosted.stop_leaving();
             // Messages that died earlier in this turn have not been handed over yet.
             hosted.send_letters(host::now_ms(), &self.letters);
-            self.timers.remove(&(hosted.timer, queue.id));
-            self.touched.remove(&queue.id);
             hosted.delete(&mut self.outbox, &self.context);
         }
     }
 
+    fn take_out(&mut self, id: QueueId) -> Option<Box<Hosted>> {
+        let hosted = self.queues.remove(&id)?;
+        self.timers.remove(&(hosted.timer, id));
+        self.touched.remove(&id);
+        Some(hosted)
+    }
+
     fn gone(&mut self, broker: BrokerId, now_ms: i64) {
+        for arriving in self.arriving.values_mut() {
+            arriving.gone(broker);
+        }
         for (id, queue) in &mut self.queues {
             if queue.gone(broker, now_ms) {
                 queue.settle_effects(now_ms, &self.context, &mut self.outbox);
@@ -344,7 +427,8 @@ impl Driver {
                 self.touched.insert(id);
             }
             None => {
-                // Deleted, and its files with it. What was published to it is confirmed and gone.
+                // Deleted, and its files with it: what was published to it is confirmed and gone. Or moved, and its
+                // new home has synced all of it.
                 tracing::debug!(queue = id, %error, "a deleted queue was not synced");
                 for unsynced in unsynced {
                     unsynced.confirm(&mut self.outbox);
@@ -440,6 +524,9 @@ impl Driver {
         let mut cleanly = true;
         for queue in std::mem::take(&mut self.queues).into_values() {
             cleanly &= queue.close(host::now_ms());
+        }
+        for arriving in std::mem::take(&mut self.arriving).into_values() {
+            cleanly &= arriving.close();
         }
         cleanly
     }

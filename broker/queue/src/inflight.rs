@@ -22,6 +22,7 @@ pub(crate) struct Permit {
     of: Of,
 }
 
+#[derive(Clone)]
 enum Of {
     /// A session of this broker, or its dead letters.
     Sender(Arc<Inflight>),
@@ -101,6 +102,14 @@ impl Arrived {
 impl Permit {
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Moves up to `bytes` into a permit of their own.
+    pub(crate) fn split(&mut self, bytes: usize) -> Self {
+        let bytes = bytes.min(self.bytes);
+        self.bytes -= bytes;
+        let of = self.of.clone();
+        Self { bytes, of }
     }
 }
 

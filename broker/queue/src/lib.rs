@@ -32,6 +32,7 @@ mod inflight;
 mod links;
 mod mailbox;
 mod metrics;
+mod moving;
 mod outbox;
 mod owner;
 mod policies;
@@ -125,6 +126,9 @@ pub struct Config {
     /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
     /// are deleted. Publishes to them wait as long for their confirms.
     pub stranded_grace: Duration,
+    /// `millrace.rebalance.bytes.per.second` in the broker's file: how fast classic queues are copied to other brokers,
+    /// and from them. The dynamic config of that name comes first.
+    pub move_bytes_per_second: u64,
 }
 
 impl Default for Config {
@@ -139,6 +143,7 @@ impl Default for Config {
             drivers: 2,
             linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
+            move_bytes_per_second: 50 << 20,
         }
     }
 }
@@ -222,7 +227,7 @@ impl Queues {
         let metadata = Some(parts.metadata.clone());
         let links = Arc::new(links::Links::new(broker, parts.config, metadata));
         let dir = parts.dir.join("queues");
-        clean(&dir, &image)?;
+        clean(&dir, &image, broker)?;
         links.set_remote(remote::Remote::start(
             &links,
             &parts.mesh,
@@ -251,7 +256,8 @@ impl Queues {
         for queue in left_behind(&image, broker) {
             links.delete_abandoned(queue);
         }
-        tokio::spawn(follow(parts.metadata.watch(), links.clone()));
+        moving::follow(&links, &Image::default(), &image);
+        tokio::spawn(follow(parts.metadata.watch(), image, links.clone()));
         let grace = links.config().stranded_grace;
         tokio::spawn(stranded::sweep(parts.metadata, grace));
         let disk = pressure::Disk {
@@ -351,14 +357,22 @@ impl Queues {
     }
 }
 
-/// Tells the drivers of changes of the metadata, until the broker goes down.
-async fn follow(mut images: watch::Receiver<Arc<Image>>, links: Arc<links::Links>) {
+/// Tells the drivers and the moves of changes of the metadata since `before`, until the broker goes down.
+async fn follow(
+    mut images: watch::Receiver<Arc<Image>>,
+    mut before: Arc<Image>,
+    links: Arc<links::Links>,
+) {
+    images.mark_changed();
     while images.changed().await.is_ok() {
         for driver in 0..links.drivers().len() {
             if !links.tell_image(driver) {
                 return;
             }
         }
+        let image = links.image();
+        moving::follow(&links, &before, &image);
+        before = image;
         tokio::time::sleep(FOLLOW_REST).await;
     }
 }
@@ -375,9 +389,10 @@ fn left_behind(image: &Image, broker: BrokerId) -> Vec<&Arc<Queue>> {
     here.collect()
 }
 
-/// Removes the files of queues that were deleted while this broker was away: the image has come to their
-/// declaration and does not hold them.
-fn clean(dir: &Path, image: &Image) -> std::io::Result<()> {
+/// Removes the files of queues that were deleted or moved while this broker was away, and unfinished copies: the image
+/// has come to their declaration and does not name this broker as their home. This broker's registration has ended
+/// every earlier attempt to move a queue here.
+fn clean(dir: &Path, image: &Image, broker: BrokerId) -> std::io::Result<()> {
     if !dir.exists() {
         return std::fs::create_dir_all(dir);
     }
@@ -385,7 +400,8 @@ fn clean(dir: &Path, image: &Image) -> std::io::Result<()> {
         .vhosts
         .values()
         .flat_map(|vhost| vhost.queues.values());
-    let held: std::collections::BTreeSet<u64> = queues.map(|queue| queue.id).collect();
+    let here = queues.filter(|queue| queue.kind == QueueKind::Classic { home: broker });
+    let held: std::collections::BTreeSet<u64> = here.map(|queue| queue.id).collect();
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let id = entry

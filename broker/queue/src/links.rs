@@ -1,7 +1,7 @@
 //! From a queue to its host, and from a host back to the session: the only place that knows where a
 //! queue lives.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, OnceLock, Weak};
@@ -22,6 +22,8 @@ use super::budget::Budget;
 use super::classic::Input;
 use super::deletion::{self, Deletions, UnderWay};
 use super::inflight::Permit;
+use super::moving::Moves;
+use super::moving::routes::Routes;
 use super::outbox::Outbox;
 use super::owner::Owners;
 use super::policies::Policies;
@@ -63,6 +65,8 @@ pub(crate) struct Links {
     owners: Owners,
     deletions: Deletions,
     policies: Policies,
+    moves: Moves,
+    routes: Routes,
     /// `None` in a handle without hosts.
     metadata: Option<metadata::Handle>,
     runtime: Option<runtime::Handle>,
@@ -90,6 +94,8 @@ impl Links {
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
+            moves: Moves::default(),
+            routes: Routes::default(),
             told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
             config,
             metadata,
@@ -157,6 +163,14 @@ impl Links {
 
     pub(super) fn policies(&self) -> &Policies {
         &self.policies
+    }
+
+    pub(super) fn moves(&self) -> &Moves {
+        &self.moves
+    }
+
+    pub(super) fn routes(&self) -> &Routes {
+        &self.routes
     }
 
     pub(super) fn owners(&self) -> &Owners {
@@ -246,7 +260,22 @@ impl Links {
         open
     }
 
+    /// Who serves `queue` now, also if it has moved since it was looked up.
     pub(crate) fn host(&self, queue: &Queue) -> Host {
+        self.route(queue).0
+    }
+
+    /// As [`Self::host`], with the version of the answer: see [`Routes::host`].
+    #[inline]
+    pub(crate) fn route(&self, queue: &Queue) -> (Host, u64) {
+        match self.named_host(queue) {
+            host @ (Host::Driver(_) | Host::Broker(_)) => self.routes.host(queue.id, host),
+            host => (host, 0),
+        }
+    }
+
+    /// The host that `queue` itself names.
+    pub(crate) fn named_host(&self, queue: &Queue) -> Host {
         match queue.kind {
             QueueKind::Quorum { shard } => Host::Shard(shard),
             QueueKind::Stream { topic, .. } => Host::Topic(topic),
@@ -286,6 +315,27 @@ impl Links {
         self.remote.get()?.salvage(home, queue).await
     }
 
+    /// See [`Remote::ask_about_move`].
+    pub(super) async fn ask_about_move(&self, broker: BrokerId, call: Bytes) -> Option<Bytes> {
+        self.remote.get()?.ask_about_move(broker, call).await
+    }
+
+    /// This broker and the peers that answer.
+    pub(super) fn answering_brokers(&self) -> BTreeSet<BrokerId> {
+        let peers = self.remote.get().map(Remote::answering_peers);
+        let peers = peers.unwrap_or_default();
+        peers.into_iter().chain([self.broker]).collect()
+    }
+
+    /// Cancels the consumers of the classic queues of `home` if that broker does not answer.
+    pub(super) fn cancel_consumers_if_silent(&self, home: BrokerId) {
+        if let Some(remote) = self.remote.get()
+            && !self.answering_brokers().contains(&home)
+        {
+            remote.cancel_consumers(home);
+        }
+    }
+
     /// See [`Remote::command`].
     pub(super) async fn command(&self, shard: ShardId, command: Bytes) -> Option<Bytes> {
         self.remote.get()?.command(shard, command).await
@@ -313,9 +363,27 @@ impl Links {
         is_sent
     }
 
-    /// Hands a batch to its host. Never blocks: what is under way is bounded by who sends it.
+    /// Hands a batch of a session of this broker to its host, or to the new home of a queue that has moved. Never
+    /// blocks: what is under way is bounded by who sends it.
     pub(crate) fn send(&self, host: Host, batch: Batch) {
-        let refused = match host {
+        if !matches!(host, Host::Driver(_) | Host::Broker(_)) {
+            return self.send_directly(host, batch);
+        }
+        for refused in self.routes.send(self, host, batch) {
+            self.refuse(refused);
+        }
+    }
+
+    /// As [`Self::send`], to exactly that host and also during a hand-over.
+    pub(crate) fn send_directly(&self, host: Host, batch: Batch) {
+        if let Some(refused) = self.dispatch(host, batch) {
+            self.refuse(refused);
+        }
+    }
+
+    /// Gives the batch back if its host cannot be reached.
+    pub(super) fn dispatch(&self, host: Host, batch: Batch) -> Option<Batch> {
+        match host {
             Host::Driver(index) => {
                 match self.drivers().get(index).filter(|_| self.tell_image(index)) {
                     Some(driver) => match driver.send(Input::Batch(batch)) {
@@ -336,10 +404,11 @@ impl Links {
                 Some(remote) => remote.send(host, batch),
                 None => Some(batch),
             },
-        };
-        if let Some(batch) = refused {
-            self.respond(batch.session, unavailable(batch.requests));
         }
+    }
+
+    pub(super) fn refuse(&self, batch: Batch) {
+        self.respond(batch.session, unavailable(batch.requests));
     }
 
     /// Answers sessions, wherever they are.

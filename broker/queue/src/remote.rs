@@ -149,6 +149,22 @@ impl Remote {
         self.ask(home, &Frame::Salvage(queue)).await
     }
 
+    /// Passes a call of [`crate::moving`] to a broker, which may be this one.
+    pub(crate) async fn ask_about_move(&self, broker: BrokerId, call: Bytes) -> Option<Bytes> {
+        self.ask(broker, &Frame::Move(call)).await
+    }
+
+    pub(crate) fn answering_peers(&self) -> Vec<BrokerId> {
+        let peers = self.0.mesh.alive().borrow().peers.clone();
+        let answering = peers.into_iter().filter(|(_, answers)| *answers);
+        answering.map(|(broker, _)| broker).collect()
+    }
+
+    /// Cancels the consumers of the classic queues of a broker that is gone.
+    pub(crate) fn cancel_consumers(&self, home: BrokerId) {
+        broker_link::lost(&self.0.links, home);
+    }
+
     /// `None` when the broker has nothing to say, or is of a build that does not know the question.
     async fn ask(&self, member: BrokerId, frame: &Frame) -> Option<Bytes> {
         let frame = frame.encode();
@@ -229,6 +245,7 @@ impl Remote {
 
     /// What `broker` hosts may have said something that did not arrive.
     pub(crate) fn resume_from(&self, broker: BrokerId) {
+        self.0.links.routes().doubt();
         let links = self.0.to_hosts.lock();
         for (host, link) in links.iter() {
             match host {
@@ -270,7 +287,8 @@ impl Remote {
             // A driver that has ended has no consumers.
             drop(driver.send(Input::Gone(broker)));
         }
-        broker_link::lost(&self.0.links, broker);
+        self.0.links.routes().doubt();
+        self.cancel_consumers(broker);
         for (host, link) in self.0.to_hosts.lock().iter() {
             if let Host::Shard(shard) = host
                 && self
@@ -316,7 +334,7 @@ impl Remote {
                     requests,
                     permit: arrived.take(bytes),
                 };
-                links.send(Host::Driver(driver), batch);
+                links.send_directly(Host::Driver(driver), batch);
             }
         }
         taken
@@ -378,6 +396,7 @@ impl Handler for Remote {
                 }
                 .boxed()
             }
+            Ok(Frame::Move(call)) => super::moving::answer(self.0.links.clone(), call).boxed(),
             Ok(Frame::Classic(batches)) => {
                 let taken = self.take(from, batches);
                 taken.map(|_| Bytes::new()).boxed()

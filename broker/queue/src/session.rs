@@ -438,17 +438,19 @@ impl Session {
 
     fn gather(&mut self, queue: &Arc<Queue>, op: Op) {
         self.seal();
-        let host = self.links.host(queue);
+        let (host, version) = self.links.route(queue);
         let request = Request {
             queue: queue.id,
             op,
         };
         let bytes = request.memory_bytes();
         self.gathered_bytes += bytes;
-        match self.gathered.iter_mut().find(|g| g.host == host) {
+        let mut all = self.gathered.iter_mut();
+        match all.find(|g| (g.host, g.version) == (host, version)) {
             Some(gathered) => gathered.push(request, bytes),
             None => self.gathered.push(Gathered {
                 host,
+                version,
                 requests: vec![request],
                 bytes,
             }),

@@ -140,7 +140,7 @@ impl Broker {
         Self::on(dir, metadata, mesh, raft, Config::default())
     }
 
-    fn on(
+    pub(super) fn on(
         dir: Arc<tempfile::TempDir>,
         metadata: metadata::Handle,
         mesh: Mesh,

@@ -11,6 +11,7 @@ mod management;
 mod metadata;
 mod parked;
 mod qos;
+mod queue_moves;
 mod rebalance;
 mod shards;
 mod shortage;

@@ -182,12 +182,15 @@ pub(super) async fn changes(
     }))
 }
 
-/// A queue's id is never used again, and its declaration never changes.
+/// A queue's id is never used again, and of its declaration only the overrides change.
 fn queues_digest(image: &Image) -> u64 {
     let mut hasher = DefaultHasher::new();
     for queue in image.vhosts.values().flat_map(|v| v.queues.values()) {
         if queue.exclusive.is_none() && !queue.auto_delete {
             hasher.write_u64(queue.id);
+            if let Some(overrides) = &queue.overrides {
+                hasher.write(format!("{overrides:?}").as_bytes());
+            }
         }
     }
     hasher.finish()

@@ -177,6 +177,10 @@ fn routes() -> Router<Api> {
             get(queue::show).put(queue::put).delete(queue::delete),
         )
         .route(
+            "/v1/vhosts/{vhost}/queues/{name}/overrides",
+            axum::routing::put(queue::put_overrides),
+        )
+        .route(
             "/v1/vhosts/{vhost}/queues/{name}/replay",
             post(replay::replay),
         )

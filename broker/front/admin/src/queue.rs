@@ -5,19 +5,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{
-    ErrorCode, Outcome, Put, Queue, QueueKind, QueueSpec, Rewind, RewindFrom, Salvaged,
+    ErrorCode, Outcome, Put, Queue, QueueKind, QueueOverrides, QueueSpec, Rewind, RewindFrom,
+    Salvaged,
 };
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use broker_queue::arguments::{Invalid, are_stored, check_queue, stream_command};
+use broker_queue::arguments::{Invalid, are_stored, check_overrides, check_queue, stream_command};
 use broker_queue::stream::{Defaults, Start};
 use broker_queue::{RewindError, SalvageError, Stats, group_size};
 use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{self, Image, Vhost};
 use machine::metadata::topology::deletion;
-use machine::value::Value;
+use machine::value::{Table, Value};
+use model::BrokerId;
 use serde::Deserialize;
 
 use super::error::{Body, Failure, Params};
@@ -48,7 +50,7 @@ pub(super) async fn show(
 }
 
 pub(super) fn declaration(
-    home: model::BrokerId,
+    home: BrokerId,
     defaults: Defaults,
     image: &Image,
     vhost: &str,
@@ -66,14 +68,10 @@ pub(super) fn declaration(
         let message = "a quorum queue or stream is durable and not auto-delete";
         return Err(Failure::invalid(field, message));
     }
-    let mut arguments = arguments::from_json(&spec.arguments)
-        .map_err(|name| Failure::invalid(&format!("arguments.{name}"), "not an AMQP value"))?;
+    let mut arguments = table(&spec.arguments)?;
     if quorum {
         arguments.insert(QUEUE_TYPE.to_owned(), Value::String("quorum".to_owned()));
     }
-    let invalid = |invalid: Invalid| {
-        Failure::invalid("arguments", arguments::with_advice(invalid.to_string()))
-    };
     let command = if spec.kind == QueueKind::Stream {
         arguments.insert(QUEUE_TYPE.to_owned(), Value::String("stream".to_owned()));
         stream_command(image, vhost, name, arguments, defaults).map_err(invalid)?
@@ -95,6 +93,15 @@ pub(super) fn declaration(
     Ok(command)
 }
 
+fn table(arguments: &api::admin::Arguments) -> Result<Table, Failure> {
+    arguments::from_json(arguments)
+        .map_err(|name| Failure::invalid(&format!("arguments.{name}"), "not an AMQP value"))
+}
+
+fn invalid(invalid: Invalid) -> Failure {
+    Failure::invalid("arguments", arguments::with_advice(invalid.to_string()))
+}
+
 pub(super) async fn put(
     State(api): State<Api>,
     Path((vhost, name)): Path<(String, String)>,
@@ -110,6 +117,25 @@ pub(super) async fn put(
     let (object, begun) = tokio::join!(shown(&api, &image, &queue), begun);
     begun.map_err(|error| Failure::new(ErrorCode::Unavailable, error.to_string()))?;
     Ok(Json(Put { outcome, object }))
+}
+
+pub(super) async fn put_overrides(
+    State(api): State<Api>,
+    Path((vhost, name)): Path<(String, String)>,
+    Body(asked): Body<QueueOverrides>,
+) -> Result<Json<Queue>, Failure> {
+    let (_, queue) = find(&api, &vhost, &name)?;
+    let overrides = table(&asked.arguments)?;
+    check_overrides(&queue, &overrides).map_err(invalid)?;
+    let command = Command::OverrideQueue {
+        vhost: vhost.clone(),
+        name: name.clone(),
+        id: queue.id,
+        overrides,
+    };
+    api.submit(command).await?;
+    let (image, queue) = find(&api, &vhost, &name)?;
+    Ok(Json(shown(&api, &image, &queue).await))
 }
 
 pub(super) async fn rewind(
@@ -245,9 +271,11 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     };
     let mut arguments = arguments::to_json(&queue.arguments);
     arguments.remove(QUEUE_TYPE);
+    let overrides = queue.overrides.as_deref().map(arguments::to_json);
+    let is_online = |id: &i32| image.brokers.get(&BrokerId(*id)).is_some_and(|b| !b.fenced);
     Queue {
-        overrides: api::admin::Arguments::new(),
-        online: None,
+        overrides: overrides.unwrap_or_default(),
+        online: Some(members.iter().copied().filter(is_online).collect()),
         vhost: queue.vhost.to_string(),
         name: queue.name.to_string(),
         kind,

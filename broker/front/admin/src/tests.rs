@@ -533,3 +533,93 @@ async fn salvage_is_for_classic_queues_that_exist() {
     let refused = admin.salvage_queue("/", "q").await.unwrap_err();
     assert_eq!(refused.code(), Some(ErrorCode::Invalid));
 }
+
+fn overrides(arguments: serde_json::Value) -> api::admin::QueueOverrides {
+    let arguments = serde_json::from_value(arguments).unwrap();
+    api::admin::QueueOverrides { arguments }
+}
+
+#[tokio::test]
+async fn overrides_are_shown_beside_the_declaration_and_change_the_digest() {
+    let Served {
+        admin, metadata, ..
+    } = &serve_it().await;
+    raise_level(metadata).await;
+    let mut spec = queue_spec(QueueKind::Classic);
+    spec.arguments.insert("x-max-length".to_owned(), 5.into());
+    admin.put_queue("/", "q", &spec).await.unwrap();
+    let mut digests = std::collections::BTreeSet::new();
+    let changes = [
+        serde_json::json!({}),
+        serde_json::json!({"x-max-length": 5, "x-message-ttl": null}),
+        serde_json::json!({"x-max-length": 9}),
+    ];
+    for asked in changes.map(overrides) {
+        let shown = admin.override_queue("/", "q", &asked).await.unwrap();
+        assert_eq!(shown.overrides, asked.arguments);
+        assert_eq!(shown.arguments, spec.arguments);
+        assert_eq!(shown.online, Some(vec![0]));
+        let changes = admin.changes(0, Duration::ZERO).await.unwrap();
+        assert!(digests.insert(changes.queues));
+    }
+    for length in [5, 9] {
+        spec.arguments
+            .insert("x-max-length".to_owned(), length.into());
+        let again = admin.put_queue("/", "q", &spec).await.unwrap();
+        assert_eq!(again.outcome, Outcome::Unchanged);
+    }
+}
+
+#[tokio::test]
+async fn overrides_that_a_queue_cannot_have_are_refused_as_a_whole() {
+    let Served {
+        admin, metadata, ..
+    } = &serve_it().await;
+    let classic = queue_spec(QueueKind::Classic);
+    admin.put_queue("/", "classic", &classic).await.unwrap();
+    let fine = overrides(serde_json::json!({"x-max-length-bytes": 1}));
+    let early = admin.override_queue("/", "classic", &fine).await;
+    assert!(early.unwrap_err().to_string().contains("level 9"));
+    raise_level(metadata).await;
+    let mut stream = queue_spec(QueueKind::Stream);
+    admin.put_queue("/", "stream", &stream).await.unwrap();
+    stream.arguments.insert("x-topic".to_owned(), "t".into());
+    admin.put_queue("/", "shown", &stream).await.unwrap();
+    let cases: [(_, _, serde_json::Value, _); 7] = [
+        ("classic", "x-max-priority", 3.into(), "x-max-priority"),
+        ("classic", "x-delivery-limit", 3.into(), "x-delivery-limit"),
+        ("classic", "x-message-ttl", (-1).into(), "x-message-ttl"),
+        ("classic", "x-overflow", "block".into(), "write drop-head"),
+        ("classic", "x-dead-letter-routing-key", "k".into(), "no_dlx"),
+        ("stream", "x-message-ttl", 3.into(), "x-message-ttl"),
+        (
+            "shown",
+            "x-max-length-bytes",
+            3.into(),
+            "configs of that topic",
+        ),
+    ];
+    for (queue, argument, value, said) in cases {
+        let mut asked = fine.clone();
+        asked.arguments.insert(argument.to_owned(), value);
+        let error = admin.override_queue("/", queue, &asked).await.unwrap_err();
+        assert!(error.to_string().contains(said), "{error}");
+        assert!(
+            metadata.image().vhosts["/"].queues[queue]
+                .overrides
+                .is_none()
+        );
+    }
+    admin.override_queue("/", "stream", &fine).await.unwrap();
+    let configs = &metadata.image().configs;
+    let mut limits = configs.values().filter_map(|of| of.get("retention.bytes"));
+    assert_eq!(limits.next().map(|bytes| &**bytes), Some("1"));
+}
+
+async fn raise_level(metadata: &metadata::Handle) {
+    let raise = Command::FinalizeLevel {
+        level: 9,
+        registrations: metadata.image().registrations(),
+    };
+    assert_eq!(metadata.submit(raise).await, Ok(Reply::Done));
+}

@@ -12,6 +12,8 @@ mod feature;
 mod growth;
 mod histories;
 mod invariants;
+mod overrides;
+mod queue_moves;
 mod reassignment;
 mod retention;
 mod shards;

@@ -377,6 +377,26 @@ impl Consumers {
         }
     }
 
+    pub(super) fn set_windows(&mut self, window: u32, window_bytes: u64) {
+        let mut keys = Vec::new();
+        let consumers = self.by_key.values_mut();
+        for consumer in consumers.filter(|consumer| consumer.state != State::Holding) {
+            consumer.unwritten = 0;
+            consumer.attach.window_bytes = window_bytes;
+            if consumer.attach.window > 0 {
+                consumer.attach.window = window;
+            }
+            if consumer.attach.window == 0 && window_bytes > 0 {
+                let sizes = consumer.taken.values().map(|taken| taken.message.size);
+                consumer.window_used = sizes.map(u64::from).sum();
+            }
+            keys.push(consumer.attach.key);
+        }
+        for key in keys {
+            self.refresh(key);
+        }
+    }
+
     /// Puts a consumer back as a snapshot has it.
     pub(super) fn restore(&mut self, consumer: Consumer, active: bool) {
         let key = consumer.attach.key;

@@ -315,7 +315,7 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         exclusive: flags & 1 != 0,
         prefetch: take_u32(bytes)?,
         window: take_u32(bytes)?,
-        // Of classic queues, which have no snapshots.
+        // Of classic queues only, see `Machine::set_windows`.
         window_bytes: 0,
         priority: i32::try_from(take_signed(bytes)?).map_err(|_| Corrupt)?,
         timeout_ms,

@@ -10,7 +10,6 @@ use model::batch::{self, Builder, Record};
 
 use super::read_ahead::Extent;
 use super::{Error, offset, position};
-use crate::cache::Cache;
 use crate::codec::{self, Malformed};
 use crate::message::Message;
 use crate::pack::{Packed, Packs};
@@ -72,14 +71,14 @@ impl Entry {
     }
 }
 
-/// Adds the messages in what a read gave to `messages`, of those whose places are `wanted` and within `extent`. Shared
-/// bodies are read in `dir`; who has lost one is left out.
+/// Gives `each` the messages in what a read gave, with their places and times, of those whose places are `wanted` and
+/// within `extent`. Shared bodies are read in `dir`; who has lost one is left out.
 pub fn messages(
     runs: impl IntoIterator<Item = Bytes>,
     extent: Extent,
     wanted: impl Fn(u64) -> bool,
     dir: &Path,
-    messages: &mut Cache,
+    mut each: impl FnMut(u64, i64, Packed),
 ) -> Result<(), Error> {
     let (mut packs, mut shared, mut shared_bytes) = (Packs::default(), Reader::new(dir), 0);
     'read: for run in runs {
@@ -103,7 +102,7 @@ pub fn messages(
                 };
                 if let Some(body) = body {
                     key.truncate(codec::message::envelope_len(&key)?);
-                    packs.push(at, &key, body);
+                    packs.push((at, record.timestamp), &key, body);
                 }
                 if packs.len() >= extent.messages || shared_bytes >= extent.bytes as u64 {
                     break 'read;
@@ -111,7 +110,7 @@ pub fn messages(
             }
         }
     }
-    packs.finish(|at, message| messages.insert(at, &message));
+    packs.finish(|(at, time_ms), message| each(at, time_ms, message));
     Ok(())
 }
 

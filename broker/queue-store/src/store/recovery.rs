@@ -195,11 +195,12 @@ pub(super) fn scan(
 }
 
 fn left_in(log: &Log) -> Result<Left, Error> {
-    let mut left = Left::default();
-    scan(log, log.start_offset(), |record, entry| {
+    let (mut left, start) = (Left::default(), log.start_offset());
+    scan(log, start, |record, entry| {
         left.delivered_to = None;
         match entry {
-            Entry::Message(message, _) if message.persistent => {
+            // The first batch may begin before the log does. A copy has no settlements for that part.
+            Entry::Message(message, _) if message.persistent && record.offset >= start => {
                 left.positions.insert(position(record.offset));
             }
             Entry::Message(..) => {}

@@ -29,7 +29,7 @@ impl Error {
         match self {
             Self::Log(error) => error.is_damage(),
             Self::Batch(_) | Self::Record(_) => true,
-            Self::Remove(_) | Self::Closed => false,
+            Self::Remove(_) | Self::Closed | Self::Incomplete(_) => false,
         }
     }
 }

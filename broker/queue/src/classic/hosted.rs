@@ -3,10 +3,13 @@
 //! The machine decides at once; its effects are carried out in order, and wait where they cannot be:
 //! for a body that the disk does not give. What has died waits by itself ([`letters`]).
 
+pub(super) mod arriving;
 mod effects;
+pub(super) mod leaving;
 mod letters;
 mod recovery;
-mod salvage;
+pub(super) mod salvage;
+mod state;
 #[cfg(test)]
 mod tests;
 mod writing;
@@ -21,6 +24,7 @@ use machine::queue::{
 };
 use model::BrokerId;
 
+use self::leaving::Leaving;
 use self::letters::Letters;
 use super::Context;
 use super::outage::Outage;
@@ -65,6 +69,8 @@ pub(super) struct Hosted {
     unfit: Vec<InvalidArgument>,
     /// Between an acknowledgement and the end of the driver's turn.
     spent: Option<Box<TimeInQueue>>,
+    /// While it is being moved to another broker.
+    leaving: Option<Box<Leaving>>,
     /// What the driver has set a timer for.
     pub(super) timer: i64,
 }
@@ -77,26 +83,32 @@ impl Hosted {
         context: &Context,
         now_ms: i64,
     ) -> Self {
-        let (config, unfit) = config(&queue, image, context);
-        policies::report(&queue, &unfit);
         if !queue.durable
             && let Err(error) = store::remove(&dir)
         {
             tracing::error!(queue = %queue.name, %error, "left over files cannot be removed");
         }
+        let store = Store::new(store_config(dir, context));
+        let mut hosted = Self::new(queue, store, image, context, now_ms);
+        if let Err(error) = hosted.restore() {
+            tracing::error!(queue = %hosted.queue.name, %error, "queue cannot be opened; it is tried again");
+            hosted.outage = Some(Outage::new(now_ms, false));
+        }
+        hosted
+    }
+
+    fn new(queue: Arc<Queue>, store: Store, image: &Image, context: &Context, now_ms: i64) -> Self {
+        let (config, unfit) = config(&queue, image, context);
+        policies::report(&queue, &unfit);
         let bounds = context.links.config();
-        let mut hosted = Self {
+        Self {
             labels: Labels::of(&queue),
             counts: Counts::default(),
             unfit,
             spent: None,
             queue,
             machine: Machine::new(config, now_ms),
-            store: Store::new(store::Config {
-                dir,
-                opened_after: context.opened_after,
-                cache_bytes_max: bounds.cache_bytes_max,
-            }),
+            store,
             restored: false,
             outage: None,
             unreadable: None,
@@ -110,13 +122,9 @@ impl Hosted {
             letters: None,
             unsynced: Vec::new(),
             memory: Share::of(context.links.budget()),
+            leaving: None,
             timer: NEVER,
-        };
-        if let Err(error) = hosted.restore() {
-            tracing::error!(queue = %hosted.queue.name, %error, "queue cannot be opened; it is tried again");
-            hosted.outage = Some(Outage::new(now_ms, false));
         }
-        hosted
     }
 
     /// Carries out a request; what it causes waits for [`Self::settle_effects`].
@@ -128,6 +136,9 @@ impl Hosted {
         context: &Context,
         outbox: &mut Outbox,
     ) {
+        let Some(op) = self.unless_frozen(session, op, outbox) else {
+            return;
+        };
         match op {
             Op::Publish {
                 first,
@@ -298,13 +309,16 @@ impl Hosted {
         if self.outage.as_ref().is_some_and(|o| o.is_due(now_ms)) {
             self.recover(now_ms);
         }
-        if self.restored {
+        if self.restored && !self.is_frozen() {
             self.machine.tick(now_ms, &mut self.effects);
         }
     }
 
-    /// Policies have changed what the queue goes by.
+    /// Policies or overrides have changed what the queue goes by. A frozen queue is configured when it serves again.
     pub(super) fn configure(&mut self, image: &Image, context: &Context, now_ms: i64) {
+        if self.is_frozen() {
+            return;
+        }
         let (config, unfit) = config(&self.queue, image, context);
         if self.unfit != unfit {
             policies::report(&self.queue, &unfit);
@@ -316,7 +330,8 @@ impl Hosted {
     pub(super) fn next_timer(&self, now_ms: i64) -> i64 {
         let retry = self.outage.as_ref().map_or(NEVER, |o| o.retry_at_ms);
         // Before that nothing can expire, for want of being known.
-        let deadline = self.machine.next_deadline_ms().filter(|_| self.restored);
+        let runs = self.restored && !self.is_frozen();
+        let deadline = self.machine.next_deadline_ms().filter(|_| runs);
         // Shared bodies go once their file is closed. At whole periods, so that the timer is seldom set anew.
         let period_ms = shared_store::IDLE_MS;
         let look = self
@@ -333,8 +348,15 @@ impl Hosted {
     /// Consumers of that broker leave. True when there were any.
     pub(super) fn gone(&mut self, broker: BrokerId, now_ms: i64) -> bool {
         let consumers = self.machine.consumers_of(broker.0);
-        let effects = &mut self.effects;
-        self.machine.leave(now_ms, &consumers, true, effects);
+        if let Some(Leaving::Frozen(deferred)) = self.leaving.as_deref_mut() {
+            deferred.extend(consumers.iter().map(|key| {
+                let consumer = key.number;
+                (host::session_of(*key), Op::Leave { consumer })
+            }));
+        } else {
+            let effects = &mut self.effects;
+            self.machine.leave(now_ms, &consumers, true, effects);
+        }
         !consumers.is_empty()
     }
 
@@ -356,28 +378,44 @@ impl Hosted {
     }
 
     /// The queue is gone from the image: confirms what waits, tells its consumers, removes its files.
-    pub(super) fn delete(self, outbox: &mut Outbox, context: &Context) {
-        for unsynced in self.unsynced {
+    pub(super) fn delete(mut self, outbox: &mut Outbox, context: &Context) {
+        for unsynced in self.unsynced.drain(..) {
             unsynced.confirm(outbox);
         }
-        for consumer in self.machine.consumers() {
-            outbox.push(
-                host::session_of(consumer),
-                Response::Cancelled {
-                    consumer: consumer.number,
-                    by_client: false,
-                },
-            );
-        }
+        cancel_consumers(&self.machine, outbox);
+        self.remove(context);
+    }
+
+    fn remove(self, context: &Context) {
         context.metrics.deleted(&self.labels);
         context.shared.close(self.store.open_shared());
         if let Err(error) = self.store.delete() {
-            tracing::error!(queue = %self.queue.name, %error, "files of a deleted queue remain");
+            tracing::error!(queue = %self.queue.name, %error, "files of a deleted or moved queue remain");
         }
     }
 
     fn report_lost(&self, position: u64) {
         tracing::error!(queue = %self.queue.name, position, "message has lost its body; it is dropped");
+    }
+}
+
+fn cancel_consumers(machine: &Machine, outbox: &mut Outbox) {
+    for consumer in machine.consumers() {
+        outbox.push(
+            host::session_of(consumer),
+            Response::Cancelled {
+                consumer: consumer.number,
+                by_client: false,
+            },
+        );
+    }
+}
+
+fn store_config(dir: PathBuf, context: &Context) -> store::Config {
+    store::Config {
+        dir,
+        opened_after: context.opened_after,
+        cache_bytes_max: context.links.config().cache_bytes_max,
     }
 }
 

@@ -153,7 +153,8 @@ impl BodyLog {
         let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
         let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
         let mut messages = Cache::default();
-        record::messages(runs, extent, |at| at >= from, &self.dir, &mut messages)
+        let add = |at, _, message| messages.insert(at, &message);
+        record::messages(runs, extent, |at| at >= from, &self.dir, add)
             .map_err(io::Error::other)?;
         Ok(messages)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use broker_peer::{self as peer, Mesh, Service};
 use bytes::Bytes;
-use machine::metadata::image::QueueKind;
+use machine::metadata::image::Queue;
 use model::BrokerId;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, timeout};
@@ -14,7 +14,7 @@ use super::doubts::Doubts;
 use super::frame::Frame;
 use super::gathered::{Gathered, Sent};
 use super::{MALFORMED, Remote};
-use crate::links::{Links, unavailable};
+use crate::links::{Host, Links, unavailable};
 use crate::protocol::{Op, Response, SessionKey};
 use crate::quorum::command::Batches;
 
@@ -132,11 +132,10 @@ pub(super) async fn call(
 }
 
 fn resumes(links: &Links, broker: BrokerId) -> Batches {
-    let home = QueueKind::Classic { home: broker };
     let fenced = links.is_at_level_4();
     let sessions = links.sessions();
     let batches = sessions.iter().map(|session| {
-        let requests = session.resumes(fenced, |queue| queue.kind == home);
+        let requests = session.resumes(fenced, |queue| is_served(links, queue, broker));
         (session.key().number, requests)
     });
     batches
@@ -144,11 +143,15 @@ fn resumes(links: &Links, broker: BrokerId) -> Batches {
         .collect()
 }
 
+/// A queue in a hand-over is left out: its consumers are looked after when its next home is known.
+fn is_served(links: &Links, queue: &Queue, by: BrokerId) -> bool {
+    !links.routes().defers_resumes(queue.id) && links.host(queue) == Host::Broker(by)
+}
+
 /// The home broker is gone: consumers of its queues are cancelled, as RabbitMQ does.
 pub(super) fn lost(links: &Links, broker: BrokerId) {
-    let home = QueueKind::Classic { home: broker };
     for session in links.sessions() {
-        for request in session.resumes(false, |queue| queue.kind == home) {
+        for request in session.resumes(false, |queue| is_served(links, queue, broker)) {
             if let Op::Resume(attached, _) = request.op
                 && !attached.holding
             {

@@ -26,6 +26,8 @@ pub(super) enum Frame {
     Beginning(ShardId, QueueId),
     /// Asks the receiver to salvage one of its classic queues; answered with the result as JSON.
     Salvage(QueueId),
+    /// From the home of a classic queue that moves, see [`crate::moving::wire`].
+    Move(Bytes),
 }
 
 /// What became of a command.
@@ -48,6 +50,7 @@ const SHORTAGE: u8 = 5;
 const DIGEST: u8 = 6;
 const BEGINNING: u8 = 7;
 const SALVAGE: u8 = 8;
+const MOVE: u8 = 9;
 
 impl Frame {
     pub(super) fn encode(&self) -> Bytes {
@@ -88,6 +91,11 @@ impl Frame {
             Self::Salvage(queue) => {
                 out.put_u8(SALVAGE);
                 codec::put_uint(&mut out, *queue);
+            }
+            Self::Move(call) => {
+                out.reserve(call.len() + 1);
+                out.put_u8(MOVE);
+                out.put_slice(call);
             }
             Self::Resync => out.put_u8(RESYNC),
             Self::Shortage(shortage) => {
@@ -131,6 +139,7 @@ impl Frame {
                 Self::Beginning(shard, codec::uint(&mut input)?)
             }
             SALVAGE => Self::Salvage(codec::uint(&mut input)?),
+            MOVE => Self::Move(input),
             RESYNC => Self::Resync,
             SHORTAGE => Self::Shortage(Shortage::of_bits(codec::byte(&mut input)?)),
             _ => return Err(Malformed),

@@ -12,7 +12,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use machine::metadata::image::{Image, QueueKind};
+use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::metadata::topology::deletion::STRANDED_LEVEL;
 use model::BrokerId;
 use tokio::time::Instant;
@@ -254,7 +254,10 @@ impl Home {
         }
         let kind = QueueKind::Classic { home: self.id };
         let all = image.vhosts.values().flat_map(|v| v.queues.values());
-        let own = all.filter(|queue| queue.kind == kind);
+        // A durable one may have moved away. That does not make it a deleted one.
+        let may_move =
+            |queue: &Queue| queue.durable && matches!(queue.kind, QueueKind::Classic { .. });
+        let own = all.filter(|queue| queue.kind == kind || may_move(queue));
         let are_swept = image.level >= STRANDED_LEVEL;
         self.queues = own.map(|q| (q.id, are_swept && !q.durable)).collect();
         self.image = image.clone();

@@ -121,6 +121,13 @@ impl Attached {
         }
     }
 
+    /// Its queue is handed over whole, so the next home goes on exactly where this one stops.
+    pub(super) fn expect_another_host(&mut self) {
+        if matches!(self.host, Host::Only(_)) {
+            self.host = Host::Whoever;
+        }
+    }
+
     pub(super) fn is_served_by_another(&self, broker: BrokerId) -> bool {
         matches!(self.host, Host::Only(host) if host != broker)
     }

@@ -237,6 +237,20 @@ impl Caller {
         self.told(queue, |call| Op::Declared { call }).await
     }
 
+    /// Whether the home that `queue` names answers. The question passes the gate of a hand-over.
+    pub(crate) async fn probe(&self, queue: &Queue) -> bool {
+        let (number, reply) = self.shared.mailbox.call(None);
+        let batch = self.batch(queue, Op::Stats { call: number });
+        self.links
+            .send_directly(self.links.named_host(queue), batch);
+        let call = Call {
+            shared: self.shared.clone(),
+            number,
+            reply: Some(reply),
+        };
+        matches!(call.answer().await, Ok(Reply::Stats(_)))
+    }
+
     async fn told(&self, queue: &Arc<Queue>, op: impl FnOnce(u64) -> Op) -> Result<Stats, Error> {
         let call = self.call(queue, op);
         match call.answer().await {
@@ -266,16 +280,20 @@ impl Caller {
     }
 
     fn send(&self, queue: &Arc<Queue>, op: Op) {
+        self.links
+            .send(self.links.host(queue), self.batch(queue, op));
+    }
+
+    fn batch(&self, queue: &Queue, op: Op) -> Batch {
         let request = Request {
             queue: queue.id,
             op,
         };
-        let batch = Batch {
+        Batch {
             session: self.shared.key,
             requests: vec![request],
             permit: self.shared.inflight.take(0),
-        };
-        self.links.send(self.links.host(queue), batch);
+        }
     }
 }
 

@@ -5,6 +5,8 @@ use crate::protocol::{Op, Outcome, Request};
 
 pub(super) struct Gathered {
     pub(super) host: Host,
+    /// Of the routes that named the host. A request for a queue's new home must not overtake one for its old home.
+    pub(super) version: u64,
     pub(super) requests: Vec<Request>,
     /// Of the messages that are published.
     pub(super) bytes: usize,
@@ -58,6 +60,7 @@ mod tests {
     fn only_what_one_consumer_gives_up_alike_in_a_row_is_joined() {
         let mut gathered = Gathered {
             host: Host::Driver(0),
+            version: 0,
             requests: vec![settle(1, &[1], Outcome::Ack)],
             bytes: 0,
         };

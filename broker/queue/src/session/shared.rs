@@ -11,8 +11,9 @@ use super::attached::Attached;
 use super::publishes::Publishes;
 use super::{ChannelId, Consumer, Event, GETTER};
 use crate::inflight::Inflight;
+use crate::links::Batch;
 use crate::mailbox::Mailbox;
-use crate::protocol::{Op, Reply, Request, Response, SessionKey};
+use crate::protocol::{Op, QueueId, Reply, Request, Response, SessionKey};
 
 /// State that both halves touch, each for one batch at a time.
 pub(crate) struct Shared {
@@ -89,6 +90,24 @@ impl Shared {
             op: attached.resume(fenced),
         });
         requests.collect()
+    }
+
+    /// As [`Self::resumes`], for one queue. `None` if this session has no consumer there.
+    pub(crate) fn resumes_of(&self, queue: QueueId) -> Option<Batch> {
+        let requests = self.resumes(true, |of| of.id == queue);
+        (!requests.is_empty()).then(|| Batch {
+            session: self.key,
+            requests,
+            permit: self.inflight.take(0),
+        })
+    }
+
+    /// Lets the consumers of a queue in a hand-over take deliveries from its next home.
+    pub(crate) fn expect_another_host(&self, queue: QueueId) {
+        let mut consumers = self.consumers.lock();
+        for attached in consumers.values_mut().filter(|c| c.queue.id == queue) {
+            attached.expect_another_host();
+        }
     }
 
     /// Puts what a host says into the mailbox; `from` names one that says it by itself. True when that may have

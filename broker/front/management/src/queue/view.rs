@@ -59,14 +59,14 @@ pub(super) fn of(
     parts.into_iter().fold(definition(queue), merge)
 }
 
-/// What was declared.
+/// What was declared, with overrides in the place of the arguments that they replace.
 pub(crate) fn definition(queue: &Queue) -> Value {
     json!({
         "name": queue.name,
         "vhost": queue.vhost,
         "durable": queue.durable,
         "auto_delete": queue.auto_delete,
-        "arguments": json::object(&queue.arguments),
+        "arguments": json::object(&queue.own_arguments()),
     })
 }
 

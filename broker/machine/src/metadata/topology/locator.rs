@@ -1,6 +1,7 @@
 //! Where a new queue goes: RabbitMQ's `x-queue-leader-locator`, and its `x-quorum-initial-group-size`.
 //!
 //! Without it a classic queue lives on the broker that declares it, and a quorum queue in the shard with the fewest.
+//! A durable queue that a cordoned broker declares is placed like a `balanced` one, and those avoid cordoned brokers.
 
 use std::sync::Arc;
 
@@ -50,11 +51,13 @@ pub(super) fn locate(image: &mut Image, queue: &Queue, quorum: bool) -> Result<Q
         let shard = choose_shard(image, size.unwrap_or(0), leader)?;
         return Ok(QueueKind::Quorum { shard });
     }
+    let avoids_home = queue.durable && image.cordoned.contains(&home);
     // An exclusive queue lives with its connection.
-    if locator != "balanced" || queue.exclusive.is_some() {
+    if (locator != "balanced" && !avoids_home) || queue.exclusive.is_some() {
         return Ok(queue.kind);
     }
-    let active = image.brokers.keys().filter(|id| image.is_active(**id));
+    let is_open = |id: &&BrokerId| image.is_active(**id) && image.accepts_replicas(**id);
+    let active = image.brokers.keys().filter(is_open);
     let homes = active.map(|id| QueueKind::Classic { home: *id });
     Ok(homes
         .min_by_key(|kind| queues_of(image, *kind))

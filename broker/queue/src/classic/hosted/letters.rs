@@ -1,7 +1,7 @@
 //! Messages that the queue has given up: kept until they are safe where they go, and handed over no faster
 //! than that takes.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use machine::queue::Reason;
@@ -18,22 +18,22 @@ const UNDER_WAY_BYTES_MAX: usize = 4 << 20;
 pub(super) struct Letters {
     /// In the order in which they died.
     waiting: VecDeque<Died>,
-    sent: BTreeSet<u64>,
+    sent: BTreeMap<u64, Died>,
     under_way: Arc<Inflight>,
 }
 
 #[derive(Clone, Copy)]
-struct Died {
-    position: u64,
-    reason: Reason,
-    at_ms: i64,
+pub(super) struct Died {
+    pub(super) position: u64,
+    pub(super) reason: Reason,
+    pub(super) at_ms: i64,
 }
 
 impl Letters {
     pub(super) fn new(budget: &Arc<Budget>) -> Self {
         Self {
             waiting: VecDeque::new(),
-            sent: BTreeSet::new(),
+            sent: BTreeMap::new(),
             under_way: Arc::new(Inflight::new(UNDER_WAY_BYTES_MAX, budget.clone())),
         }
     }
@@ -48,8 +48,16 @@ impl Letters {
 
     /// Whose bodies are still needed.
     pub(super) fn positions(&self) -> impl Iterator<Item = u64> + '_ {
-        let waiting = self.waiting.iter().map(|died| died.position);
-        waiting.chain(self.sent.iter().copied())
+        self.all().map(|died| died.position)
+    }
+
+    /// Those that are under way, then those that wait.
+    pub(super) fn all(&self) -> impl Iterator<Item = Died> + '_ {
+        self.sent.values().chain(&self.waiting).copied()
+    }
+
+    pub(super) fn are_under_way(&self) -> bool {
+        !self.sent.is_empty()
     }
 
     /// The one that goes next, which needs its body for that.
@@ -66,7 +74,8 @@ impl Letters {
 impl Hosted {
     /// Hands over what has died, as far as there is room among what is under way.
     pub(in crate::classic) fn send_letters(&mut self, now_ms: i64, publisher: &Publisher) {
-        while let Some(letters) = &mut self.letters
+        while self.sends_letters()
+            && let Some(letters) = &mut self.letters
             && letters.under_way.is_below_bound()
             && let Some(died) = letters.waiting.front().copied()
         {
@@ -96,14 +105,14 @@ impl Hosted {
             );
             dead.permit = Some(permit);
             publisher.publish(dead);
-            letters.sent.insert(died.position);
+            letters.sent.insert(died.position, died);
         }
     }
 
     /// A dead letter is safe where it went.
     pub(in crate::classic) fn buried(&mut self, position: u64) {
         let letters = self.letters.as_mut();
-        if letters.is_some_and(|letters| letters.sent.remove(&position)) {
+        if letters.is_some_and(|letters| letters.sent.remove(&position).is_some()) {
             self.store.settle(position);
         }
     }

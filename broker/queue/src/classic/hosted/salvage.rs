@@ -85,7 +85,7 @@ fn range(damage: &Damage) -> DamagedRange {
 }
 
 /// The error and its sources, in one line.
-fn causes(error: &(dyn std::error::Error + 'static)) -> String {
+pub(crate) fn causes(error: &(dyn std::error::Error + 'static)) -> String {
     let causes = std::iter::successors(Some(error), |error| error.source());
     Vec::from_iter(causes.map(ToString::to_string)).join(": ")
 }

@@ -1,0 +1,144 @@
+//! Moves a durable classic queue to another broker while it is in use.
+//!
+//! The metadata say which queue moves where (`machine::metadata::topology::moving`). The queue's home carries out each
+//! [`attempt`]. It copies the bodies while the queue serves. Then every broker holds back its requests for the queue
+//! ([`routes`]), and the home sends the rest with the queue's whole state, consumers included. One commit makes the
+//! target the home, and the brokers send what they have held to it.
+//!
+//! Whatever ends an attempt, the metadata show it. Each party then cleans up by itself.
+
+mod attempt;
+mod pace;
+pub(crate) mod routes;
+mod serving;
+#[cfg(test)]
+mod testing;
+pub(crate) mod wire;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use imbl::ordmap::DiffItem;
+use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
+use model::BrokerId;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use self::pace::Pace;
+pub(crate) use self::serving::answer;
+use super::links::Links;
+use super::protocol::QueueId;
+
+/// Queues that one broker copies at a time. Each keeps one part in memory.
+const COPIES_MAX: usize = 4;
+
+/// Why an attempt has failed. The next one begins from the start.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum MoveError {
+    #[error("the attempt has ended")]
+    Ended,
+    #[error("the broker stops")]
+    Stopping,
+    #[error(
+        "the queue is out of service; if its log is damaged, `millrace queue salvage` repairs it"
+    )]
+    OutOfService,
+    #[error("{}", crate::classic::causes(.0))]
+    Disk(#[from] crate::store::Error),
+    #[error(
+        "the disk has {free} bytes free, and the queue needs {needed} with twice millrace.disk.free.limit.bytes; free space or enlarge the disk"
+    )]
+    NoRoom { free: u64, needed: u64 },
+    #[error("the state of the queue cannot be read")]
+    Malformed,
+    #[error("broker {0} does not answer")]
+    Silent(BrokerId),
+    #[error("broker {0} says: {1}")]
+    Refused(BrokerId, String),
+    #[error("a consumer's broker lost its connection during the hand-over")]
+    Disturbed,
+}
+
+/// What the moves of one broker share.
+pub(crate) struct Moves {
+    copies: Semaphore,
+    sent: Mutex<Pace>,
+    received: Mutex<Pace>,
+    /// Attempts that have failed in a row, of queues that are leaving.
+    failures: Mutex<HashMap<QueueId, u32>>,
+}
+
+impl Default for Moves {
+    fn default() -> Self {
+        Self {
+            copies: Semaphore::new(COPIES_MAX),
+            sent: Mutex::default(),
+            received: Mutex::default(),
+            failures: Mutex::default(),
+        }
+    }
+}
+
+/// The queue in `image` that has the name and the id of `queue`.
+pub(crate) fn current<'a>(image: &'a Image, queue: &Queue) -> Option<&'a Arc<Queue>> {
+    let found = image.vhosts.get(&queue.vhost)?.queues.get(&queue.name);
+    found.filter(|found| found.id == queue.id)
+}
+
+/// Whether the attempt of `queue` is still under way in `image`, which is no older than `queue`.
+pub(crate) fn is_under_way(image: &Image, queue: &Queue) -> bool {
+    current(image, queue).is_some_and(|now| now.move_attempt == queue.move_attempt)
+}
+
+/// Begins the attempts that are new since `before`, and has requests follow the queues that have moved.
+pub(crate) fn follow(links: &Arc<Links>, before: &Image, image: &Image) {
+    links.routes().open_ended(links);
+    let here = QueueKind::Classic {
+        home: links.broker(),
+    };
+    changes(before, image, |old, new| {
+        if let Some(old) = old {
+            let has_moved = new.is_some_and(|new| new.kind != old.kind);
+            if has_moved || (new.is_none() && links.routes().knows(old.id)) {
+                links.routes().update(links, old);
+            }
+            if old.moving_to.is_some() && new.is_none_or(|new| new.moving_to != old.moving_to) {
+                links.moves().failures.lock().remove(&old.id);
+            }
+        }
+        if let Some(new) = new.filter(|new| new.kind == here && new.moving_to.is_some())
+            && old.is_none_or(|old| old.move_attempt != new.move_attempt)
+        {
+            links.spawn(attempt::run(links.clone(), new.clone()));
+        }
+    });
+}
+
+/// Shows `each` every queue that differs, before and after. Both sides have the same id.
+fn changes(
+    before: &Image,
+    image: &Image,
+    mut each: impl FnMut(Option<&Arc<Queue>>, Option<&Arc<Queue>>),
+) {
+    let none = Vhost::default();
+    for change in before.vhosts.diff(&image.vhosts) {
+        let (old, new): (&Vhost, &Vhost) = match change {
+            DiffItem::Add(_, new) => (&none, new),
+            DiffItem::Update { old, new } => (old.1, new.1),
+            DiffItem::Remove(_, old) => (old, &none),
+        };
+        for change in old.queues.diff(&new.queues) {
+            match change {
+                DiffItem::Add(_, new) => each(None, Some(new)),
+                DiffItem::Update { old, new } if old.1.id == new.1.id => {
+                    each(Some(old.1), Some(new.1));
+                }
+                DiffItem::Update { old, new } => {
+                    each(Some(old.1), None);
+                    each(None, Some(new.1));
+                }
+                DiffItem::Remove(_, old) => each(Some(old), None),
+            }
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Where this broker's requests go for classic queues that move or have moved.
+//!
+//! Sessions and fronts keep a queue as they first found it, with its home of that time. So this table has the last
+//! word. During a hand-over a *gate* holds the queue's requests, in order, until the metadata show the attempt's end.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use machine::metadata::image::Queue;
+use parking_lot::{Mutex, RwLock};
+
+use super::{current, is_under_way};
+use crate::links::{Batch, Host, Links};
+use crate::protocol::{Op, QueueId, Request};
+
+#[derive(Default)]
+pub(crate) struct Routes {
+    table: RwLock<Table>,
+    /// Raised under the table's lock whenever a home is set; 0 while no queue has moved.
+    version: AtomicU64,
+}
+
+#[derive(Default)]
+struct Table {
+    homes: HashMap<QueueId, Host>,
+    gates: HashMap<QueueId, Gate>,
+}
+
+struct Gate {
+    /// With the attempt that closed the gate.
+    queue: Arc<Queue>,
+    /// Bounded by their permits.
+    held: Mutex<Vec<Batch>>,
+    /// A connection between brokers was lost meanwhile, and with it perhaps something that the queue said.
+    is_doubtful: AtomicBool,
+}
+
+/// What is left to do after a change of the table. It takes locks of sessions, which ask the table.
+#[derive(Default)]
+struct Afterwards {
+    refused: Vec<Batch>,
+    /// The queue's consumers tell this host what they hold.
+    resumes_at: Option<Host>,
+}
+
+impl Routes {
+    /// The host of a classic queue that was `known` to be there, and the version of that answer. Requests that are
+    /// gathered under different versions must be sent in the order of the versions.
+    #[inline]
+    pub(crate) fn host(&self, queue: QueueId, known: Host) -> (Host, u64) {
+        if self.version.load(Ordering::Acquire) == 0 {
+            return (known, 0);
+        }
+        let table = self.table.read();
+        let host = table.homes.get(&queue).copied().unwrap_or(known);
+        (host, self.version.load(Ordering::Acquire))
+    }
+
+    pub(super) fn knows(&self, queue: QueueId) -> bool {
+        self.table.read().homes.contains_key(&queue)
+    }
+
+    /// Whether the queue is in a hand-over. If so, its consumers are resumed when that ends.
+    pub(crate) fn defers_resumes(&self, queue: QueueId) -> bool {
+        let table = self.table.read();
+        let gate = table.gates.get(&queue);
+        gate.inspect(|gate| gate.is_doubtful.store(true, Ordering::Release))
+            .is_some()
+    }
+
+    /// A connection to some broker was lost, or something that was sent over one.
+    pub(crate) fn doubt(&self) {
+        for gate in self.table.read().gates.values() {
+            gate.is_doubtful.store(true, Ordering::Release);
+        }
+    }
+
+    /// Sends a batch that was gathered for `host`. Returns what no host takes.
+    pub(crate) fn send(&self, links: &Links, host: Host, mut batch: Batch) -> Vec<Batch> {
+        // Held until the batch is on its way: once a gate is closed, no request is on its way around it.
+        let table = self.table.read();
+        let way = |request: &Request| {
+            let home = table.homes.get(&request.queue).copied().unwrap_or(host);
+            let is_held = table.gates.contains_key(&request.queue);
+            (home, is_held.then_some(request.queue))
+        };
+        if table.homes.is_empty() || batch.requests.iter().all(|r| way(r) == (host, None)) {
+            return Vec::from_iter(links.dispatch(host, batch));
+        }
+        let mut parts: Vec<(_, Vec<Request>)> = Vec::new();
+        for mut request in batch.requests {
+            let way = way(&request);
+            if let Op::Publish { copies, .. } = &mut request.op
+                && way != (host, None)
+            {
+                *copies = None;
+            }
+            match parts.iter_mut().find(|(known, _)| *known == way) {
+                Some((_, requests)) => requests.push(request),
+                None => parts.push((way, vec![request])),
+            }
+        }
+        let mut refused = Vec::new();
+        for ((home, held), requests) in parts {
+            let bytes = requests.iter().map(Request::memory_bytes).sum();
+            let part = Batch {
+                session: batch.session,
+                requests,
+                permit: batch.permit.split(bytes),
+            };
+            match held.and_then(|queue| table.gates.get(&queue)) {
+                Some(gate) => gate.held.lock().push(part),
+                None => refused.extend(links.dispatch(home, part)),
+            }
+        }
+        refused
+    }
+
+    /// Closes the gate for the attempt of `queue`. False if that attempt has ended.
+    pub(super) fn close(&self, links: &Links, queue: &Arc<Queue>) -> bool {
+        let mut table = self.table.write();
+        let afterwards = self.refresh(&mut table, links, queue);
+        // Under the lock, so that the attempt's end either is seen here or finds the gate.
+        let is_current = is_under_way(&links.image(), queue);
+        if is_current {
+            table.gates.entry(queue.id).or_insert_with(|| Gate {
+                queue: queue.clone(),
+                held: Mutex::default(),
+                is_doubtful: AtomicBool::new(false),
+            });
+        }
+        drop(table);
+        afterwards.carry_out(links, queue.id);
+        is_current
+    }
+
+    /// Opens the gates whose attempts have ended.
+    pub(super) fn open_ended(&self, links: &Links) {
+        let table = self.table.read();
+        let closed = Vec::from_iter(table.gates.values().map(|gate| gate.queue.clone()));
+        drop(table);
+        for queue in closed {
+            if !is_under_way(&links.image(), &queue) {
+                self.update(links, &queue);
+            }
+        }
+    }
+
+    /// Follows a queue that was as `before` to where it is now.
+    pub(super) fn update(&self, links: &Links, before: &Queue) {
+        let afterwards = self.refresh(&mut self.table.write(), links, before);
+        afterwards.carry_out(links, before.id);
+    }
+
+    fn refresh(&self, table: &mut Table, links: &Links, before: &Queue) -> Afterwards {
+        let image = links.image();
+        let gate = table.gates.get(&before.id);
+        if gate.is_some_and(|gate| is_under_way(&image, &gate.queue)) {
+            return Afterwards::default();
+        }
+        let former = table.homes.remove(&before.id);
+        let former = former.unwrap_or_else(|| links.named_host(before));
+        let now = current(&image, before).map(|queue| links.named_host(queue));
+        table.homes.extend(now.map(|home| (before.id, home)));
+        self.version.fetch_add(1, Ordering::AcqRel);
+        let home = now.unwrap_or(former);
+        let Some(gate) = table.gates.remove(&before.id) else {
+            return Afterwards {
+                refused: Vec::new(),
+                resumes_at: (home != former).then_some(home),
+            };
+        };
+        let held = gate.held.into_inner().into_iter();
+        Afterwards {
+            refused: held.filter_map(|held| links.dispatch(home, held)).collect(),
+            resumes_at: gate.is_doubtful.into_inner().then_some(home),
+        }
+    }
+}
+
+impl Afterwards {
+    fn carry_out(self, links: &Links, queue: QueueId) {
+        for batch in self.refused {
+            links.refuse(batch);
+        }
+        let Some(home) = self.resumes_at else {
+            return;
+        };
+        for session in links.sessions() {
+            if let Some(resumes) = session.resumes_of(queue) {
+                links.send(home, resumes);
+            }
+        }
+        if let Host::Broker(home) = home {
+            links.cancel_consumers_if_silent(home);
+        }
+    }
+}

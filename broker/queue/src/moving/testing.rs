@@ -1,0 +1,179 @@
+//! Three brokers whose metadata a test replicates by hand, so that each can lag at any step of a move.
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_metadata::Handle;
+use broker_peer::Address;
+use machine::metadata::command::{Command, Reply};
+use machine::metadata::feature::{Level, Levels};
+use machine::metadata::image::{Image, Queue};
+use machine::value::{Table, Value};
+use model::BrokerId;
+
+use super::COPIES_MAX;
+use crate::Config;
+use crate::testing::{Broker, mesh_with};
+
+pub(super) const HOME: usize = 0;
+pub(super) const TARGET: usize = 1;
+pub(super) const THIRD: usize = 2;
+pub(super) const ALL: [usize; 3] = [HOME, TARGET, THIRD];
+
+pub(super) struct Trio {
+    pub(super) brokers: Vec<Broker>,
+    addresses: Vec<Address>,
+}
+
+pub(super) fn id(index: usize) -> BrokerId {
+    BrokerId(i32::try_from(index).unwrap())
+}
+
+/// Waits for something that no event announces.
+pub(super) async fn eventually(mut holds: impl AsyncFnMut() -> bool) {
+    let polled = async {
+        while !holds().await {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    let waited = tokio::time::timeout(Duration::from_secs(60), polled).await;
+    waited.expect("it never came true");
+}
+
+fn registration(index: usize, epoch: i64) -> [Command; 2] {
+    let id = id(index);
+    let register = Command::RegisterBroker {
+        id,
+        incarnation: uuid::Uuid::nil(),
+        rack: None,
+        endpoints: Vec::new(),
+        previous_epoch: None,
+        levels: Levels::BUILD,
+    };
+    [register, Command::UnfenceBroker { id, epoch }]
+}
+
+/// It begins no copy by itself.
+async fn start(index: usize, dir: Arc<tempfile::TempDir>, image: Image) -> (Broker, Address) {
+    let patient = broker_peer::Config {
+        suspect_after: Duration::from_secs(30),
+        ..broker_peer::Config::default()
+    };
+    let (mesh, address) = mesh_with(id(index), patient).await;
+    let bounds = Config {
+        cache_bytes_max: 64 << 10,
+        disk_free_bytes_min: 1,
+        ..Config::default()
+    };
+    let metadata = Handle::in_memory(id(index), image);
+    let broker = Broker::on(dir, metadata, mesh, broker_raft::Config::default(), bounds);
+    let copies = &broker.queues.links.moves().copies;
+    assert_eq!(copies.forget_permits(COPIES_MAX), COPIES_MAX);
+    (broker, address)
+}
+
+impl Trio {
+    pub(super) async fn new() -> Self {
+        let mut image = Image::genesis();
+        image.level = Level(Levels::BUILD.max);
+        for index in ALL {
+            for command in registration(index, image.next_broker_epoch) {
+                image.apply(command, 0, image.index + 1);
+            }
+        }
+        let (mut brokers, mut addresses) = (Vec::new(), Vec::new());
+        for index in ALL {
+            let dir = Arc::new(tempfile::tempdir().unwrap());
+            let (broker, address) = start(index, dir, image.clone()).await;
+            brokers.push(broker);
+            addresses.push(address);
+        }
+        let trio = Self { brokers, addresses };
+        trio.connect().await;
+        trio
+    }
+
+    async fn connect(&self) {
+        for broker in &self.brokers {
+            let peers = ALL.map(|index| (id(index), self.addresses[index].clone()));
+            broker.mesh.set_peers(peers.into());
+        }
+        for broker in &self.brokers {
+            eventually(async || broker.queues.links.answering_brokers().len() == ALL.len()).await;
+        }
+    }
+
+    /// Stops a broker where it is. It misses `missed`, then registers again and starts.
+    pub(super) async fn restart(&mut self, index: usize, missed: &[Command]) {
+        let old = &self.brokers[index];
+        old.mesh.close();
+        old.queues.close();
+        for other in ALL.into_iter().filter(|other| *other != index) {
+            let links = &self.brokers[other].queues.links;
+            eventually(async || !links.answering_brokers().contains(&id(index))).await;
+        }
+        for command in missed {
+            self.apply_at(&[index], command).await;
+        }
+        for command in registration(index, old.metadata.image().next_broker_epoch) {
+            self.apply(&command).await;
+        }
+        let image = Image::clone(&old.metadata.image());
+        (self.brokers[index], self.addresses[index]) = start(index, old.dir.clone(), image).await;
+        self.connect().await;
+    }
+
+    pub(super) async fn apply(&self, command: &Command) -> Reply {
+        self.apply_at(&ALL, command).await
+    }
+
+    pub(super) async fn apply_at(&self, brokers: &[usize], command: &Command) -> Reply {
+        let mut reply = Reply::Done;
+        for index in brokers {
+            let metadata = &self.brokers[*index].metadata;
+            reply = metadata.submit(command.clone()).await.unwrap();
+        }
+        reply
+    }
+
+    /// A durable queue on [`HOME`].
+    pub(super) async fn declare(&self, name: &str, arguments: &[(&str, Value)]) -> Arc<Queue> {
+        let arguments = arguments.iter().cloned();
+        let arguments: Table = arguments.map(|(k, v)| (k.to_owned(), v)).collect();
+        self.apply(&Command::DeclareQueue {
+            vhost: "/".to_owned(),
+            name: name.to_owned(),
+            quorum: false,
+            home: id(HOME),
+            durable: true,
+            auto_delete: false,
+            exclusive: None,
+            arguments,
+        })
+        .await;
+        self.brokers[HOME].find(name).unwrap()
+    }
+
+    /// The queue with its new attempt.
+    pub(super) async fn request(&self, queue: &Queue, to: Option<usize>) -> Arc<Queue> {
+        let request = Command::MoveQueue {
+            vhost: "/".to_owned(),
+            name: queue.name.to_string(),
+            id: queue.id,
+            to: to.map(id),
+        };
+        assert_eq!(self.apply(&request).await, Reply::Done);
+        self.brokers[HOME].find(&queue.name).unwrap()
+    }
+
+    pub(super) fn has_files(&self, index: usize, queue: &Queue) -> bool {
+        let dir = self.brokers[index].dir.path().join("queues");
+        dir.join(queue.id.to_string()).exists()
+    }
+
+    pub(super) async fn await_files_only_on(&self, index: Option<usize>, queue: &Queue) {
+        let is_right = |at| self.has_files(at, queue) == (Some(at) == index);
+        eventually(async || ALL.into_iter().all(is_right)).await;
+    }
+}
