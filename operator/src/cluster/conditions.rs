@@ -64,15 +64,16 @@ pub(super) fn summary(
     }
 }
 
-/// `work` has the roll too, unless that is idle or paused.
-pub(super) fn progressing(summary: &Summary, work: &[Work]) -> Finding {
+/// `work` has the roll too, unless that is idle or paused. Brokers that are not ready count as a change
+/// only while they start, and not in a `degraded` cluster.
+pub(super) fn progressing(summary: &Summary, work: &[Work], degraded: bool) -> Finding {
     let mut work: Vec<&Work> = work.iter().collect();
     work.sort_by_key(|work| !work.required);
     let messages: Vec<String> = work.iter().map(|work| work.message.clone()).collect();
     let (holds, reason, message) = match (work.first(), summary) {
         (Some(first), _) => (true, first.reason, messages.join("; ")),
         (None, Summary::Reconciling { reason, message }) => {
-            (*reason != PAUSED, *reason, message.clone())
+            (*reason != PAUSED && !degraded, *reason, message.clone())
         }
         (None, Summary::Stalled { reason, message }) => (false, reason.as_str(), message.clone()),
         (None, Summary::Ready { .. }) => (false, "Settled", "no change is under way".to_owned()),

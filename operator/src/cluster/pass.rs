@@ -106,7 +106,9 @@ impl<'a> Pass<'a> {
         if !observed {
             self.findings.extend(conditions::unobserved(&self.status));
         }
-        let progressing = conditions::progressing(&summary, &self.work);
+        let is_degraded = |f: &Finding| f.kind == condition::DEGRADED && f.holds == Some(true);
+        let degraded = self.findings.iter().any(is_degraded);
+        let progressing = conditions::progressing(&summary, &self.work, degraded);
         let busy = progressing.holds == Some(true);
         self.findings.push(progressing);
         self.findings.extend(paused.then(conditions::paused));

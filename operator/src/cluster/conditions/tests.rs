@@ -149,8 +149,8 @@ fn a_stall_names_every_refused_field_and_other_work_still_progresses() {
     assert!(
         matches!(&both, Summary::Stalled { reason, message } if reason == "A" && message == "a; b")
     );
-    assert_eq!(progressing(&both, &work(true)).holds, Some(true));
-    assert_eq!(progressing(&both, &[]).holds, Some(false));
+    assert_eq!(progressing(&both, &work(true), false).holds, Some(true));
+    assert_eq!(progressing(&both, &[], false).holds, Some(false));
     let with = |required| summary(Vec::new(), ready.clone(), &work(required), false);
     assert!(matches!(
         with(true),
@@ -160,4 +160,14 @@ fn a_stall_names_every_refused_field_and_other_work_still_progresses() {
         }
     ));
     assert!(matches!(with(false), Summary::Ready { .. }));
+}
+
+#[test]
+fn a_broker_that_is_down_is_no_progress() {
+    let waiting = Summary::Reconciling {
+        reason: "BrokersNotReady",
+        message: String::new(),
+    };
+    assert_eq!(progressing(&waiting, &[], false).holds, Some(true));
+    assert_eq!(progressing(&waiting, &[], true).holds, Some(false));
 }
