@@ -29,7 +29,10 @@ new_cluster() { # NAMESPACE [SPEC]: creates the namespace with the cluster of cl
   kubectl patch --local -f "$here/cluster.yaml" --type merge -p "{\"spec\": ${2:-"{}"}}" -o yaml | k create -f - >/dev/null
   ready brokercluster/flights
 }
-remove_cluster() { kubectl delete namespace "$namespace" --timeout=300s >/dev/null; }
+remove_cluster() { # A namespace that is deleted with pods in it stays for half of their grace period.
+  k delete brokerclusters --all --cascade=foreground --timeout=300s >/dev/null
+  kubectl delete namespace "$namespace" --timeout=300s >/dev/null
+}
 
 start_load() { # [NODE]: declares the topic and the queue `load` unless they exist, and returns when both take writes
   k get topic.millrace.dev/load >/dev/null 2>&1 || k create -f - >/dev/null <<'M'
