@@ -1,6 +1,7 @@
 //! `ConsumerGroup` resources: lag into status, compared with its objective.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
@@ -20,6 +21,9 @@ mod tests;
 
 /// The topic that holds the offsets of all groups.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// Wait for a group that is no longer listed: its new coordinator may still be loading it.
+const HANDOVER: Duration = Duration::from_secs(15);
 
 pub(crate) struct Observation {
     group: Option<admin::Group>,
@@ -116,6 +120,7 @@ impl Declared for ConsumerGroup {
             // Nobody has joined yet. The declaration itself is complete.
             None => Cause::new("NoMembersYet", "no client has joined or committed yet"),
         };
+        let has_vanished = seen.state.is_none() && before.state.is_some();
         Report {
             status: ConsumerGroupStatus {
                 group_id: Some(self.id().to_owned()),
@@ -128,7 +133,7 @@ impl Declared for ConsumerGroup {
             health,
             ready: Ok(ready),
             findings: finding.into_iter().collect(),
-            again: None,
+            again: has_vanished.then_some(HANDOVER),
         }
     }
 

@@ -68,7 +68,9 @@ pub(crate) fn is_refusal(error: &client::Error) -> bool {
 
 /// The API has no error code for a feature level that is too low.
 pub(crate) fn needs_level(error: &client::Error) -> bool {
-    is_refusal(error) && error.to_string().contains("level 9")
+    // The second is the answer of brokers that do not know zone rules.
+    let signs = ["level 9", "Unknown topic config name: millrace.placement."];
+    is_refusal(error) && signs.iter().any(|sign| error.to_string().contains(sign))
 }
 
 /// JSON for the brokers: each value keeps its type.

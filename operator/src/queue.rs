@@ -21,6 +21,8 @@ mod health;
 
 /// Depths change without the metadata changing.
 const DEPTH_INTERVAL: Duration = Duration::from_secs(60);
+/// Wait for a queue that does not answer. The end of an election is no change of the metadata.
+const SILENCE_INTERVAL: Duration = Duration::from_secs(10);
 /// More than a spec can state.
 const ARGUMENTS_MAX: usize = 128;
 
@@ -114,7 +116,7 @@ impl Declared for Queue {
         };
         let message = format!("{:?} queue in virtual host {}", queue.kind, queue.vhost);
         Report {
-            again: Some(DEPTH_INTERVAL),
+            again: Some(queue.ready.map_or(SILENCE_INTERVAL, |_| DEPTH_INTERVAL)),
             ..Report::declared(status, health::of(queue), message)
         }
     }

@@ -23,8 +23,8 @@ use crate::directory::{Name, allows};
 use crate::error::{API_SERVER_REFUSED, Doing, Error};
 use crate::finalizer;
 use crate::parsed::{Invalid, Parsed};
-use crate::plan::is_refusal;
 use crate::plan::topic::Facts;
+use crate::plan::{NEEDS_LEVEL, is_refusal, needs_level};
 use crate::status::{self, Kind};
 
 /// Wait before a resource that is stalled by the brokers' state is looked at again.
@@ -143,7 +143,12 @@ impl<K: Declared> Declarer<K> {
             Ok((cluster, brokers)) => match self.converge(object, &cluster, &brokers).await {
                 Ok(outcome) => (outcome, None),
                 Err(Error::Brokers { source, .. }) if is_refusal(&source) => {
-                    let summary = Cause::new("Refused", source.to_string()).stalled();
+                    let reason = if needs_level(&source) {
+                        NEEDS_LEVEL
+                    } else {
+                        "Refused"
+                    };
+                    let summary = Cause::new(reason, source.to_string()).stalled();
                     (Outcome::unobserved(object, summary), None)
                 }
                 Err(error) => (Outcome::unobserved(object, error.summary()), Some(error)),

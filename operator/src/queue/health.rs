@@ -8,7 +8,8 @@ pub(super) fn of(queue: &admin::Queue) -> Health {
     let name = format!("queue {} in virtual host {}", queue.name, queue.vhost);
     let silent = || {
         let message = format!("the broker that serves {name} does not answer");
-        Health::down(Cause::new("NoAnswer", message))
+        // A new queue and an election look the same, so this does not prove a fault.
+        Health::new(Some(false), None, Cause::new("NoAnswer", message))
     };
     let Some(online) = &queue.online else {
         let message =

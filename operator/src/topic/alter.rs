@@ -29,6 +29,23 @@ pub(crate) async fn run(
     facts: &Facts,
     managed: &[String],
 ) -> Result<Altered, Error> {
+    let mut done = pass(brokers, spec, topic, facts, managed).await?;
+    // One change can make room for another that was refused, as a lower factor does for an avoided zone.
+    if !done.refusals.is_empty() && !done.changes.is_empty() {
+        let again = pass(brokers, spec, topic, facts, managed).await?;
+        done.changes.extend(again.changes);
+        (done.refusals, done.is_partial) = (again.refusals, again.is_partial);
+    }
+    Ok(done)
+}
+
+async fn pass(
+    brokers: &Admin,
+    spec: &TopicSpec,
+    topic: &mut admin::Topic,
+    facts: &Facts,
+    managed: &[String],
+) -> Result<Altered, Error> {
     let mut plan = alteration(spec, topic, facts, managed);
     let mut steps = Steps {
         brokers,
