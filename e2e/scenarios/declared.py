@@ -1,7 +1,6 @@
 """declared.py FUNCTION ARGS...: the clients of the scenarios that source declared.sh."""
 
 import json
-import os
 import select
 import sys
 import urllib.request
@@ -10,7 +9,9 @@ from collections.abc import Callable
 import confluent_kafka as kafka
 import pika
 from confluent_kafka.admin import AdminClient
-from load import BOOTSTRAP, channel
+from load import BOOTSTRAP, CLUSTER, channel
+
+ADMIN = f"http://{CLUSTER}-0.{CLUSTER}-brokers:9644"
 
 
 def hold(step: Callable[[], object]) -> None:
@@ -93,9 +94,13 @@ def bind(queue: str, exchange: str) -> None:
         opened.queue_bind(queue, exchange, "of-a-client")
 
 
+def get(path: str) -> None:
+    with urllib.request.urlopen(ADMIN + path) as answer:
+        print(answer.read().decode())
+
+
 def post(path: str, body: str) -> None:
-    url = f"http://{os.environ['CLUSTER']}-0.{os.environ['CLUSTER']}-brokers:9644{path}"
-    urllib.request.urlopen(urllib.request.Request(url, body.encode(), {"content-type": "application/json"})).close()
+    urllib.request.urlopen(urllib.request.Request(ADMIN + path, body.encode(), {"content-type": "application/json"})).close()
 
 
 if __name__ == "__main__":

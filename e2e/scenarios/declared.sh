@@ -11,8 +11,8 @@ manifest() { # KIND NAME [SPEC]: prints a resource; SPEC is JSON
 declare_one() { manifest "$@" | k create -f - >/dev/null; }
 edit() { k patch "$1" --type merge -p "{\"spec\": $2}" >/dev/null; }
 annotate() { k annotate --overwrite "$1" "millrace.dev/$2" >/dev/null; }
-status_is() { k get "$1" -o json | jq -e ".status.observedGeneration == .metadata.generation and (.status | $2)" >/dev/null; }
-await_status() { until_true 180 "$1 with $2" status_is "$@" || { k get "$1" -o json | jq .status >&2; return 1; }; }
+status_is() { k get "$1" -o json --ignore-not-found | jq -en "[inputs][0] | . != null and .status.observedGeneration == .metadata.generation and (.status | $2)" >/dev/null; }
+await_status() { until_true 90 "$1 with $2" status_is "$@" || { k get "$1" -o json | jq .status >&2; return 1; }; }
 reports() { # RESOURCE CONDITION REGEX: waits until "STATUS REASON: MESSAGE" of the present spec matches
   await_status "$1" "any(.conditions[]?; .type == \"$2\" and (\"\(.status) \(.reason): \(.message)\" | test(\"$3\")))"
 }

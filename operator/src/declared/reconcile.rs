@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use api::client::Admin;
 use crds::broker_cluster::BrokerCluster;
@@ -84,6 +84,8 @@ pub(crate) struct Declarer<K: Declared> {
     pub(super) installation: Arc<Installation>,
     /// The resource version that each resource had after the last read or write of a reconcile.
     versions: Mutex<HashMap<Name, String>>,
+    /// When a change is to be confirmed. The reconcile that its own status causes would otherwise replace that one.
+    confirmations: Mutex<HashMap<Name, Instant>>,
 }
 
 impl<K: Declared> Reconciler for Declarer<K> {
@@ -118,6 +120,7 @@ impl<K: Declared> Reconciler for Declarer<K> {
 
     fn forget(&self, name: &Name) {
         self.versions().remove(name);
+        self.confirmations().remove(name);
     }
 }
 
@@ -132,6 +135,7 @@ impl<K: Declared> Declarer<K> {
             claimants,
             installation,
             versions: Mutex::default(),
+            confirmations: Mutex::default(),
         }
     }
 
@@ -159,7 +163,17 @@ impl<K: Declared> Declarer<K> {
             _ => outcome.again,
         };
         self.conclude(object, outcome).await?;
-        failure.map_or(Ok(again), Err)
+        let again = again.into_iter().chain(self.until_confirmation(object));
+        failure.map_or_else(|| Ok(again.min()), Err)
+    }
+
+    fn until_confirmation(&self, object: &K) -> Option<Duration> {
+        let (mut all, name) = (self.confirmations(), name_of(object));
+        let left = all.get(&name)?.checked_duration_since(Instant::now());
+        if left.is_none() {
+            all.remove(&name);
+        }
+        left
     }
 
     /// The resource's cluster and its brokers, or the reason why it cannot use them.
@@ -318,7 +332,8 @@ impl<K: Declared> Declarer<K> {
             message.push_str("; recording its owner needs feature level 9");
         }
         if has_changed {
-            outcome.again = Some(CONFIRM);
+            let due = Instant::now() + CONFIRM;
+            self.confirmations().insert(name_of(object), due);
         }
         Ok(outcome)
     }
@@ -403,6 +418,12 @@ impl<K: Declared> Declarer<K> {
         if let Some(version) = version {
             self.versions().insert(name_of(object), version);
         }
+    }
+
+    fn confirmations(&self) -> MutexGuard<'_, HashMap<Name, Instant>> {
+        self.confirmations
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn versions(&self) -> MutexGuard<'_, HashMap<Name, String>> {
