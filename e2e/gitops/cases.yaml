@@ -97,10 +97,10 @@
   status:
     observedGeneration: 2
     conditions:
-      - { type: Ready, status: "False", reason: Rolling, message: 1 of 3 brokers run what is asked for, observedGeneration: 2 }
-      - { type: Reconciling, status: "True", reason: Rolling, message: 1 of 3 brokers run what is asked for, observedGeneration: 2 }
+      - { type: Ready, status: "False", reason: Rolling, message: 1 of 3 brokers run the current spec, observedGeneration: 2 }
+      - { type: Reconciling, status: "True", reason: Rolling, message: 1 of 3 brokers run the current spec, observedGeneration: 2 }
   argo: Progressing
-  message: "Rolling: 1 of 3 brokers run what is asked for"
+  message: "Rolling: 1 of 3 brokers run the current spec"
   flux: InProgress
 
 - name: a broker is down

@@ -9,9 +9,11 @@ mod layout;
 mod leaders;
 pub mod plan;
 mod repair;
+mod shard_move;
 #[cfg(test)]
 mod tests;
 pub mod upkeep;
+pub mod voters;
 pub mod zones;
 
 use model::BrokerId;

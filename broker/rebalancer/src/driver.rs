@@ -11,7 +11,7 @@ use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Image;
 use machine::metadata::rebalance::{LEVEL, Request, Run, State};
 use machine::placement::plan::{Plan, Scope, Sizes};
-use machine::placement::upkeep;
+use machine::placement::{upkeep, voters};
 use model::BrokerId;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -197,7 +197,7 @@ impl<'a> Driver<'a> {
     /// True if a voter had to leave.
     async fn remove_voter(&self, image: &Image) -> bool {
         let metadata = &self.rebalancer.metadata;
-        let Some(id) = upkeep::voter_to_remove(image, &metadata.voters()) else {
+        let Some(id) = voters::removable(image, &metadata.voters()) else {
             return false;
         };
         let directory = image.brokers.get(&id).map(|broker| broker.incarnation);

@@ -31,13 +31,14 @@ type Row = (TopicId, i32, u64, Option<i64>);
 #[derive(Debug, Default)]
 pub struct Usage {
     bytes: HashMap<(TopicPartition, BrokerId), u64>,
-    records: HashMap<TopicPartition, i64>,
+    records: HashMap<(TopicPartition, BrokerId), i64>,
 }
 
 impl Usage {
-    /// The offsets between the start and the end of a partition. `None` if no leader has answered.
-    pub fn records(&self, partition: TopicPartition) -> Option<i64> {
-        self.records.get(&partition).copied()
+    /// The offsets between the start and the end of a partition. `None` unless `leader` has answered as its leader.
+    /// The answer of a deposed leader may lack records.
+    pub fn records(&self, partition: TopicPartition, leader: BrokerId) -> Option<i64> {
+        self.records.get(&(partition, leader)).copied()
     }
 
     pub(super) fn bytes(&self, partition: TopicPartition, broker: BrokerId) -> u64 {
@@ -67,9 +68,7 @@ pub(super) async fn usage(mesh: &Mesh, partitions: Option<Vec<TopicPartition>>) 
             let partition = TopicPartition { topic, partition };
             usage.bytes.insert((partition, broker), bytes);
             if let Some(records) = records {
-                // A deposed leader may answer beside its successor.
-                let known = usage.records.entry(partition).or_default();
-                *known = records.max(*known);
+                usage.records.insert((partition, broker), records);
             }
         }
     }

@@ -197,7 +197,7 @@ async fn act(
         ) => {
             let deleted = pods::delete(&pass.desk.client, deployed, &pod, uid, resource_version);
             if deleted.await? {
-                let message = format!("deleted {pod} to run what is asked for now");
+                let message = format!("deleted {pod} to apply the current spec");
                 let note = Note::normal("RestartingBroker", message);
                 let pod = view.pods.iter().find(|p| p.name_any() == pod);
                 pass.took(note.about(pod)).await;
@@ -273,7 +273,7 @@ fn exposed(verdict: &Verdict) -> Vec<String> {
 /// The roll in one line.
 pub(super) fn describe(roll: &Roll) -> String {
     let mut parts = vec![format!(
-        "{} of {} brokers run what is asked for",
+        "{} of {} brokers run the current spec",
         roll.done, roll.total
     )];
     parts.extend(roll.waiting_for.iter().cloned());

@@ -182,7 +182,7 @@ async fn cordon(pass: &mut Pass<'_>, admin: &Admin, ids: &[i32]) -> Result<(), E
 }
 
 fn describe(pass: &Pass<'_>, world: &World, next: &Next) -> String {
-    let goal = format!("{} brokers are asked for", world.wanted);
+    let goal = format!("spec.replicas is {}", world.wanted);
     match next {
         Next::Uncordon(id) => format!("{goal}; broker {id} stays"),
         Next::Resize(replicas) if *replicas < world.deployed => {

@@ -75,7 +75,7 @@ pub(super) async fn wait(State(api): State<Api>, Params(patience): Params<Patien
     let outcome = tokio::select! {
         biased;
         outcome = await_turn(metadata, may_stop) => outcome,
-        () = await_nobody_staying(metadata) => "no other broker stays",
+        () = await_all_others_stopping(metadata) => "no other broker stays",
         () = api.parts.stopping.cancelled() => "the broker is stopping already",
         () = sleep(Duration::from_millis(patience.wait_ms.min(WAIT_MS_MAX))) => {
             tracing::warn!("the grace period ends, so the broker stops without the restart permit");
@@ -155,7 +155,7 @@ async fn release(metadata: &metadata::Handle) {
     }
 }
 
-async fn await_nobody_staying(metadata: &metadata::Handle) {
+async fn await_all_others_stopping(metadata: &metadata::Handle) {
     let mut rounds = 0;
     while rounds < ROUNDS_ALONE {
         sleep(RETRY_INTERVAL).await;

@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use machine::metadata::command::Command;
 use machine::metadata::rebalance::Request;
-use machine::placement::{holdings, upkeep};
+use machine::placement::{holdings, voters};
 use model::BrokerId;
 
 use super::Api;
@@ -72,7 +72,7 @@ pub(super) async fn cordon(
     if brokers.is_empty() {
         return Ok(StatusCode::NO_CONTENT);
     }
-    upkeep::check_voters(&image, &voters, &brokers)
+    voters::check_cordon(&image, &voters, &brokers)
         .map_err(|why| Failure::new(ErrorCode::Conflict, why))?;
     submit(&api, Request::Cordon { brokers }).await
 }
@@ -132,7 +132,7 @@ pub(super) async fn remove_broker(
         ));
     }
     // The last cordon must outlast the shrinking of the quorum, which depends on it.
-    if upkeep::voter_to_remove(&api.image(), &voters).is_some() {
+    if voters::surplus(&api.image(), &voters).is_some() {
         return in_use("the metadata quorum is still shrinking; try again".to_owned());
     }
     submit(&api, Request::RemoveBroker { broker }).await

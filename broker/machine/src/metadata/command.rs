@@ -258,9 +258,9 @@ pub enum Command {
         name: String,
         value: Option<Value>,
     },
-    /// Of level 9.
+    /// Needs level 9.
     Rebalance(rebalance::Request),
-    /// Sets or removes the owner of an object, if its owner is `expected`. Of level 9.
+    /// Sets or removes the owner of an object, if its owner is `expected`. Needs level 9.
     SwapOwner {
         object: Owned,
         expected: Option<Box<Owner>>,
@@ -276,7 +276,7 @@ pub enum Command {
         shard: ShardId,
         epoch: u32,
     },
-    /// Has a durable classic queue moved to another broker with its messages. `None` cancels. Of level 9.
+    /// Has a durable classic queue moved to another broker with its messages. `None` cancels. Needs level 9.
     MoveQueue {
         vhost: String,
         name: String,
@@ -284,7 +284,7 @@ pub enum Command {
         to: Option<BrokerId>,
     },
     /// The queue's home ends an attempt to move it. If `is_copied`, the target becomes the home; otherwise the next
-    /// attempt begins. Refused when the attempt has ended already. Of level 9.
+    /// attempt begins. Refused when the attempt has ended already. Needs level 9.
     EndQueueMove {
         vhost: String,
         name: String,
@@ -292,7 +292,7 @@ pub enum Command {
         attempt: u64,
         is_copied: bool,
     },
-    /// Replaces the overrides of a queue's arguments. They were checked by whoever asks. Of level 9.
+    /// Replaces the overrides of a queue's arguments. The admin API has checked them. Needs level 9.
     OverrideQueue {
         vhost: String,
         name: String,

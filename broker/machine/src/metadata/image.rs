@@ -270,10 +270,10 @@ pub struct Queue {
     pub exclusive: Option<Uuid>,
     /// May be one with those of other queues.
     pub arguments: Arc<Table>,
-    /// Values that take the place of declared arguments, see [`Queue::own_arguments`]. Never empty. Of level 9.
+    /// Values that take the place of declared arguments, see [`Queue::own_arguments`]. Never empty. Needs level 9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overrides: Option<Arc<Table>>,
-    /// The broker to which a durable classic queue is being moved. Of level 9.
+    /// The broker to which a durable classic queue is being moved. Needs level 9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving_to: Option<BrokerId>,
     /// The log index at which the current attempt of that move began; 0 without a move. See

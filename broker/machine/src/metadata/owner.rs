@@ -1,4 +1,4 @@
-//! Which Kubernetes resource manages a topic, a queue, an exchange or a group. Of level 9.
+//! Which Kubernetes resource manages a topic, a queue, an exchange or a group. Needs level 9.
 //!
 //! No rule of the brokers depends on an owner. Operators use the records to stay out of each other's way.
 

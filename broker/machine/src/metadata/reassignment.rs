@@ -144,6 +144,19 @@ impl Partition {
         !self.adding.is_empty() || !self.removing.is_empty()
     }
 
+    /// Whether a replica from before the move has all acknowledged records, so that a cancel loses none.
+    pub fn can_revert(&self) -> bool {
+        let mut old = self.replicas.iter().filter(|id| !self.adding.contains(id));
+        old.any(|id| self.counts_on(*id))
+    }
+
+    /// Whether a move of the controller can neither be cancelled nor reach its target. The planner gives it a new target.
+    pub fn is_stranded(&self, image: &Image) -> bool {
+        self.moved_for.is_some()
+            && !self.can_revert()
+            && self.target().any(|id| !image.accepts_replicas(id))
+    }
+
     /// A replica is not in sync; those that are only being added are not missed (KIP-455).
     pub fn is_under_replicated(&self) -> bool {
         self.isr.len() < self.replicas.len() - self.adding.len()

@@ -154,7 +154,7 @@ fn find(image: &Image, id: ShardId) -> Result<Shard, Refusal> {
 }
 
 /// Refuses what could not come to its end, or would stop the shard.
-fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
+pub(crate) fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), Refusal> {
     let (id, target) = (shard.id, change.applied_to(&shard.members));
     let down = target.iter().filter(|member| !image.is_active(**member));
     let down: Vec<BrokerId> = down.copied().collect();

@@ -2,7 +2,7 @@
 //!
 //! Required moves are always planned: see [`super::repair`]. A rebalance adds [`super::balance`] and [`super::leaders`].
 //! Each partition has at most one move, straight to its final replicas. A partition that is moving already counts at its
-//! target and is left alone.
+//! target and is left alone, unless its move is stranded.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -86,7 +86,8 @@ impl Plan {
                     partition,
                 };
                 let bytes = sizes.get(&id).copied().unwrap_or(0);
-                let pinned = state.is_moving() || state.leader.is_none();
+                let pinned =
+                    state.is_moving() && !state.is_stranded(image) || state.leader.is_none();
                 let target: Vec<BrokerId> = state.target().collect();
                 layout.add(image, &target, bytes, rules, pinned);
                 subjects.push((topic, partition, state));
@@ -99,10 +100,18 @@ impl Plan {
         let mean = layout.mean();
         for unit in order {
             let (topic, number, state) = subjects[unit];
+            let subject = || format!("partition {}-{number}", topic.name);
+            let is_stranded = state.is_stranded(image);
+            if state.moved_for.is_some() && !is_stranded {
+                if let Some(id) = state.target().find(|id| !image.is_active(*id)) {
+                    self.blocked.add(Obstacle::Down(id).reason(), subject);
+                }
+                continue;
+            }
             let mut need = Need {
                 factor: factor_of(image, topic, state),
                 in_sync: &state.isr,
-                replaces_unregistered: false,
+                replaces_unregistered: is_stranded,
             };
             if repair::is_needed(&layout, unit, &need) {
                 purposes[unit] = Purpose::Required;
@@ -115,18 +124,16 @@ impl Plan {
                     continue;
                 }
             }
-            let reason = match (state.moved_for, state.is_moving(), state.leader) {
-                (Some(_), ..) => continue,
-                (None, true, _) => "waiting for a reassignment that a client started".to_owned(),
-                (None, false, None) => "offline; start a broker that has the data".to_owned(),
-                (None, false, Some(_)) => match repair::repair(&mut layout, unit, &need, mean) {
+            let reason = match (state.is_moving() && !is_stranded, state.leader) {
+                (true, _) => "waiting for a reassignment that a client started".to_owned(),
+                (false, None) => "offline; start a broker that has the data".to_owned(),
+                (false, Some(_)) => match repair::repair(&mut layout, unit, &need, mean) {
                     Ok(()) => continue,
                     Err(obstacle) => obstacle.reason(),
                 },
             };
             layout.units[unit].pinned = true;
-            self.blocked
-                .add(reason, || format!("partition {}-{number}", topic.name));
+            self.blocked.add(reason, subject);
         }
         if balances {
             balance::over_zones(&mut layout);

@@ -1,5 +1,6 @@
 //! Plans are carried out on a real image, by the commands that the controller would submit.
 
+mod outages;
 mod properties;
 mod requests;
 

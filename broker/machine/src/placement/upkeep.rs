@@ -2,14 +2,12 @@
 
 use model::{BrokerId, TopicPartition};
 
-use super::holdings::{Holdings, movable_queues, move_queue};
+use super::holdings::{movable_queues, move_queue};
 use super::plan::Plan;
-use super::zones;
+use super::{shard_move, zones};
 use crate::metadata::command::Command;
-use crate::metadata::growth;
 use crate::metadata::image::{Image, Partition};
 use crate::metadata::rebalance::{Request, Run};
-use crate::metadata::shard::{Change, Shard};
 
 /// Classic queues that move at once. Shards move one at a time, since a snapshot is not throttled.
 const QUEUE_MOVES_MAX: usize = 4;
@@ -46,7 +44,8 @@ fn moving_queues(image: &Image) -> usize {
 /// Takes from `plan` the moves for which there is room now.
 pub fn start(image: &Image, plan: &mut Plan, partition_moves_max: usize) -> Vec<Command> {
     let mut commands = Vec::new();
-    let room = partition_moves_max.saturating_sub(moving_partitions(image).count());
+    let copying = moving_partitions(image).filter(|(_, state)| !state.is_stranded(image));
+    let room = partition_moves_max.saturating_sub(copying.count());
     let taken = room.min(plan.partitions.len());
     if taken > 0 {
         let moves = plan.partitions.drain(..taken).collect();
@@ -70,11 +69,12 @@ pub fn start(image: &Image, plan: &mut Plan, partition_moves_max: usize) -> Vec<
 /// Advances the shard moves, and cancels the moves that cannot complete. `is_overdue` tells a broker that has been down
 /// for too long to wait for it.
 pub fn follow_up(image: &Image, is_overdue: &dyn Fn(BrokerId) -> bool) -> Vec<Command> {
-    let is_lost = |id: BrokerId| !image.accepts_replicas(id) || is_overdue(id);
+    let cannot_receive = |id: BrokerId| !image.accepts_replicas(id) || is_overdue(id);
     let mut requests = Vec::new();
     let stuck = moving_partitions(image).filter(|(_, state)| {
-        let is_dead = |id| !image.is_active(id) && is_lost(id);
-        state.adding.iter().any(|id| is_lost(*id)) || state.target().any(is_dead)
+        let is_dead = |id| !image.is_active(id) && cannot_receive(id);
+        state.can_revert()
+            && (state.adding.iter().any(|id| cannot_receive(*id)) || state.target().any(is_dead))
     });
     let partitions: Vec<_> = stuck.map(|(id, _)| (id.topic, id.partition)).collect();
     if !partitions.is_empty() {
@@ -82,7 +82,9 @@ pub fn follow_up(image: &Image, is_overdue: &dyn Fn(BrokerId) -> bool) -> Vec<Co
     }
     for (id, planned) in &image.rebalance.shards {
         let shard = image.shards.get(id);
-        requests.extend(shard.and_then(|shard| shard_step(image, shard, &planned.to, &is_lost)));
+        requests.extend(
+            shard.and_then(|shard| shard_move::next(image, shard, &planned.to, &cannot_receive)),
+        );
     }
     if !image.settled_factors().is_empty() {
         requests.push(Request::SettleFactors);
@@ -90,94 +92,13 @@ pub fn follow_up(image: &Image, is_overdue: &dyn Fn(BrokerId) -> bool) -> Vec<Co
     let mut commands: Vec<Command> = requests.into_iter().map(Command::Rebalance).collect();
     if !image.cordoned.is_empty() {
         let leaving = movable_queues(image).filter(|(_, home)| image.cordoned.contains(home));
-        let stuck = leaving.filter(|(queue, _)| queue.moving_to.is_some_and(is_lost));
+        let stuck = leaving.filter(|(queue, home)| {
+            let is_stuck = |to| cannot_receive(to) || is_overdue(*home);
+            queue.moving_to.is_some_and(is_stuck)
+        });
         commands.extend(stuck.map(|(queue, _)| move_queue(queue, None)));
     }
     commands
-}
-
-/// A member joins before another leaves, so the shard never has fewer copies. A member that is down leaves first,
-/// because a new member has to hear all others.
-fn shard_step(
-    image: &Image,
-    shard: &Shard,
-    to: &[BrokerId],
-    is_lost: &dyn Fn(BrokerId) -> bool,
-) -> Option<Request> {
-    let step = |change| Request::StepShard {
-        shard: shard.id,
-        change,
-    };
-    match shard.change {
-        Some(Change::Add(id)) if is_lost(id) => return Some(step(Change::Remove(id))),
-        Some(_) => return None,
-        None => {}
-    }
-    let members = &shard.members;
-    let leaving = members.iter().copied().filter(|id| !to.contains(id));
-    let leaving = leaving.min_by_key(|id| image.is_active(*id));
-    let joining = to.iter().copied().find(|id| !members.contains(id));
-    Some(match (joining, leaving) {
-        (_, Some(id)) if members.len() > to.len() => step(Change::Remove(id)),
-        (Some(id), Some(_)) if is_lost(id) => Request::EndShardMove { shard: shard.id },
-        (Some(_), Some(id)) if !image.is_active(id) && is_lost(id) => step(Change::Remove(id)),
-        (Some(id), _) if !is_lost(id) => step(Change::Add(id)),
-        // The shard has lost a member already, so any broker is better than none.
-        (Some(_), _) => match growth::spare(image, members).next() {
-            Some(id) if members.len() < to.len() => step(Change::Add(id)),
-            _ => Request::EndShardMove { shard: shard.id },
-        },
-        (None, _) => Request::EndShardMove { shard: shard.id },
-    })
-}
-
-/// The voter that has to leave the metadata quorum next. A cordoned broker gives up its vote last, when it is empty.
-/// The highest voter follows if that leaves an even number in a cluster too small for the next odd one.
-pub fn voter_to_remove(image: &Image, voters: &[BrokerId]) -> Option<BrokerId> {
-    let mut cordoned = voters
-        .iter()
-        .copied()
-        .filter(|id| image.cordoned.contains(id))
-        .peekable();
-    if image.cordoned.is_empty() || voters.len() == 1 {
-        return None;
-    }
-    if cordoned.peek().is_some() {
-        let empty = cordoned.filter(|id| Holdings::of(image, *id).is_empty());
-        return empty.min_by_key(|id| image.is_active(*id));
-    }
-    let is_too_large = voters.len() > growth::target(image, voters.len() + 1);
-    let highest = voters
-        .iter()
-        .copied()
-        .max_by_key(|id| (!image.is_active(*id), *id));
-    highest.filter(|_| is_too_large)
-}
-
-/// Refuses a cordon of `brokers` that would leave the quorum smaller than the remaining cluster should have it.
-///
-/// # Errors
-/// The reason and the fix.
-pub fn check_voters(
-    image: &Image,
-    voters: &[BrokerId],
-    brokers: &[BrokerId],
-) -> Result<(), String> {
-    let mut after = image.clone();
-    after.cordoned.extend(brokers.iter().copied());
-    let left = voters
-        .iter()
-        .filter(|id| !after.cordoned.contains(*id))
-        .count();
-    let needed = voters
-        .len()
-        .min(growth::target(&after, super::SHARD_MEMBERS_MIN));
-    if left >= needed || !voters.iter().any(|id| brokers.contains(id)) {
-        return Ok(());
-    }
-    Err(format!(
-        "the metadata quorum would keep {left} of the {needed} voters that it needs; make another broker a voter first, or cordon brokers that do not vote"
-    ))
 }
 
 /// Whether a rebalance that has `plan` left is complete. It waits for preferred leaders that are catching up.
@@ -208,6 +129,7 @@ pub fn is_endless(image: &Image, run: Run) -> bool {
 pub fn may_require_moves(image: &Image) -> bool {
     let mut keys = image.configs.values().flat_map(|configs| configs.keys());
     !image.cordoned.is_empty()
+        || moving_partitions(image).any(|(_, state)| !state.can_revert())
         || !image.rebalance.factors.is_empty()
         || keys.any(|key| key.starts_with(zones::PREFIX))
 }

@@ -1,4 +1,4 @@
-//! A topic's zone rules: the configs `millrace.placement.*`. Of level 9.
+//! A topic's zone rules: the configs `millrace.placement.*`. Needs level 9.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -19,7 +19,7 @@ const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 /// At the latest so long after a pause began its end is looked for again: the rate may have changed.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
-/// Those of one broker.
+/// The throttles of one broker.
 #[derive(Debug)]
 pub(crate) struct Throttles {
     pub leader: Throttle,

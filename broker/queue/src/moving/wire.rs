@@ -1,4 +1,4 @@
-//! What the home of a moving queue asks of other brokers, as bytes. Of level 9.
+//! What the home of a moving queue asks of other brokers, as bytes. Needs level 9.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::Queue;

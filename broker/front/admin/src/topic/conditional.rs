@@ -5,7 +5,7 @@
 use api::admin::{ErrorCode, Group};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use machine::metadata::command::Command;
+use machine::metadata::command::{Command, Refusal};
 use machine::metadata::image::{Image, QueueKind, Topic};
 use machine::metadata::topology::SOURCE_TOPIC;
 use machine::value::Value;
@@ -103,9 +103,19 @@ async fn check_empty(api: &Api, topic: &Topic) -> Result<(), Failure> {
         })
         .collect();
     let usage = api.parts.rebalancer.usage_of(partitions.clone()).await;
-    for id in partitions {
+    // The image is read after the answers, so that it shows an election that preceded them.
+    let image = api.image();
+    let states = image.topics.get(&topic.id).ok_or(Refusal::UnknownTopic)?;
+    if states.partitions.len() != partitions.len() {
+        let message = format!(
+            "topic {} has just got more partitions; try again",
+            topic.name
+        );
+        return Err(Failure::new(ErrorCode::Unavailable, message));
+    }
+    for (id, state) in partitions.into_iter().zip(&states.partitions) {
         let name = || format!("{}-{}", topic.name, id.partition);
-        match usage.records(id) {
+        match state.leader.and_then(|leader| usage.records(id, leader)) {
             Some(0) => {}
             Some(_) => return Err(in_use(format!("partition {} has records", name()))),
             None => {

@@ -15,16 +15,22 @@ use crate::placement::{SHARD_MEMBERS_MIN, factor_of};
 /// Obstacles that a refusal names.
 const NAMES_MAX: usize = 10;
 
+struct Obstacle {
+    subject: String,
+    why: String,
+}
+
 /// Cordons all of `brokers` or none.
 pub(super) fn cordon(image: &mut Image, brokers: &[BrokerId]) -> Result<(), Refusal> {
     let mut after = image.clone();
     after.cordoned.extend(brokers.iter().copied());
-    let obstacles = obstacles(&after);
+    let found = obstacles(&after);
     // An obstacle that exists already, such as a topic on an unregistered broker, is not caused by this cordon.
-    let known: BTreeSet<String> = obstacles_by_name(image).collect();
-    let mut new = obstacles.iter().filter(|(name, _)| !known.contains(name));
+    let known = obstacles(image).into_iter();
+    let known: BTreeSet<String> = known.map(|obstacle| obstacle.subject).collect();
+    let mut new = found.iter().filter(|o| !known.contains(&o.subject));
     let named: Vec<String> = (new.by_ref().take(NAMES_MAX))
-        .map(|(name, why)| format!("{name} {why}"))
+        .map(|Obstacle { subject, why }| format!("{subject} {why}"))
         .collect();
     if named.is_empty() {
         *image = after;
@@ -78,16 +84,13 @@ pub(super) fn remove(image: &mut Image, id: BrokerId) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn obstacles_by_name(image: &Image) -> impl Iterator<Item = String> {
-    obstacles(image).into_iter().map(|(name, _)| name)
-}
-
 /// What cannot be placed on the brokers that accept replicas, and why.
-fn obstacles(image: &Image) -> Vec<(String, String)> {
+fn obstacles(image: &Image) -> Vec<Obstacle> {
     let left = image.accepting().count();
     if left == 0 {
         let why = "needs at least one broker".to_owned();
-        return vec![("the cluster".to_owned(), why)];
+        let subject = "the cluster".to_owned();
+        return vec![Obstacle { subject, why }];
     }
     let mut found = Vec::new();
     let topics = image.topic_names.values();
@@ -95,7 +98,8 @@ fn obstacles(image: &Image) -> Vec<(String, String)> {
         let factors = topic.partitions.iter().map(|p| factor_of(image, topic, p));
         let rules = Rules::of(image, &topic.name);
         if let Err(why) = rules.check(image, factors.max().unwrap_or(1)) {
-            found.push((format!("topic {}", topic.name), why));
+            let subject = format!("topic {}", topic.name);
+            found.push(Obstacle { subject, why });
         }
     }
     for queue in image.vhosts.values().flat_map(|v| v.queues.values()) {
@@ -105,8 +109,9 @@ fn obstacles(image: &Image) -> Vec<(String, String)> {
         let members = image.shards.get(&shard).map_or(0, |s| s.target().len());
         let needed = members.min(SHARD_MEMBERS_MIN);
         if left < needed {
-            let name = format!("quorum queue {} in vhost {}", queue.name, queue.vhost);
-            found.push((name, format!("needs {needed} brokers")));
+            let subject = format!("quorum queue {} in vhost {}", queue.name, queue.vhost);
+            let why = format!("needs {needed} brokers");
+            found.push(Obstacle { subject, why });
         }
     }
     found

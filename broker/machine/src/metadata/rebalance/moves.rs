@@ -70,7 +70,7 @@ pub(super) fn start(image: &mut Image, moves: Vec<PartitionMove>) {
     for planned in moves {
         let place = (planned.topic, planned.partition);
         let is_as_planned = partition::find(image, planned.topic, planned.partition)
-            .is_ok_and(|present| !present.is_moving() && present.replicas == planned.from);
+            .is_ok_and(|p| (!p.is_moving() || p.is_stranded(image)) && p.replicas == planned.from);
         let factor = image.rebalance.factors.get(&planned.topic).copied();
         if !is_as_planned
             || factor.is_some_and(|factor| factor != planned.to.len())
@@ -92,8 +92,9 @@ pub(super) fn start(image: &mut Image, moves: Vec<PartitionMove>) {
 
 pub(super) fn cancel(image: &mut Image, partitions: Vec<(TopicId, i32)>) {
     for (topic, number) in partitions {
-        if partition::find(image, topic, number).is_ok_and(|p| p.moved_for.is_some()) {
-            // Refused where only a new replica is in sync. That move has to complete.
+        // A move has to go on if only its new replicas are complete, also where unclean elections are allowed.
+        let found = partition::find(image, topic, number);
+        if found.is_ok_and(|p| p.moved_for.is_some() && p.can_revert()) {
             reassignment::cancel(image, (topic, number)).ok();
         }
     }

@@ -9,7 +9,7 @@ use crate::metadata::command::Reassignment;
 use crate::metadata::rebalance::{Cause, State, ZONE_OUTAGE_MS};
 use crate::metadata::shard::Change;
 use crate::placement::holdings::{Holdings, irreplaceable};
-use crate::placement::zones;
+use crate::placement::{voters, zones};
 
 fn run(cluster: &Cluster) -> Option<(Cause, State)> {
     cluster
@@ -402,10 +402,10 @@ fn votes_leave_last_and_the_quorum_ends_odd() {
     let mut cluster = Cluster::new("abc");
     cluster.topic("t", 3, 1);
     let next = |cluster: &Cluster, voters: &[i32]| {
-        upkeep::voter_to_remove(&cluster.image, &brokers(voters)).map(|id| id.0)
+        voters::removable(&cluster.image, &brokers(voters)).map(|id| id.0)
     };
     assert_eq!(next(&cluster, &[0, 1]), None, "an administrator's choice");
-    upkeep::check_voters(&cluster.image, &brokers(&[0, 1, 2]), &brokers(&[2])).unwrap();
+    voters::check_cordon(&cluster.image, &brokers(&[0, 1, 2]), &brokers(&[2])).unwrap();
     cluster.cordon(&[2]).unwrap();
     assert_eq!(next(&cluster, &[0, 1, 2]), None);
     cluster.carry_out(Scope::Required);
@@ -415,7 +415,7 @@ fn votes_leave_last_and_the_quorum_ends_odd() {
     );
 
     let five = Cluster::new("abcab");
-    let refused = upkeep::check_voters(&five.image, &brokers(&[0, 1, 2]), &brokers(&[1]));
+    let refused = voters::check_cordon(&five.image, &brokers(&[0, 1, 2]), &brokers(&[1]));
     assert!(refused.unwrap_err().contains("2 of the 3 voters"));
 }
 
