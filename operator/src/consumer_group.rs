@@ -13,7 +13,7 @@ use crds::policy::{AdoptionPolicy, DriftPolicy};
 
 use crate::declared::{Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report};
 use crate::error::{Doing, Error, found};
-use crate::plan::topic::Facts;
+use crate::plan::Facts;
 
 mod health;
 #[cfg(test)]

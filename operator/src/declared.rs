@@ -20,10 +20,11 @@ use crds::policy::{AdoptionPolicy, DriftPolicy};
 use crate::desk::Note;
 use crate::directory::Name;
 use crate::error::{Doing, Error};
+use crate::plan::Facts;
 use crate::plan::Refusal;
-use crate::plan::topic::Facts;
 use crate::status::Kind;
 
+mod cache;
 mod claim;
 mod claimants;
 mod conditions;

@@ -13,9 +13,9 @@ use crate::declared::{
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
+use crate::plan::Facts;
 use crate::plan::Refusal;
 use crate::plan::exchange::{Plan, binding, plan};
-use crate::plan::topic::Facts;
 
 /// Wait for absent destinations; the drift detection usually comes first.
 const DESTINATION_INTERVAL: Duration = Duration::from_secs(15);
@@ -124,13 +124,12 @@ impl Declared for Exchange {
         let entries = &self.spec.bindings;
         if applied && planned(self, seen).is_ok() {
             let state = |entry: &Binding| {
-                let (entry, state) = match entry {
+                let old = remembered(self).find(|old| old.name == entry.name && is_bound(old));
+                let (entry, state) = match old {
                     _ if is_bound(entry) => (entry, BindingState::Bound),
-                    _ if is_waiting(entry) => (entry, BindingState::DestinationAbsent),
-                    _ => (
-                        remembered(self).find(|old| old.name == entry.name && is_bound(old))?,
-                        BindingState::Bound,
-                    ),
+                    Some(old) => (old, BindingState::Bound),
+                    None if is_waiting(entry) => (entry, BindingState::DestinationAbsent),
+                    None => return None,
                 };
                 Some(BindingStatus {
                     name: entry.name.clone(),

@@ -15,6 +15,13 @@ pub mod topic;
 /// Reason of a refusal that ends when the cluster's feature level is raised.
 pub(crate) const NEEDS_LEVEL: &str = "NeedsFeatureLevel";
 
+/// The facts of a cluster that plans depend on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Facts {
+    /// Brokers, dead ones included: a topic may be created while one restarts.
+    pub brokers: usize,
+}
+
 /// Why a spec cannot be brought about. Trying again changes nothing; somebody has to change the
 /// resource or the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,7 +37,7 @@ pub struct Refusal {
 
 impl Refusal {
     /// `what` is a change that the brokers cannot make yet.
-    fn below_level_9(field: &'static str, what: &str) -> Self {
+    fn needs_feature_level(field: &'static str, what: &str) -> Self {
         Self {
             field,
             reason: NEEDS_LEVEL,

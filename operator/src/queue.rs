@@ -13,8 +13,8 @@ use crate::declared::{
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
+use crate::plan::Facts;
 use crate::plan::queue::{alteration, declaration, effective};
-use crate::plan::topic::Facts;
 
 pub(crate) mod alter;
 mod health;

@@ -7,8 +7,9 @@ use crds::topic::{Topic, TopicStatus};
 use crate::declared::{Applied, Declared, Gap, OnlyIf, Removal, Report, managed_by_its_fields};
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
+use crate::plan::Facts;
 use crate::plan::NEEDS_LEVEL;
-use crate::plan::topic::{Facts, Plan, plan};
+use crate::plan::topic::{Plan, plan};
 
 pub(crate) mod alter;
 mod report;

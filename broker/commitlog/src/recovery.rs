@@ -88,6 +88,12 @@ pub(crate) fn open(dir: &Path, config: &Config) -> Result<(Shared, Recovered), E
     } = walk;
     epochs.truncate_end(end);
     recovered.changed_epochs = stored_epochs.as_ref() != Some(&epochs);
+    if start > end {
+        // The records up to the start were not synced. New ones get their offsets, and the next opening must not skip those.
+        let path = dir.join(files::LOG_START);
+        checkpoint::sync_offset(&*config.resources.disk, &path, end)
+            .map_err(Error::io("write log start of", path))?;
+    }
     let start = start
         .max(segments.first().map_or(Offset(0), |s| s.base))
         .min(end);

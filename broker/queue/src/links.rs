@@ -327,13 +327,13 @@ impl Links {
         peers.into_iter().chain([self.broker]).collect()
     }
 
-    /// Cancels the consumers of the classic queues of `home` if that broker does not answer.
-    pub(super) fn cancel_consumers_if_silent(&self, home: BrokerId) {
-        if let Some(remote) = self.remote.get()
-            && !self.answering_brokers().contains(&home)
-        {
-            remote.cancel_consumers(home);
-        }
+    /// Cancels the consumers of the classic queues of `home` if that broker does not answer. True if so.
+    pub(super) fn cancel_consumers_if_silent(&self, home: BrokerId) -> bool {
+        let remote = self.remote.get();
+        let silent = remote.filter(|_| !self.answering_brokers().contains(&home));
+        silent
+            .inspect(|remote| remote.cancel_consumers(home))
+            .is_some()
     }
 
     /// See [`Remote::command`].

@@ -230,7 +230,14 @@ async fn finish(
     stop.send_replace(true);
     let publisher = timeout(LONG, publisher).await.unwrap().unwrap();
     let all = seen.wait_for(|seen| seen.numbers.last() == Some(&publisher.sent));
-    let seen = timeout(LONG, all).await.unwrap().unwrap().clone();
+    let is_complete = timeout(LONG, all).await.is_ok();
+    let seen = seen.borrow().clone();
+    let last = seen.numbers.rchunks(30).next();
+    assert!(
+        is_complete,
+        "{} sent, {} cancels, last seen {last:?}",
+        publisher.sent, seen.cancels
+    );
     (publisher, seen)
 }
 

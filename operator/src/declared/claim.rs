@@ -80,7 +80,7 @@ impl<K: Declared> Declarer<K> {
             recorded: None,
             is_kept: true,
         };
-        // A swap of nothing for nothing is a read.
+        // With no expected and no new owner, the swap only reads the record.
         record.swap(brokers, None).await?;
         let kind = K::kind(&());
         let claim = match &record.recorded {

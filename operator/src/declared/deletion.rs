@@ -150,9 +150,8 @@ impl<K: Declared> Declarer<K> {
             // Brokers that do not answer are no reason to use up the limit.
             object.look(brokers).await?;
             let uid = object.uid().ok_or(Error::Incomplete("uid"))?;
-            if !self.installation.guard.admit(cluster, &uid).await? {
-                return Ok(None);
-            }
+            let removal = object.remove(brokers, only_if);
+            return self.installation.guard.admit(cluster, &uid, removal).await;
         }
         object.remove(brokers, only_if).await.map(Some)
     }

@@ -12,7 +12,7 @@ use kube::api::{ObjectMeta, Patch, PatchParams};
 use kube::{Api, Client, Resource, ResourceExt};
 use tokio::sync::Mutex;
 
-use super::{Cause, name_of};
+use super::{Cause, Removal, name_of};
 use crate::MANAGER;
 use crate::args::Args;
 use crate::error::{Doing, Error};
@@ -35,7 +35,7 @@ type Ledger = BTreeMap<String, String>;
 pub(super) struct Guard {
     client: Client,
     limit: Limit,
-    /// Makes reading and writing a ledger one step. Only the leading operator writes.
+    /// Makes one deletion and its changes of a ledger one step. Only the leading operator writes.
     turn: Mutex<()>,
 }
 
@@ -61,12 +61,14 @@ impl Guard {
         self.limit.deletions > 0
     }
 
-    /// Enters the deletion of the resource `uid`. False if the cluster has reached its limit.
+    /// Enters the deletion of the resource `uid` and runs `removal`. `None` if the cluster has reached its limit.
+    /// The entry of an object that is in use is taken back.
     pub(super) async fn admit(
         &self,
         cluster: &Parsed<BrokerCluster>,
         uid: &str,
-    ) -> Result<bool, Error> {
+        removal: impl Future<Output = Result<Removal, Error>>,
+    ) -> Result<Option<Removal>, Error> {
         let (namespace, cluster_name) = name_of(cluster);
         let name = format!("{cluster_name}-deletions");
         let api = Api::<ConfigMap>::namespaced(self.client.clone(), &namespace);
@@ -84,25 +86,18 @@ impl Guard {
             });
         }
         let before = stored.and_then(|stored| stored.data).unwrap_or_default();
-        let Some(after) = self.limit.enter(&before, uid, Timestamp::now().as_second()) else {
-            return Ok(false);
+        let Some(mut after) = self.limit.enter(&before, uid, Timestamp::now().as_second()) else {
+            return Ok(None);
         };
         if after != before {
-            let ledger = ConfigMap {
-                metadata: ObjectMeta {
-                    name: Some(name.clone()),
-                    labels: Some([(LEDGER_LABEL.to_owned(), cluster_name)].into()),
-                    owner_references: cluster.owner_ref(&()).map(|owner| vec![owner]),
-                    ..ObjectMeta::default()
-                },
-                data: Some(after),
-                ..ConfigMap::default()
-            };
-            let params = PatchParams::apply(MANAGER).force();
-            let written = api.patch(&name, &params, &Patch::Apply(&ledger)).await;
-            written.doing("record the deletion")?;
+            write(&api, &name, cluster, after.clone()).await?;
         }
-        Ok(true)
+        let removal = removal.await?;
+        if let Removal::InUse(_) = removal {
+            after.remove(uid);
+            write(&api, &name, cluster, after).await?;
+        }
+        Ok(Some(removal))
     }
 
     pub(super) fn hold(&self, noun: &str) -> Cause {
@@ -117,6 +112,27 @@ impl Guard {
         );
         Cause::new(HELD, message)
     }
+}
+
+async fn write(
+    api: &Api<ConfigMap>,
+    name: &str,
+    cluster: &Parsed<BrokerCluster>,
+    entries: Ledger,
+) -> Result<(), Error> {
+    let ledger = ConfigMap {
+        metadata: ObjectMeta {
+            name: Some(name.to_owned()),
+            labels: Some([(LEDGER_LABEL.to_owned(), cluster.name_any())].into()),
+            owner_references: cluster.owner_ref(&()).map(|owner| vec![owner]),
+            ..ObjectMeta::default()
+        },
+        data: Some(entries),
+        ..ConfigMap::default()
+    };
+    let params = PatchParams::apply(MANAGER).force();
+    let written = api.patch(name, &params, &Patch::Apply(&ledger)).await;
+    written.doing("record the deletion").map(drop)
 }
 
 impl Limit {

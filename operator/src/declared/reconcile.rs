@@ -1,15 +1,14 @@
 //! The reconcile of a declared resource, and the writes to the resource itself.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use api::client::Admin;
 use crds::broker_cluster::BrokerCluster;
 use crds::condition::{DRIFTED, Finding, Summary};
 use crds::deletion::Origin;
-use kube::{Resource, ResourceExt};
 
+use super::cache::Cache;
 use super::claim::Record;
 use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
@@ -20,12 +19,12 @@ use super::{
 use crate::controller::Reconciler;
 use crate::desk::{Desk, Note};
 use crate::directory::{Name, allows};
-use crate::error::{API_SERVER_REFUSED, Doing, Error};
+use crate::error::{API_SERVER_REFUSED, Error};
 use crate::finalizer;
 use crate::parsed::{Invalid, Parsed};
-use crate::plan::topic::Facts;
+use crate::plan::Facts;
 use crate::plan::{NEEDS_LEVEL, is_refusal, needs_level};
-use crate::status::{self, Kind};
+use crate::status::Kind;
 
 /// Wait before a resource that is stalled by the brokers' state is looked at again.
 const STALLED: Duration = Duration::from_secs(60);
@@ -82,17 +81,14 @@ pub(crate) struct Declarer<K: Declared> {
     pub(super) desk: Desk,
     pub(super) claimants: Claimants<K>,
     pub(super) installation: Arc<Installation>,
-    /// The resource version that each resource had after the last read or write of a reconcile.
-    versions: Mutex<HashMap<Name, String>>,
-    /// When a change is to be confirmed. The reconcile that its own status causes would otherwise replace that one.
-    confirmations: Mutex<HashMap<Name, Instant>>,
+    cache: Cache,
 }
 
 impl<K: Declared> Reconciler for Declarer<K> {
     type Kind = K;
 
     async fn reconcile(&self, cached: Arc<Parsed<K>>) -> Result<Option<Duration>, Error> {
-        let parsed = match self.current(&cached).await {
+        let parsed = match self.cache.current(&self.desk.client, &cached).await {
             Ok(Some(parsed)) => parsed,
             Ok(None) => return Ok(None),
             Err(error) => {
@@ -119,8 +115,7 @@ impl<K: Declared> Reconciler for Declarer<K> {
     }
 
     fn forget(&self, name: &Name) {
-        self.versions().remove(name);
-        self.confirmations().remove(name);
+        self.cache.forget(name);
     }
 }
 
@@ -134,8 +129,7 @@ impl<K: Declared> Declarer<K> {
             desk,
             claimants,
             installation,
-            versions: Mutex::default(),
-            confirmations: Mutex::default(),
+            cache: Cache::default(),
         }
     }
 
@@ -163,17 +157,10 @@ impl<K: Declared> Declarer<K> {
             _ => outcome.again,
         };
         self.conclude(object, outcome).await?;
-        let again = again.into_iter().chain(self.until_confirmation(object));
+        let again = again
+            .into_iter()
+            .chain(self.cache.until_confirmation(object));
         failure.map_or_else(|| Ok(again.min()), Err)
-    }
-
-    fn until_confirmation(&self, object: &K) -> Option<Duration> {
-        let (mut all, name) = (self.confirmations(), name_of(object));
-        let left = all.get(&name)?.checked_duration_since(Instant::now());
-        if left.is_none() {
-            all.remove(&name);
-        }
-        left
     }
 
     /// The resource's cluster and its brokers, or the reason why it cannot use them.
@@ -319,7 +306,7 @@ impl<K: Declared> Declarer<K> {
         let mut outcome = Outcome::of(object.report(&change.seen, true), stalled);
         let history = History {
             origin: Some(change.origin),
-            applied_generation: if applied.is_partial {
+            applied_generation: if applied.is_partial || !applied.refusals.is_empty() {
                 before.applied_generation
             } else {
                 object.meta().generation
@@ -332,8 +319,7 @@ impl<K: Declared> Declarer<K> {
             message.push_str("; recording its owner needs feature level 9");
         }
         if has_changed {
-            let due = Instant::now() + CONFIRM;
-            self.confirmations().insert(name_of(object), due);
+            self.cache.confirm_after(object, CONFIRM);
         }
         Ok(outcome)
     }
@@ -364,7 +350,7 @@ impl<K: Declared> Declarer<K> {
         wanted: bool,
     ) -> Result<(), Error> {
         match finalizer::set(&self.desk.client, parsed, wanted).await {
-            Ok(version) => self.remember(object, version),
+            Ok(version) => self.cache.remember(object, version),
             Err(error) => {
                 if !error.is_conflict() {
                     let outcome = Outcome::unobserved(object, error.summary());
@@ -390,44 +376,8 @@ impl<K: Declared> Declarer<K> {
         } = outcome;
         let findings = conditions::findings(object, &summary, &health, findings);
         let written = self.desk.write(object, status, &summary, findings).await;
-        self.remember(object, written?);
+        self.cache.remember(object, written?);
         Ok(())
-    }
-
-    /// The resource as the API server has it. The cache may not know yet the status written a moment
-    /// ago, in which case the topic that this resource created would look like one found there; or
-    /// that the resource is gone, in which case its successor's topic would be deleted.
-    async fn current(&self, cached: &Arc<Parsed<K>>) -> Result<Option<Arc<Parsed<K>>>, Error> {
-        let metadata = cached.meta();
-        let known = self.versions().get(&name_of(&**cached)).cloned();
-        if metadata.deletion_timestamp.is_none() && known == metadata.resource_version {
-            return Ok(Some(cached.clone()));
-        }
-        let live = status::namespaced::<K>(&self.desk.client, metadata)?
-            .get_opt(&cached.name_any())
-            .await
-            .doing("read the resource")?;
-        let live = live.filter(|live| live.uid() == cached.uid());
-        if let Some(live) = &live {
-            self.remember(live, live.resource_version());
-        }
-        Ok(live.map(Arc::new))
-    }
-
-    fn remember(&self, object: &impl ResourceExt, version: Option<String>) {
-        if let Some(version) = version {
-            self.versions().insert(name_of(object), version);
-        }
-    }
-
-    fn confirmations(&self) -> MutexGuard<'_, HashMap<Name, Instant>> {
-        self.confirmations
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn versions(&self) -> MutexGuard<'_, HashMap<Name, String>> {
-        self.versions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -23,7 +23,8 @@ use super::manifest::{Located, Manifests, Problem};
 use super::report::Report;
 use crate::declared::is_paused;
 use crate::error::found;
-use crate::plan::topic::{Facts, Plan};
+use crate::plan::Facts;
+use crate::plan::topic::Plan;
 use crate::plan::{self, Refusal};
 use crate::{queue, topic};
 

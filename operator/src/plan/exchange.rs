@@ -65,6 +65,8 @@ pub fn plan(
     let bound: &[admin::Binding] = observed.map_or(&[], |e| &e.bindings);
     let mut wanted = Vec::new();
     for entry in &spec.bindings {
+        let before = remembered.iter().filter(|old| old.name == entry.name);
+        let before = before.filter_map(binding);
         let Some(binding) = binding(entry) else {
             continue;
         };
@@ -73,6 +75,7 @@ pub fn plan(
             plan.bind.push(binding.clone());
         } else {
             plan.waiting.push(entry.name.clone());
+            wanted.extend(before);
         }
         wanted.push(binding);
     }

@@ -17,7 +17,7 @@ mod tests;
 /// drop messages.
 pub const UNITS: [(&str, &[&str]); 5] = [
     (
-        "deadLetter",
+        DEAD_LETTER_UNIT,
         &[
             "x-dead-letter-exchange",
             "x-dead-letter-routing-key",
@@ -32,6 +32,9 @@ pub const UNITS: [(&str, &[&str]); 5] = [
     ("expires", &["x-expires"]),
     ("deliveryLimit", &["x-delivery-limit"]),
 ];
+
+/// The first of the [`UNITS`].
+pub const DEAD_LETTER_UNIT: &str = "deadLetter";
 
 /// The changes of an existing queue.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -98,7 +101,7 @@ pub fn alteration(
         let changes = std::mem::take(&mut plan.changes).join(", ");
         let what = format!("changing a live queue ({changes})");
         plan.refusals
-            .push(Refusal::below_level_9("arguments", &what));
+            .push(Refusal::needs_feature_level("arguments", &what));
     }
     plan
 }

@@ -9,19 +9,13 @@ use crds::topic::{
     AVOIDED_ZONES, CLEANUP_POLICY, COMPACTION_CONFIGS, LEADER_ZONES, REQUIRED_ZONES, TopicSpec,
 };
 
+use super::Facts;
 use super::Refusal;
 
 #[cfg(test)]
 mod tests;
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
-
-/// What the cluster is, as far as topics care.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Facts {
-    /// Brokers, dead ones included: a topic may be created while one restarts.
-    pub brokers: usize,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plan {
@@ -205,13 +199,13 @@ pub fn split_warning(from: usize, to: usize) -> String {
     )
 }
 
-/// Configs that only make sense together share a unit. The cleanup policy and the retention decide together what is
-/// deleted.
+/// Configs that only make sense together share a unit. The cleanup policy, the retention and the compaction decide
+/// together what is deleted.
 fn unit(key: &str) -> &str {
     match key {
         CLEANUP_POLICY | "retention.ms" | "retention.bytes" => CLEANUP_POLICY,
         REQUIRED_ZONES | AVOIDED_ZONES | LEADER_ZONES => "placement",
-        _ if COMPACTION_CONFIGS.contains(&key) => "compaction",
+        _ if COMPACTION_CONFIGS.contains(&key) => CLEANUP_POLICY,
         _ => key,
     }
 }
@@ -258,7 +252,7 @@ fn factor(
     fits_the_cluster(spec, facts)?;
     if topic.placement.is_none() {
         let change = format!("changing {have} replicas to {want}");
-        return Err(Refusal::below_level_9("replicationFactor", &change));
+        return Err(Refusal::needs_feature_level("replicationFactor", &change));
     }
     Ok(Some((have, want)))
 }
@@ -268,7 +262,7 @@ fn placeable(spec: &TopicSpec, topic: &admin::Topic, factor: usize) -> Result<()
         return Ok(());
     };
     if topic.placement.is_none() {
-        return Err(Refusal::below_level_9("placement", "a zone rule"));
+        return Err(Refusal::needs_feature_level("placement", "a zone rule"));
     }
     let zones = placement.required_zones.len();
     if zones <= factor {

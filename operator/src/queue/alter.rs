@@ -4,7 +4,7 @@ use api::admin::{self, Arguments, QueueOverrides};
 use api::client::{Admin, Error};
 use crds::queue::QueueSpec;
 
-use crate::plan::queue::{UNITS, alteration};
+use crate::plan::queue::{DEAD_LETTER_UNIT, UNITS, alteration};
 use crate::plan::{Refusal, needs_level};
 
 pub(crate) struct Altered {
@@ -26,9 +26,9 @@ pub(crate) async fn run(
     if let Some(wanted) = plan.overrides
         && let Err(error) = set(brokers, queue, wanted.clone()).await
     {
-        let is_hopeless = needs_level(&error);
+        let is_below_level = needs_level(&error);
         let whole = Refusal::by_brokers("arguments", error)?;
-        if is_hopeless {
+        if is_below_level {
             refusals.push(whole);
         } else {
             refusals.extend(set_units(brokers, spec, queue, &wanted).await?);
@@ -46,7 +46,7 @@ async fn set_units(
     wanted: &Arguments,
 ) -> Result<Vec<Refusal>, Error> {
     let mut refusals = Vec::new();
-    for (field, names) in UNITS {
+    for (unit_name, names) in UNITS {
         let mut overrides = queue.overrides.clone();
         let unit = wanted
             .iter()
@@ -56,8 +56,12 @@ async fn set_units(
             && let Err(error) = set(brokers, queue, overrides).await
         {
             let is_untyped = names.iter().any(|name| spec.arguments.contains_key(*name));
-            let field = if is_untyped { "arguments" } else { field };
+            let field = if is_untyped { "arguments" } else { unit_name };
             refusals.push(Refusal::by_brokers(field, error)?);
+            // The other units decide which messages die. Without their target those would be dropped.
+            if unit_name == DEAD_LETTER_UNIT {
+                break;
+            }
         }
     }
     Ok(refusals)

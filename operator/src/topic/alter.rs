@@ -7,8 +7,9 @@ use api::admin;
 use api::client::{Admin, Error};
 use crds::topic::TopicSpec;
 
+use crate::plan::Facts;
 use crate::plan::Refusal;
-use crate::plan::topic::{ConfigChange, Facts, alteration, field_of};
+use crate::plan::topic::{ConfigChange, alteration, field_of};
 
 #[derive(Default)]
 pub(crate) struct Altered {

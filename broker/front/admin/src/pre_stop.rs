@@ -1,7 +1,7 @@
 //! `GET /v1/pre-stop?wait_ms=N`: the hook that Kubernetes calls before it stops a broker's pod.
 //!
-//! The answer waits until the verdict allows the stop and the broker has the restart permit. The broker's
-//! next life gives the permit back once it has caught up. A waiting broker is not ready, which tells the
+//! The answer waits until the verdict allows the stop and the broker has the restart permit. After its
+//! restart, the broker releases the permit once it has caught up. A waiting broker is not ready, which tells the
 //! others that it is leaving too: when no broker stays, the whole cluster is stopping and none waits.
 
 use std::sync::Arc;
@@ -62,12 +62,12 @@ impl Drop for Counted {
 }
 
 #[derive(Deserialize)]
-pub(super) struct Patience {
+pub(super) struct WaitParams {
     wait_ms: u64,
 }
 
 /// Always answers 200, because the kubelet stops the broker whatever the status.
-pub(super) async fn wait(State(api): State<Api>, Params(patience): Params<Patience>) -> String {
+pub(super) async fn wait(State(api): State<Api>, Params(params): Params<WaitParams>) -> String {
     let _waiting = api.pre_stops.count();
     let metadata = &api.parts.metadata;
     let this = metadata.this_broker();
@@ -77,7 +77,7 @@ pub(super) async fn wait(State(api): State<Api>, Params(patience): Params<Patien
         outcome = await_turn(metadata, may_stop) => outcome,
         () = await_all_others_stopping(metadata) => "no other broker stays",
         () = api.parts.stopping.cancelled() => "the broker is stopping already",
-        () = sleep(Duration::from_millis(patience.wait_ms.min(WAIT_MS_MAX))) => {
+        () = sleep(Duration::from_millis(params.wait_ms.min(WAIT_MS_MAX))) => {
             tracing::warn!("the grace period ends, so the broker stops without the restart permit");
             "the time is up"
         }
@@ -133,7 +133,7 @@ async fn acquire(metadata: &metadata::Handle, may_stop: &impl Fn() -> bool) -> b
     may_stop
 }
 
-/// Gives back the permit of the broker's last life when this one has caught up.
+/// Releases the permit that the broker took before its restart, once it has caught up.
 pub(super) async fn release_when_back(
     metadata: metadata::Handle,
     mut caught_up: watch::Receiver<bool>,

@@ -80,6 +80,10 @@ impl Store {
         outbound.is_some_and(|outbound| outbound.uncopied.is_empty())
     }
 
+    pub fn next_uncopied(&self) -> Option<u64> {
+        self.outbound.as_ref()?.uncopied.min()
+    }
+
     pub fn marks(&self) -> Marks {
         Marks {
             next: self.next,
@@ -89,30 +93,36 @@ impl Store {
     }
 
     /// The next messages of the copy, until they take `bytes` of memory. After an error the copy has ended.
+    /// An error that is damage concerns the message that was [`Self::next_uncopied`] before the call.
     pub fn copy_out(&mut self, now_ms: i64, bytes: usize) -> Result<Part, Error> {
         let mut outbound = self.outbound.take().ok_or(Error::Closed)?;
         self.append()?;
+        let first = outbound.uncopied.min();
         let (mut messages, mut taken) = (Vec::new(), 0);
         let (mut read, mut reads) = (Vec::new().into_iter(), 0);
         while let Some(position) = outbound.uncopied.min().filter(|_| taken < bytes) {
             let copied = if self.unlogged.has(position) || self.moved.contains_key(&position) {
-                self.get(position)?.map(|message| Copied {
-                    position,
-                    time_ms: 0,
-                    message,
-                })
+                self.get_for_copy(position, 0)
+            } else if read.len() > 0 {
+                Ok(take_if_at(&mut read, position))
+            } else if reads == READS_MAX {
+                break;
             } else {
-                if read.len() == 0 {
-                    if reads == READS_MAX {
-                        break;
+                reads += 1;
+                match self.read_for_copy(position, &outbound) {
+                    Ok(more) => {
+                        read = more.into_iter();
+                        Ok(take_if_at(&mut read, position))
                     }
-                    reads += 1;
-                    read = self.read_for_copy(position, &outbound)?.into_iter();
+                    // The damage may lie behind this message.
+                    Err(error) if error.is_damage() => self.get_for_copy(position, now_ms),
+                    Err(error) => Err(error),
                 }
-                let next = read.as_slice().first();
-                let is_there = next.is_some_and(|next| next.position == position);
-                is_there.then(|| read.next()).flatten()
             };
+            if copied.as_ref().is_err_and(Error::is_damage) && Some(position) != first {
+                break;
+            }
+            let copied = copied?;
             outbound.uncopied.remove(position);
             // Memory may still have a body that the disk has lost.
             let cached = || {
@@ -139,6 +149,14 @@ impl Store {
         })
     }
 
+    fn get_for_copy(&mut self, position: u64, time_ms: i64) -> Result<Option<Copied>, Error> {
+        Ok(self.get(position)?.map(|message| Copied {
+            position,
+            time_ms,
+            message,
+        }))
+    }
+
     fn read_for_copy(&self, from: u64, outbound: &Outbound) -> Result<Vec<Copied>, Error> {
         if self.closed {
             return Err(Error::Closed);
@@ -159,6 +177,11 @@ impl Store {
         }
         Ok(read)
     }
+}
+
+fn take_if_at(read: &mut std::vec::IntoIter<Copied>, position: u64) -> Option<Copied> {
+    let next = read.as_slice().first()?;
+    (next.position == position).then(|| read.next())?
 }
 
 impl Inbound {

@@ -7,9 +7,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use broker_runtime::clock::timeout;
 use machine::metadata::image::Queue;
+use model::BrokerId;
 use parking_lot::{Mutex, RwLock};
 
+use super::serving::IMAGE_TIMEOUT;
+use super::wire::{self, Call};
 use super::{current, is_under_way};
 use crate::links::{Batch, Host, Links};
 use crate::protocol::{Op, QueueId, Request};
@@ -34,6 +38,8 @@ struct Gate {
     held: Mutex<Vec<Batch>>,
     /// A connection between brokers was lost meanwhile, and with it perhaps something that the queue said.
     is_doubtful: AtomicBool,
+    /// The attempt has ended without a switch, and the gate waits until the home knows that too.
+    awaits_home: AtomicBool,
 }
 
 /// What is left to do after a change of the table. It takes locks of sessions, which ask the table.
@@ -128,6 +134,7 @@ impl Routes {
                 queue: queue.clone(),
                 held: Mutex::default(),
                 is_doubtful: AtomicBool::new(false),
+                awaits_home: AtomicBool::new(false),
             });
         }
         drop(table);
@@ -136,13 +143,21 @@ impl Routes {
     }
 
     /// Opens the gates whose attempts have ended.
-    pub(super) fn open_ended(&self, links: &Links) {
-        let table = self.table.read();
-        let closed = Vec::from_iter(table.gates.values().map(|gate| gate.queue.clone()));
+    pub(super) fn open_ended(&self, links: &Arc<Links>) {
+        let (image, table) = (links.image(), self.table.read());
+        let gates = table.gates.values();
+        let ended = gates.filter(|gate| {
+            !is_under_way(&image, &gate.queue) && !gate.awaits_home.swap(true, Ordering::AcqRel)
+        });
+        let ended = Vec::from_iter(ended.map(|gate| gate.queue.clone()));
         drop(table);
-        for queue in closed {
-            if !is_under_way(&links.image(), &queue) {
-                self.update(links, &queue);
+        for queue in ended {
+            let stays = current(&image, &queue).is_some_and(|now| now.kind == queue.kind);
+            match links.named_host(&queue) {
+                Host::Broker(home) if stays => {
+                    links.spawn(open_after_home(links.clone(), queue, home));
+                }
+                _ => self.update(links, &queue),
             }
         }
     }
@@ -179,6 +194,15 @@ impl Routes {
     }
 }
 
+/// A home that has not seen the end of the attempt is still frozen, and would refuse the held requests.
+async fn open_after_home(links: Arc<Links>, queue: Arc<Queue>, home: BrokerId) {
+    if links.answering_brokers().contains(&home) {
+        let ended = links.ask_about_move(home, wire::encode(&queue, &Call::AwaitEnd));
+        drop(timeout(IMAGE_TIMEOUT, ended).await);
+    }
+    links.routes().update(&links, &queue);
+}
+
 impl Afterwards {
     fn carry_out(self, links: &Links, queue: QueueId) {
         for batch in self.refused {
@@ -187,13 +211,16 @@ impl Afterwards {
         let Some(home) = self.resumes_at else {
             return;
         };
+        // A resume might still arrive, and attach a consumer that its session has cancelled.
+        if let Host::Broker(home) = home
+            && links.cancel_consumers_if_silent(home)
+        {
+            return;
+        }
         for session in links.sessions() {
             if let Some(resumes) = session.resumes_of(queue) {
                 links.send(home, resumes);
             }
-        }
-        if let Host::Broker(home) = home {
-            links.cancel_consumers_if_silent(home);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Answers the home of a moving queue: every broker holds its requests back, and the target takes the copy.
+//! Answers the calls of a move: every broker holds its requests back, and the target takes the copy.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,13 +9,13 @@ use bytes::Bytes;
 use machine::metadata::image::Queue;
 
 use super::wire::{self, Answer, Call, Piece, Subject};
-use super::{MoveError, pace};
+use super::{MoveError, is_under_way, pace};
 use crate::classic::moving::OnDriver;
 use crate::links::Links;
 use crate::{session, store};
 
 /// How long this broker may take to learn of an attempt from the metadata.
-const IMAGE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const IMAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) async fn answer(links: Arc<Links>, request: Bytes) -> Bytes {
     let answer: Answer = match carry_out(&links, request).await {
@@ -30,6 +30,7 @@ async fn carry_out(links: &Arc<Links>, request: Bytes) -> Result<Duration, MoveE
     let queue = find(links, &subject).await.ok_or(MoveError::Ended)?;
     let bytes = match call {
         Call::Hold => return hold(links, &queue).await.map(|()| Duration::ZERO),
+        Call::AwaitEnd => return await_end(links, &queue).await.map(|()| Duration::ZERO),
         Call::Pause => 0,
         Call::Copy(piece) => {
             let bytes = piece.bytes();
@@ -53,6 +54,13 @@ async fn find(links: &Links, subject: &Subject) -> Option<Arc<Queue>> {
     let queue = vhost.queues.get(subject.name.as_str())?;
     let is_meant = (queue.id, queue.move_attempt) == (subject.id, subject.attempt);
     (is_meant && queue.moving_to.is_some()).then(|| queue.clone())
+}
+
+async fn await_end(links: &Links, queue: &Queue) -> Result<(), MoveError> {
+    let mut images = links.images().ok_or(MoveError::Stopping)?;
+    let ended = async { drop(images.wait_for(|image| !is_under_way(image, queue)).await) };
+    let ended = timeout(IMAGE_TIMEOUT, ended).await;
+    ended.map_err(|_| MoveError::Silent(links.broker()))
 }
 
 /// Requests and responses each keep their order between two brokers. So when the home has answered a probe, it has

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_metadata::Handle;
-use broker_peer::Address;
+use broker_peer::{Address, Mesh};
+use futures::future::join_all;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::feature::{Level, Levels};
 use machine::metadata::image::{Image, Queue};
@@ -54,13 +55,32 @@ fn registration(index: usize, epoch: i64) -> [Command; 2] {
     [register, Command::UnfenceBroker { id, epoch }]
 }
 
-/// It begins no copy by itself.
-async fn start(index: usize, dir: Arc<tempfile::TempDir>, image: Image) -> (Broker, Address) {
+async fn mesh(index: usize) -> (Mesh, Address) {
     let patient = broker_peer::Config {
         suspect_after: Duration::from_secs(30),
         ..broker_peer::Config::default()
     };
-    let (mesh, address) = mesh_with(id(index), patient).await;
+    mesh_with(id(index), patient).await
+}
+
+async fn connect(meshes: &[Mesh], addresses: &[Address]) {
+    for mesh in meshes {
+        mesh.set_peers(
+            ALL.map(|index| (id(index), addresses[index].clone()))
+                .into(),
+        );
+    }
+    for mesh in meshes {
+        let mut others = ALL.map(id).to_vec();
+        others.retain(|other| *other != mesh.this_broker());
+        let mut alive = mesh.alive();
+        let all = alive.wait_for(|alive| others.iter().all(|other| alive.is_alive(*other)));
+        all.await.unwrap();
+    }
+}
+
+/// It begins no copy by itself.
+fn start(index: usize, dir: Arc<tempfile::TempDir>, image: Image, mesh: Mesh) -> Broker {
     let bounds = Config {
         cache_bytes_max: 64 << 10,
         disk_free_bytes_min: 1,
@@ -70,7 +90,7 @@ async fn start(index: usize, dir: Arc<tempfile::TempDir>, image: Image) -> (Brok
     let broker = Broker::on(dir, metadata, mesh, broker_raft::Config::default(), bounds);
     let copies = &broker.queues.links.moves().copies;
     assert_eq!(copies.forget_permits(COPIES_MAX), COPIES_MAX);
-    (broker, address)
+    broker
 }
 
 impl Trio {
@@ -82,37 +102,33 @@ impl Trio {
                 image.apply(command, 0, image.index + 1);
             }
         }
-        let (mut brokers, mut addresses) = (Vec::new(), Vec::new());
-        for index in ALL {
+        let (meshes, addresses): (Vec<_>, Vec<_>) =
+            join_all(ALL.map(mesh)).await.into_iter().unzip();
+        // Before the queues start, since a new connection makes them refuse the publishes that are under way.
+        connect(&meshes, &addresses).await;
+        let brokers = meshes.into_iter().enumerate().map(|(index, mesh)| {
             let dir = Arc::new(tempfile::tempdir().unwrap());
-            let (broker, address) = start(index, dir, image.clone()).await;
-            brokers.push(broker);
-            addresses.push(address);
-        }
-        let trio = Self { brokers, addresses };
-        trio.connect().await;
-        trio
+            start(index, dir, image.clone(), mesh)
+        });
+        let brokers = brokers.collect();
+        Self { brokers, addresses }
     }
 
-    async fn connect(&self) {
-        for broker in &self.brokers {
-            let peers = ALL.map(|index| (id(index), self.addresses[index].clone()));
-            broker.mesh.set_peers(peers.into());
-        }
-        for broker in &self.brokers {
-            eventually(async || broker.queues.links.answering_brokers().len() == ALL.len()).await;
+    /// Ends the connections between one broker and the others.
+    pub(super) fn disconnect(&self, index: usize) {
+        self.brokers[index].mesh.close();
+        let others = || ALL.into_iter().filter(|other| *other != index);
+        for other in others() {
+            let peers = others().map(|peer| (id(peer), self.addresses[peer].clone()));
+            self.brokers[other].mesh.set_peers(peers.collect());
         }
     }
 
     /// Stops a broker where it is. It misses `missed`, then registers again and starts.
     pub(super) async fn restart(&mut self, index: usize, missed: &[Command]) {
         let old = &self.brokers[index];
-        old.mesh.close();
+        self.disconnect(index);
         old.queues.close();
-        for other in ALL.into_iter().filter(|other| *other != index) {
-            let links = &self.brokers[other].queues.links;
-            eventually(async || !links.answering_brokers().contains(&id(index))).await;
-        }
         for command in missed {
             self.apply_at(&[index], command).await;
         }
@@ -120,8 +136,11 @@ impl Trio {
             self.apply(&command).await;
         }
         let image = Image::clone(&old.metadata.image());
-        (self.brokers[index], self.addresses[index]) = start(index, old.dir.clone(), image).await;
-        self.connect().await;
+        let (mesh, address) = mesh(index).await;
+        self.brokers[index] = start(index, old.dir.clone(), image, mesh);
+        self.addresses[index] = address;
+        let meshes = Vec::from_iter(self.brokers.iter().map(|broker| broker.mesh.clone()));
+        connect(&meshes, &self.addresses).await;
     }
 
     pub(super) async fn apply(&self, command: &Command) -> Reply {

@@ -1,4 +1,4 @@
-//! What the home of a moving queue asks of other brokers, as bytes. Needs level 9.
+//! The calls between brokers that move a queue, as bytes. Needs level 9.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::Queue;
@@ -24,6 +24,8 @@ pub(super) enum Call {
     /// To the target: how long does the next part have to wait?
     Pause,
     Copy(Piece),
+    /// To the home: answered when its metadata show the end of the attempt, so that the queue is not frozen any more.
+    AwaitEnd,
 }
 
 /// What the target gets, in this order.
@@ -45,6 +47,7 @@ const PAUSE: u8 = 2;
 const BEGIN: u8 = 3;
 const MESSAGES: u8 = 4;
 const STATE: u8 = 5;
+const AWAIT_END: u8 = 6;
 
 /// Bytes of a copied message beside its encoding, at most.
 const COPIED_BYTES: usize = 18;
@@ -67,6 +70,7 @@ pub(super) fn encode(queue: &Queue, call: &Call) -> Bytes {
     put_uint(&mut out, queue.move_attempt);
     match call {
         Call::Hold => out.put_u8(HOLD),
+        Call::AwaitEnd => out.put_u8(AWAIT_END),
         Call::Pause => out.put_u8(PAUSE),
         Call::Copy(Piece::Begin { bytes }) => {
             out.put_u8(BEGIN);
@@ -100,6 +104,7 @@ pub(super) fn decode(mut input: Bytes) -> Result<(Subject, Call), Malformed> {
     };
     let call = match byte(&mut input)? {
         HOLD => Call::Hold,
+        AWAIT_END => Call::AwaitEnd,
         PAUSE => Call::Pause,
         BEGIN => Call::Copy(Piece::Begin {
             bytes: uint(&mut input)?,

@@ -147,3 +147,20 @@ fn plugin_types_and_flags_are_declared_as_amqp_names_them() {
         assert_eq!(json!(declaration(&spec)), expected);
     }
 }
+
+#[test]
+fn an_edited_binding_stays_until_its_new_destination_exists() {
+    let to = |queue: &str| {
+        let entry = json!([{ "name": "a", "destination": { "queue": queue } }]);
+        spec(entry, "Exclusive")
+    };
+    let (before, edited) = (to("old").bindings, to("new"));
+    let exchange = there(vec![to_queue("old", "")]);
+    let waiting = plan(&edited, Some(&exchange), &before, &|_| false).unwrap();
+    assert!(waiting.is_nothing(), "{waiting:?}");
+    let later = plan(&edited, Some(&exchange), &before, &everything).unwrap();
+    assert_eq!(
+        (later.bind, later.unbind),
+        (vec![to_queue("new", "")], exchange.bindings)
+    );
+}

@@ -116,7 +116,7 @@ fn typed_fields_become_configs_and_the_order_of_a_list_is_no_difference() {
     assert_eq!(altered(&s, &topic(1, 3, &configs)), Alteration::default());
     let units = altered(&s, &topic(1, 3, &[])).configs;
     let sizes: Vec<usize> = units.values().map(Vec::len).collect();
-    assert_eq!(sizes, [2, 4, 3]);
+    assert_eq!(sizes, [6, 3]);
 }
 
 #[test]

@@ -19,6 +19,23 @@ fn deleted_prefix_stays_deleted_after_a_restart() {
 }
 
 #[test]
+fn records_behind_a_lost_end_are_not_deleted_by_the_old_start() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(filled(dir.path(), small(), 5));
+    // What a power loss leaves when the start was synced and the records before it were not.
+    let start = dir.path().join(files::LOG_START);
+    checkpoint::write_offset(&start, Offset(8)).unwrap();
+    let mut log = open(dir.path(), small());
+    log.append(&[one(5, 0, 0)]).unwrap();
+    drop(log);
+    let log = open(dir.path(), small());
+    assert_eq!(
+        (log.start_offset(), log.end_offset()),
+        (Offset(5), Offset(6))
+    );
+}
+
+#[test]
 fn epochs_follow_appends_truncation_and_restart() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open(dir.path(), small());

@@ -46,7 +46,8 @@ pub(super) fn of(image: &Image, topic: &image::Topic) -> TopicPlacement {
         let complete: Vec<_> = complete
             .filter(|id| !partition.adding.contains(id))
             .collect();
-        placement.factor_pending += usize::from(complete.len() != placement.replication_factor);
+        placement.factor_pending +=
+            usize::from(complete.len() != factor_of(image, topic, partition));
         placement.moving += usize::from(partition.is_moving());
         placement.misplaced += usize::from(!rules.are_kept(image, &complete));
         for id in complete {

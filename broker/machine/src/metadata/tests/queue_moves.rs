@@ -145,6 +145,7 @@ fn a_new_durable_queue_avoids_a_cordoned_broker() {
     ];
     for (cordoned, durable, arguments, home) in cases {
         let mut cluster = Cluster::with_racks(&["a", "b", "c"]);
+        cluster.image.level = Level(9);
         cluster.image.cordoned = brokers(&[0, 2]).into_iter().collect();
         cluster.apply(declaration("other", true, false, Table::new()));
         cluster.image.cordoned = brokers(cordoned).into_iter().collect();

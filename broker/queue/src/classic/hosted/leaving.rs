@@ -53,7 +53,16 @@ impl Hosted {
         bytes: usize,
     ) -> Result<(Part, Progress), MoveError> {
         self.check_service()?;
-        let part = self.store.copy_out(host::now_ms(), bytes)?;
+        let (position, now_ms) = (self.store.next_uncopied(), host::now_ms());
+        let part = match self.store.copy_out(now_ms, bytes) {
+            // Only a queue that is out of service can be salvaged.
+            Err(error) if error.is_damage() => {
+                self.unreadable = position;
+                self.fail(&error, now_ms);
+                return Err(MoveError::OutOfService);
+            }
+            part => part?,
+        };
         let progress = match &self.letters {
             _ if !self.store.is_copied() => Progress::Behind,
             Some(letters) if letters.are_under_way() => Progress::AwaitsLetters,

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering;
 
 use broker_runtime::disk::Disk;
@@ -11,7 +12,7 @@ use machine::metadata::topology::deletion;
 use machine::value::{Table, Value};
 
 use super::*;
-use crate::moving::testing::{ALL, HOME, TARGET, THIRD, Trio, eventually, id};
+use crate::moving::testing::{ALL, HOME, TARGET, THIRD, Trio, eventually};
 use crate::testing::{Client, message, text, transient};
 use crate::{Message, Outcome};
 
@@ -138,17 +139,18 @@ async fn every_kind_of_message_moves_and_the_persistent_ones_survive_a_restart_t
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publishes_in_a_hand_over_wait_and_keep_their_order_whoever_learns_last() {
-    for order in [[HOME, TARGET, THIRD], [THIRD, HOME, TARGET]] {
+async fn publishes_in_a_hand_over_wait_and_keep_their_order_whichever_broker_learns_last() {
+    let orders = [[HOME, TARGET, THIRD], [THIRD, HOME, TARGET]];
+    for (order, is_copied) in orders.into_iter().flat_map(|o| [(o, true), (o, false)]) {
         let (trio, queue, mut client) = filled().await;
         let moving = trio.request(&queue, Some(TARGET)).await;
         attempt(&trio, &moving).copy().await.unwrap();
         send(&mut client, &queue, 10..20);
         attempt(&trio, &moving).hand_over().await.unwrap();
-        let switch = moving::end_command(&moving, true);
+        let end = moving::end_command(&moving, is_copied);
         for (broker, from) in order.into_iter().zip([20, 30, 40]) {
             send(&mut client, &queue, from..from + 10);
-            trio.apply_at(&[broker], &switch).await;
+            trio.apply_at(&[broker], &end).await;
             sleep(Duration::from_millis(50)).await;
         }
         send(&mut client, &trio.brokers[THIRD].find("q").unwrap(), 50..60);
@@ -219,9 +221,7 @@ async fn a_consumer_goes_on_when_the_former_home_stops_right_after_the_switch() 
     client.bodies(5).await;
     let switch = prepare(&trio, &queue, TARGET).await;
     client.settle_all(Outcome::Ack);
-    trio.brokers[HOME].mesh.close();
-    let links = trio.brokers[THIRD].queues.links.clone();
-    eventually(async || !links.answering_brokers().contains(&id(HOME))).await;
+    trio.disconnect(HOME);
     trio.apply_at(&[TARGET, THIRD], &switch).await;
     trio.restart(HOME, &[switch]).await;
     client
@@ -336,4 +336,33 @@ async fn a_dead_letter_that_its_destination_refuses_is_sent_by_the_new_home() {
     let mut client = trio.brokers[HOME].client();
     client.consume(&letters, 1).await;
     assert_eq!(client.bodies(1).await, ["m"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn damage_that_the_copy_finds_can_be_salvaged_and_the_queue_then_moves() {
+    let trio = Trio::new().await;
+    let queue = trio.declare("q", &[]).await;
+    let mut client = trio.brokers[HOME].client();
+    for number in 0..100 {
+        assert!(
+            client
+                .put(&queue, message(&format!("{number:>8000}")))
+                .await
+        );
+    }
+    let dir = trio.brokers[HOME].dir.path().join("queues");
+    let files = std::fs::read_dir(dir.join(queue.id.to_string())).unwrap();
+    let mut paths = files.map(|file| file.unwrap().path());
+    let segment = paths.find(|path| path.extension() == Some("log".as_ref()));
+    let segment = std::fs::File::options().write(true).open(segment.unwrap());
+    segment.unwrap().write_all_at(b"damage", 400_000).unwrap();
+
+    let moving = trio.request(&queue, Some(TARGET)).await;
+    let copied = attempt(&trio, &moving).copy().await;
+    assert!(matches!(copied, Err(MoveError::OutOfService)), "{copied:?}");
+    trio.request(&queue, None).await;
+    let salvaged = trio.brokers[HOME].queues.salvage(&queue).await.unwrap();
+    assert_eq!((salvaged.kept, salvaged.lost_max), (99, 1));
+    move_to(&trio, &queue, TARGET).await;
+    assert_eq!(contents(&trio, &queue).await.len(), 99);
 }
