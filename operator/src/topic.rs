@@ -91,6 +91,17 @@ impl Declared for Topic {
 
     async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
         let name = self.broker_name();
+        if let Some(stream) = self
+            .look(brokers)
+            .await?
+            .topic
+            .and_then(|topic| topic.stream)
+        {
+            return Ok(Removal::InUse(format!(
+                "topic '{name}' holds the messages of stream '{}' in vhost '{}', and is deleted with that queue",
+                stream.name, stream.vhost
+            )));
+        }
         if !only_if.empty && !only_if.unused {
             return Removal::of(brokers.delete_topic(name).await);
         }

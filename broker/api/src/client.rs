@@ -470,9 +470,20 @@ impl Admin {
         body: &impl Serialize,
         timeout: Duration,
     ) -> Result<(Url, reqwest::Response), Error> {
+        // A URL drops such a segment, and would then name another object.
+        if let Some(name) = path.iter().find(|segment| matches!(**segment, "." | "..")) {
+            let body = ErrorBody {
+                code: ErrorCode::Invalid,
+                message: format!(
+                    "the admin API cannot address the name '{name}'; use another name"
+                ),
+                field: Some("name".to_owned()),
+            };
+            return Err(Error::Refused { status: 400, body });
+        }
         let inner = &*self.inner;
         let first = inner.preferred.load(Ordering::Relaxed);
-        let mut last = None;
+        let (mut last, mut starting) = (None, None);
         for turn in 0..inner.brokers.len() {
             let n = (first + turn) % inner.brokers.len();
             let Some(broker) = inner.brokers.get(n) else {
@@ -488,12 +499,16 @@ impl Admin {
                 request = request.json(body);
             }
             match request.send().await {
+                Ok(response) if is_starting(&response) => starting = Some((url, response)),
                 Ok(response) => {
                     inner.preferred.store(n, Ordering::Relaxed);
                     return Ok((url, response));
                 }
                 Err(source) => last = Some(source),
             }
+        }
+        if let Some(answer) = starting {
+            return Ok(answer);
         }
         let tried = inner
             .brokers
@@ -506,6 +521,13 @@ impl Admin {
             None => Err(Error::NoAddress),
         }
     }
+}
+
+/// A broker that serves the API answers in JSON.
+fn is_starting(response: &reqwest::Response) -> bool {
+    let kind = response.headers().get(reqwest::header::CONTENT_TYPE);
+    response.status() == reqwest::StatusCode::SERVICE_UNAVAILABLE
+        && kind.is_none_or(|kind| kind != "application/json")
 }
 
 async fn decode<T: DeserializeOwned>(url: &Url, response: reqwest::Response) -> Result<T, Error> {
@@ -527,7 +549,7 @@ async fn checked(response: reqwest::Response) -> Result<reqwest::Response, Error
     let text = response.text().await.unwrap_or_default();
     let body = serde_json::from_str(&text).unwrap_or_else(|_| ErrorBody {
         code: ErrorCode::Unknown,
-        message: format!("status {status}: {text}"),
+        message: format!("status {status}: {}", text.trim_end()),
         field: None,
     });
     Err(Error::Refused {

@@ -327,13 +327,21 @@ impl Links {
         peers.into_iter().chain([self.broker]).collect()
     }
 
-    /// Cancels the consumers of the classic queues of `home` if that broker does not answer. True if so.
-    pub(super) fn cancel_consumers_if_silent(&self, home: BrokerId) -> bool {
-        let remote = self.remote.get();
-        let silent = remote.filter(|_| !self.answering_brokers().contains(&home));
-        silent
-            .inspect(|remote| remote.cancel_consumers(home))
-            .is_some()
+    /// Cancels this broker's consumers of some classic queues, whose home is gone.
+    pub(super) fn cancel_consumers(&self, is_affected: impl Fn(&Queue) -> bool) {
+        for session in self.sessions() {
+            for request in session.resumes(false, &is_affected) {
+                if let Op::Resume(attached, _) = request.op
+                    && !attached.holding
+                {
+                    let cancelled = Response::Cancelled {
+                        consumer: attached.consumer,
+                        by_client: false,
+                    };
+                    self.respond(session.key(), vec![cancelled]);
+                }
+            }
+        }
     }
 
     /// See [`Remote::command`].

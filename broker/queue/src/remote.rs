@@ -111,7 +111,9 @@ impl Remote {
             to_brokers: Mutex::default(),
         }));
         mesh.serve(Service::Queue, Arc::new(remote.clone()));
-        links.spawn(remote.clone().watch_peers(mesh.alive()));
+        let mut alive = mesh.alive();
+        let peers = alive.borrow_and_update().peers.clone();
+        links.spawn(remote.clone().watch_peers(alive, peers));
         links.spawn(announcer::run(mesh.clone(), links.pressure().here()));
         if let Some(images) = links.images() {
             let shards = remote.0.shards.clone();
@@ -158,11 +160,6 @@ impl Remote {
         let peers = self.0.mesh.alive().borrow().peers.clone();
         let answering = peers.into_iter().filter(|(_, answers)| *answers);
         answering.map(|(broker, _)| broker).collect()
-    }
-
-    /// Cancels the consumers of the classic queues of a broker that is gone.
-    pub(crate) fn cancel_consumers(&self, home: BrokerId) {
-        broker_link::lost(&self.0.links, home);
     }
 
     /// `None` when the broker has nothing to say, or is of a build that does not know the question.
@@ -256,8 +253,12 @@ impl Remote {
     }
 
     /// A peer that is back may have missed what was sent, and so may we.
-    async fn watch_peers(self, mut alive: watch::Receiver<Alive>) {
-        let mut before: BTreeMap<BrokerId, bool> = BTreeMap::new();
+    /// `before` has the peers that answered at the start, so that their first loss counts too.
+    async fn watch_peers(
+        self,
+        mut alive: watch::Receiver<Alive>,
+        mut before: BTreeMap<BrokerId, bool>,
+    ) {
         while alive.changed().await.is_ok() {
             let peers = alive.borrow_and_update().peers.clone();
             for (broker, answers) in &peers {
@@ -287,8 +288,8 @@ impl Remote {
             // A driver that has ended has no consumers.
             drop(driver.send(Input::Gone(broker)));
         }
-        self.0.links.routes().doubt();
-        self.cancel_consumers(broker);
+        self.0.links.routes().lose(broker);
+        broker_link::lost(&self.0.links, broker);
         for (host, link) in self.0.to_hosts.lock().iter() {
             if let Host::Shard(shard) = host
                 && self

@@ -50,7 +50,6 @@ rewordings:
   "The partitions of one topic, with leaders and in-sync replicas": "Show the partitions of a topic, with leaders and in-sync replicas"
   "Create a topic, or change what can be changed of it": "Create a topic, or change its partition count and configs"
   "Grows only [default for a new topic: the cluster's num.partitions]": "Number of partitions; it can only grow. A new topic defaults to the cluster's num.partitions"
-  "Fixed once created": "Replicas of each partition; only for a new topic"
   "A config to take back to its default; may be given more than once": "A config to reset to its default; may be repeated"
   "All queues of the virtual host": "List the queues of the virtual host"
   "One queue": "Show one queue"

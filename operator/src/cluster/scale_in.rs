@@ -176,7 +176,8 @@ async fn cordon(pass: &mut Pass<'_>, admin: &Admin, ids: &[i32]) -> Result<(), E
         message: format!(
             "spec.replicas: {} cannot be emptied: {refusal}; {}",
             named(ids),
-            level::advice(&pass.status).unwrap_or("change that, or raise spec.replicas again")
+            level::advice(&pass.status)
+                .unwrap_or("change or delete these objects, or raise spec.replicas again")
         ),
     })
 }

@@ -78,7 +78,16 @@ impl Reader {
                 let rules: Vec<_> = violations
                     .map(|v| format!("{}: {}", v.path, v.message))
                     .collect();
-                format!("a {} cannot state it ({})", kind.name(), rules.join("; "))
+                let article = if kind.name().starts_with('E') {
+                    "an"
+                } else {
+                    "a"
+                };
+                format!(
+                    "{article} {} cannot state it ({})",
+                    kind.name(),
+                    rules.join("; ")
+                )
             })
     }
 }

@@ -32,7 +32,7 @@ pub struct Alteration {
     pub configs: BTreeMap<String, Vec<ConfigChange>>,
     /// Old and new number of partitions: keys move from there on.
     pub grows: Option<(usize, i32)>,
-    /// `minInSync` waits for new replicas. Set now, it would fail every write with `acks=all`.
+    /// `minInSync` waits for new replicas. Set now, it could fail writes with `acks=all`.
     pub deferred: Option<ConfigChange>,
     pub refusals: Vec<Refusal>,
 }
@@ -127,8 +127,7 @@ pub fn alteration(
             field: "minInSync",
             reason: "TooFewReplicas",
             message: format!(
-                "{min} in-sync replicas are asked for, the topic has {target}: every write with \
-                 acks=all would fail"
+                "{min} is more than the topic's {target} replicas; lower it, or raise spec.replicationFactor"
             ),
         });
     } else if is_changing
@@ -234,7 +233,7 @@ fn fits_the_cluster(spec: &TopicSpec, facts: &Facts) -> Result<(), Refusal> {
         field: "replicationFactor",
         reason: "TooFewBrokers",
         message: format!(
-            "{factor} replicas need {factor} brokers, the cluster has {}",
+            "{factor} replicas need {factor} brokers, and spec.replicas of the cluster is {}",
             facts.brokers
         ),
     })
@@ -290,8 +289,8 @@ fn grows(spec: &TopicSpec, topic: &admin::Topic) -> Result<Option<(usize, i32)>,
             field: "partitions",
             reason: "PartitionsShrink",
             message: format!(
-                "the topic has {have} partitions and {want} are asked for; partitions cannot \
-                 shrink, since the records of a removed one would be lost"
+                "the topic has {have} partitions and cannot shrink to {want}, since the records of \
+                 a removed one would be lost; set it to {have}"
             ),
         }),
     }

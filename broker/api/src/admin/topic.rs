@@ -5,6 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::QueueName;
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Topic {
     pub name: String,
@@ -16,6 +18,9 @@ pub struct Topic {
     /// `?take_over=true` treats it as a new topic, and keeps its records.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub provisional: bool,
+    /// The stream queue whose messages it holds, and with which it is deleted. Filled in for a single topic only.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stream: Option<QueueName>,
     /// Index in the vector = partition number.
     pub partitions: Vec<Partition>,
     /// Configs set on the topic; a key not listed has its default.

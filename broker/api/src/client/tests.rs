@@ -95,3 +95,20 @@ fn code_of_a_later_version_reads_as_unknown() {
     let body: ErrorBody = serde_json::from_str(r#"{"code":"melted","message":"m"}"#).unwrap();
     assert_eq!(body.code, ErrorCode::Unknown);
 }
+
+#[tokio::test]
+async fn next_broker_is_asked_when_one_is_starting() {
+    let starting = || one_answer("503 Service Unavailable", "starting: reading the logs\n").0;
+    let admin = Admin::new([starting(), one_answer("200 OK", r#"{"index":7}"#).0]).unwrap();
+    assert_eq!(admin.changes(6, Duration::ZERO).await.unwrap().index, 7);
+    let alone = Admin::new([starting()]).unwrap();
+    let error = alone.changes(6, Duration::ZERO).await.unwrap_err();
+    assert!(error.to_string().ends_with("reading the logs"), "{error}");
+}
+
+#[tokio::test]
+async fn a_name_of_dots_is_refused_and_not_sent() {
+    let admin = Admin::new([one_answer("200 OK", "{}").0]).unwrap();
+    let error = admin.queue("/", "..").await.unwrap_err();
+    assert_eq!(error.code(), Some(ErrorCode::Invalid));
+}

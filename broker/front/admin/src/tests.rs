@@ -127,6 +127,14 @@ async fn topic_is_created_with_defaults_grown_and_never_shrunk() {
     let again = admin.put_topic("t", &spec).await.unwrap();
     assert_eq!(again.outcome, Outcome::Unchanged);
 
+    let half_bad = TopicSpec {
+        partitions: Some(5),
+        configs: configs(&[("millrace.placement.required.zones", Some("nowhere"))]),
+        ..TopicSpec::default()
+    };
+    admin.put_topic("t", &half_bad).await.unwrap_err();
+    assert_eq!(admin.topic("t").await.unwrap().partitions.len(), 4);
+
     let fewer = TopicSpec {
         partitions: Some(2),
         ..TopicSpec::default()

@@ -4,14 +4,14 @@ pub(super) mod conditional;
 pub(super) mod placement;
 mod provisional;
 
-use api::admin::{Outcome, Partition, Put, Topic, TopicSpec};
+use api::admin::{Outcome, Partition, Put, QueueName, Topic, TopicSpec};
 use api::config::{Scope, catalogue};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use broker_config::effective::{broker_value, topic_settings};
 use machine::metadata::command::{Assignment, Command};
-use machine::metadata::image::{self, ConfigResource, Image};
+use machine::metadata::image::{self, ConfigResource, Image, QueueKind};
 use model::TopicId;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -161,6 +161,11 @@ async fn alter(
     if grows.is_none() && changes.is_empty() {
         return Ok(Outcome::Unchanged);
     }
+    // The configs go first. They can be refused, and partitions cannot be taken back.
+    if !changes.is_empty() {
+        api.submit(Command::AlterConfigs { resource, changes })
+            .await?;
+    }
     if let Some(count) = grows {
         let command = Command::CreatePartitions {
             topic: topic.id,
@@ -168,10 +173,6 @@ async fn alter(
             assignments: Vec::new(),
         };
         api.submit(command).await?;
-    }
-    if !changes.is_empty() {
-        api.submit(Command::AlterConfigs { resource, changes })
-            .await?;
     }
     Ok(Outcome::Altered)
 }
@@ -202,7 +203,21 @@ fn find<'a>(image: &'a Image, name: &str) -> Option<&'a image::Topic> {
 fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
     let image = api.image();
     let topic = find(&image, name).ok_or_else(|| Failure::not_found("topic", name))?;
-    Ok(shown(&api.parts, &image, topic))
+    let own = QueueKind::Stream {
+        topic: topic.id,
+        owned: true,
+    };
+    let mut queues = image.vhosts.values().flat_map(|v| v.queues.values());
+    let stream = queues
+        .find(|queue| queue.kind == own)
+        .map(|queue| QueueName {
+            vhost: queue.vhost.to_string(),
+            name: queue.name.to_string(),
+        });
+    Ok(Topic {
+        stream,
+        ..shown(&api.parts, &image, topic)
+    })
 }
 
 fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
@@ -216,6 +231,7 @@ fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
         id: topic.id.to_string(),
         internal: topic.internal,
         provisional: provisional::is_provisional(parts, image, topic),
+        stream: None,
         partitions: (0..)
             .zip(&topic.partitions)
             .map(|(partition, p)| Partition {

@@ -56,6 +56,6 @@ pub fn check_cordon(
         return Ok(());
     }
     Err(format!(
-        "the metadata quorum would keep {left} of the {needed} voters that it needs; make another broker a voter first, or cordon brokers that do not vote"
+        "the metadata quorum would keep {left} of the {needed} voters that it needs; cordon brokers that do not vote, or replace this broker by one with the same id and an empty disk"
     ))
 }

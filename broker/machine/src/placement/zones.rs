@@ -95,7 +95,8 @@ impl Rules {
             return Err(format!("requires zone {zone}, which has no broker"));
         }
         if !self.leader.is_empty() && !self.leader.iter().any(exists) {
-            return Err("has no broker in its leader zones".to_owned());
+            let named = Vec::from_iter(self.leader.iter().map(String::as_str)).join(", ");
+            return Err(format!("has no broker in its leader zones ({named})"));
         }
         let usable = zones().filter(|zone| !self.avoided.contains(*zone)).count();
         match usable < factor {

@@ -3,7 +3,7 @@
 //! Sessions and fronts keep a queue as they first found it, with its home of that time. So this table has the last
 //! word. During a hand-over a *gate* holds the queue's requests, in order, until the metadata show the attempt's end.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -38,6 +38,8 @@ struct Gate {
     held: Mutex<Vec<Batch>>,
     /// A connection between brokers was lost meanwhile, and with it perhaps something that the queue said.
     is_doubtful: AtomicBool,
+    /// The brokers that stopped answering meanwhile.
+    lost: Mutex<BTreeSet<BrokerId>>,
     /// The attempt has ended without a switch, and the gate waits until the home knows that too.
     awaits_home: AtomicBool,
 }
@@ -48,6 +50,8 @@ struct Afterwards {
     refused: Vec<Batch>,
     /// The queue's consumers tell this host what they hold.
     resumes_at: Option<Host>,
+    /// That host was lost during the hand-over.
+    was_lost: bool,
 }
 
 impl Routes {
@@ -79,6 +83,14 @@ impl Routes {
     pub(crate) fn doubt(&self) {
         for gate in self.table.read().gates.values() {
             gate.is_doubtful.store(true, Ordering::Release);
+        }
+    }
+
+    /// A broker has stopped answering.
+    pub(crate) fn lose(&self, broker: BrokerId) {
+        for gate in self.table.read().gates.values() {
+            gate.is_doubtful.store(true, Ordering::Release);
+            gate.lost.lock().insert(broker);
         }
     }
 
@@ -134,6 +146,7 @@ impl Routes {
                 queue: queue.clone(),
                 held: Mutex::default(),
                 is_doubtful: AtomicBool::new(false),
+                lost: Mutex::default(),
                 awaits_home: AtomicBool::new(false),
             });
         }
@@ -182,14 +195,15 @@ impl Routes {
         let home = now.unwrap_or(former);
         let Some(gate) = table.gates.remove(&before.id) else {
             return Afterwards {
-                refused: Vec::new(),
                 resumes_at: (home != former).then_some(home),
+                ..Afterwards::default()
             };
         };
         let held = gate.held.into_inner().into_iter();
         Afterwards {
             refused: held.filter_map(|held| links.dispatch(home, held)).collect(),
             resumes_at: gate.is_doubtful.into_inner().then_some(home),
+            was_lost: matches!(home, Host::Broker(id) if gate.lost.lock().contains(&id)),
         }
     }
 }
@@ -211,11 +225,11 @@ impl Afterwards {
         let Some(home) = self.resumes_at else {
             return;
         };
-        // A resume might still arrive, and attach a consumer that its session has cancelled.
+        // As at any loss of a home. One that is starting would refuse a resume, and a late one would attach a cancelled consumer.
         if let Host::Broker(home) = home
-            && links.cancel_consumers_if_silent(home)
+            && (self.was_lost || !links.answering_brokers().contains(&home))
         {
-            return;
+            return links.cancel_consumers(|of| of.id == queue);
         }
         for session in links.sessions() {
             if let Some(resumes) = session.resumes_of(queue) {

@@ -15,7 +15,7 @@ use super::frame::Frame;
 use super::gathered::{Gathered, Sent};
 use super::{MALFORMED, Remote};
 use crate::links::{Host, Links, unavailable};
-use crate::protocol::{Op, Response, SessionKey};
+use crate::protocol::{Op, SessionKey};
 use crate::quorum::command::Batches;
 
 pub(super) async fn run(
@@ -150,17 +150,5 @@ fn is_served(links: &Links, queue: &Queue, by: BrokerId) -> bool {
 
 /// The home broker is gone: consumers of its queues are cancelled, as RabbitMQ does.
 pub(super) fn lost(links: &Links, broker: BrokerId) {
-    for session in links.sessions() {
-        for request in session.resumes(false, |queue| is_served(links, queue, broker)) {
-            if let Op::Resume(attached, _) = request.op
-                && !attached.holding
-            {
-                let cancelled = Response::Cancelled {
-                    consumer: attached.consumer,
-                    by_client: false,
-                };
-                links.respond(session.key(), vec![cancelled]);
-            }
-        }
-    }
+    links.cancel_consumers(|queue| is_served(links, queue, broker));
 }

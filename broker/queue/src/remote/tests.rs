@@ -56,6 +56,23 @@ async fn lost_home_cancels_consumers_and_refuses_publishes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_first_loss_of_a_peer_that_answered_at_the_start_ends_its_consumers() {
+    let (home, other) = Broker::pair().await;
+    let here = home.declare("q", true, &[]).await;
+    let queue = other.declare("q", true, &[]).await;
+    let (mut local, mut client) = (home.client(), other.client());
+    assert!(local.put(&here, message("held")).await);
+    client.consume(&queue, 1).await;
+    client.bodies(1).await;
+    local.consume(&here, 1).await;
+    for broker in [&home, &other] {
+        broker.mesh.set_peers(BTreeMap::new());
+    }
+    assert_eq!(local.bodies(1).await, ["held"]);
+    client.hear(|of| !of.cancelled.is_empty()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_frame_that_its_receiver_cannot_read_has_not_arrived() {
     let (home, other) = Broker::pair().await;
     let garbage = Bytes::from_static(b"\xff");

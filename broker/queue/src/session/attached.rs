@@ -147,6 +147,8 @@ impl Attached {
 
     /// Its last event has come: a delivery that comes later was sent before that, by another host.
     pub(super) fn end(&mut self) {
+        // A resume before the front has taken that event must not attach the consumer again.
+        self.resume.holding = true;
         self.host = Host::Nobody;
     }
 }

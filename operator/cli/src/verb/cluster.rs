@@ -2,8 +2,8 @@
 
 mod moves;
 
-use anyhow::Result;
-use api::admin::{Cluster, Health, Listener, Named, Verdict};
+use anyhow::{Result, bail};
+use api::admin::{Cluster, Health, Holdings, Listener, Named, Verdict};
 use clap::Subcommand;
 
 use super::Target;
@@ -70,11 +70,17 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Moves => moves::status(&admin, format).await,
         Verb::Cordon { brokers, wait } => moves::cordon(&admin, format, &brokers, wait).await,
         Verb::Uncordon { broker } => {
+            if is_unknown(&admin.holdings(broker).await?) {
+                bail!("broker {broker} is not registered; `millrace cluster` lists the brokers");
+            }
             admin.uncordon(broker).await?;
             print(&format!("broker {broker} accepts replicas\n"))
         }
         Verb::Holdings { broker } => moves::holdings(&admin, format, &[broker]).await,
         Verb::Remove { broker } => {
+            if is_unknown(&admin.holdings(broker).await?) {
+                return print(&format!("broker {broker} is not registered\n"));
+            }
             admin.remove_broker(broker).await?;
             print(&format!("broker {broker} is removed\n"))
         }
@@ -102,6 +108,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             table
         }),
     }
+}
+
+/// Whether the cluster knows nothing of a broker, as after a typing mistake.
+fn is_unknown(held: &Holdings) -> bool {
+    !(held.registered || held.cordoned || held.voter)
+        && held.partitions + held.shards + held.queues == 0
 }
 
 fn brokers(cluster: &Cluster) -> Table<7> {

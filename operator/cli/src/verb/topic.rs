@@ -33,7 +33,7 @@ enum Verb {
         /// Grows only [default for a new topic: the cluster's num.partitions]
         #[arg(long)]
         partitions: Option<i32>,
-        /// Fixed once created [default: the cluster's default.replication.factor]
+        /// Replicas of each partition of a new topic; `topic replicas` changes it later [default: the cluster's default.replication.factor]
         #[arg(long)]
         replication_factor: Option<i16>,
         /// A config to set; may be given more than once
@@ -78,7 +78,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                     .chain(removed.into_iter().map(|key| (key, None)))
                     .collect(),
             };
+            let before = admin.topic(&name).await.map(|topic| topic.partitions.len());
             let put: Put<Topic> = admin.put_topic(&name, &spec).await?;
+            let after = put.object.partitions.len();
+            if let Some(before) = before.ok().filter(|before| *before < after) {
+                crate::output::note(&operator::plan::topic::split_warning(before, after));
+            }
             show(format, &put, |put| {
                 summary(std::slice::from_ref(&put.object))
             })

@@ -128,8 +128,7 @@ impl Manifests {
                 && min > factor
             {
                 let reason = format!(
-                    "{min} in-sync replicas are asked for, topics of this cluster have {factor}: \
-                     every write with acks=all would fail; state replicationFactor"
+                    "{min} is more than the {factor} replicas that topics of this cluster have; state replicationFactor"
                 );
                 problems.push(document.problem("spec.minInSync", reason));
             }

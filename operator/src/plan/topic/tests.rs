@@ -23,6 +23,7 @@ fn topic(partitions: usize, rf: usize, configs: &[(&str, &str)]) -> admin::Topic
         id: "id".into(),
         internal: false,
         provisional: false,
+        stream: None,
         partitions: (0..partitions)
             .map(|n| admin::Partition {
                 partition: i32::try_from(n).unwrap(),

@@ -366,3 +366,14 @@ async fn damage_that_the_copy_finds_can_be_salvaged_and_the_queue_then_moves() {
     move_to(&trio, &queue, TARGET).await;
     assert_eq!(contents(&trio, &queue).await.len(), 99);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_consumer_is_cancelled_when_the_home_is_lost_before_the_switch() {
+    let (mut trio, queue, mut client) = filled().await;
+    client.consume(&queue, 1).await;
+    client.bodies(1).await;
+    prepare(&trio, &queue, TARGET).await;
+    trio.restart(HOME, &[]).await;
+    client.hear(|of| !of.cancelled.is_empty()).await;
+    assert_eq!(contents(&trio, &queue).await, numbers(0..10));
+}

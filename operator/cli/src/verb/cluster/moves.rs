@@ -102,6 +102,9 @@ pub(super) async fn holdings(admin: &Admin, format: Format, brokers: &[i32]) -> 
     for broker in brokers {
         all.push(admin.holdings(*broker).await?);
     }
+    for held in all.iter().filter(|held| !held.registered) {
+        note(&format!("broker {} is not registered", held.broker));
+    }
     show(format, &all, |all| {
         let mut table = Table::new([
             "BROKER",
