@@ -260,7 +260,7 @@ impl Links {
         open
     }
 
-    /// Who serves `queue` now, also if it has moved since it was looked up.
+    /// The current host of `queue`, also if it has moved since it was looked up.
     pub(crate) fn host(&self, queue: &Queue) -> Host {
         self.route(queue).0
     }

@@ -59,7 +59,7 @@ pub(crate) enum MoveError {
     Disturbed,
 }
 
-/// What the moves of one broker share.
+/// The limits and failure counts that one broker's moves share.
 pub(crate) struct Moves {
     copies: Semaphore,
     sent: Mutex<Pace>,

@@ -39,7 +39,7 @@ pub(super) async fn run(rebalancer: Rebalancer, config: Arc<Config>) {
     }
 }
 
-/// What one controller remembers during its term.
+/// The state of one controller during its term.
 struct Driver<'a> {
     rebalancer: &'a Rebalancer,
     config: &'a Config,

@@ -88,7 +88,7 @@ impl Rebalancer {
         Ok(report::status(&image, progress.ok_or(Unavailable)?))
     }
 
-    /// What a rebalance would move now.
+    /// The moves that a rebalance would make now.
     pub async fn preview(&self) -> RebalancePlan {
         let _turn = self.previews.acquire().await;
         let sizes = Arc::new(self.usage().await.sizes());

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Usage;
 
-/// What only the controller knows.
+/// The progress of the moves. Only the controller has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Progress {
     /// Planned moves that have not started.

@@ -162,7 +162,7 @@ impl Publisher {
     }
 }
 
-/// What a consumer has seen.
+/// The deliveries and cancels that a consumer has received.
 #[derive(Clone, Default)]
 struct Seen {
     numbers: Vec<u64>,

@@ -86,7 +86,7 @@ pub(super) fn too_old(what: &str) -> Error {
     }
 }
 
-/// What to do about a refused move, if the level is the cause.
+/// Advice for a refused move, if the level is the cause.
 pub(super) fn advice(status: &BrokerClusterStatus) -> Option<&'static str> {
     let is_too_low = status.feature_level.is_some_and(|level| level < MOVES);
     is_too_low.then_some("set spec.featureLevel: 9")

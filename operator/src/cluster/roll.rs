@@ -98,7 +98,7 @@ fn brokers_pods(pass: &Pass<'_>, view: &View, deployed: &Deployed) -> Vec<roller
     (0..deployed.replicas).filter_map(convert).collect()
 }
 
-/// What keeps a new restart from beginning.
+/// The reason why a new restart cannot begin.
 fn hold(pass: &Pass<'_>, applied: bool) -> Option<&'static str> {
     let scale_in = pass.status.scale_in.as_ref();
     if pass.is_paused() {

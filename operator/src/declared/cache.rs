@@ -1,4 +1,4 @@
-//! What the reconciles of one kind remember about each resource.
+//! The last resource version and the pending confirmation of each resource of one kind.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

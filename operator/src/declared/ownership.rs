@@ -1,4 +1,4 @@
-//! Who may manage an object, by the record in the brokers. Pure.
+//! Decides which resource may manage an object, by the record in the brokers. Pure.
 
 use api::admin::Owner;
 

@@ -8,7 +8,7 @@ use crate::plan::queue::{DEAD_LETTER_UNIT, UNITS, alteration};
 use crate::plan::{Refusal, needs_level};
 
 pub(crate) struct Altered {
-    /// What was changed, as `name: have -> want`.
+    /// The changes made, as `name: have -> want`.
     pub(crate) changes: Vec<String>,
     pub(crate) refusals: Vec<Refusal>,
 }

@@ -13,7 +13,7 @@ use crate::plan::topic::{ConfigChange, alteration, field_of};
 
 #[derive(Default)]
 pub(crate) struct Altered {
-    /// What was changed, as `what: have -> want`.
+    /// The changes made, as `what: have -> want`.
     pub(crate) changes: Vec<String>,
     pub(crate) refusals: Vec<Refusal>,
     /// The number of partitions before some were added.

@@ -1,4 +1,4 @@
-//! What does not serve, by name.
+//! The partitions, queues and quorums that are down or at risk, by name.
 
 use std::fmt;
 

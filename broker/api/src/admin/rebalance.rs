@@ -116,7 +116,7 @@ pub struct Cordon {
     pub brokers: Vec<i32>,
 }
 
-/// What the metadata assigns to one broker id. The answer includes every change that was committed before the request.
+/// The replicas, shards and queues of one broker id. The answer includes every change that was committed before the request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holdings {
     pub broker: i32,

@@ -1,4 +1,4 @@
-//! What the metadata assigns to one broker, and what would be lost with its disk.
+//! The replicas, shards and queues of one broker, and those that would be lost with its disk.
 
 use std::sync::Arc;
 

@@ -46,7 +46,7 @@ pub struct ShardPlan {
     pub purpose: Purpose,
 }
 
-/// What cannot move now, by reason: the first subject and the number of all.
+/// The moves that cannot start now, by reason: the first subject and the number of all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Blocked(BTreeMap<String, (String, usize)>);
 

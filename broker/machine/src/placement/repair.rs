@@ -7,7 +7,7 @@ use model::BrokerId;
 
 use super::layout::{Layout, Mean, Status};
 
-/// What a unit needs, and what is known of its replicas.
+/// A unit's replication factor and the state of its replicas.
 pub(super) struct Need<'a> {
     pub factor: usize,
     pub in_sync: &'a [BrokerId],

@@ -1,4 +1,4 @@
-//! What the controller does next about a plan and about the moves that are under way. Pure.
+//! The controller's next commands for a plan and for the moves that are under way. Pure.
 
 use model::{BrokerId, TopicPartition};
 

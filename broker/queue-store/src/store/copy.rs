@@ -31,7 +31,7 @@ pub struct Copied {
     pub message: Packed,
 }
 
-/// What a store knows beside its messages.
+/// The positions and counters of a store that a copy carries beside the messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Marks {
     pub next: u64,

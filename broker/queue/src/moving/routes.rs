@@ -44,7 +44,7 @@ struct Gate {
     awaits_home: AtomicBool,
 }
 
-/// What is left to do after a change of the table. It takes locks of sessions, which ask the table.
+/// The work that follows a change of the table. It takes locks of sessions, which ask the table.
 #[derive(Default)]
 struct Afterwards {
     refused: Vec<Batch>,

@@ -28,7 +28,7 @@ pub(super) enum Call {
     AwaitEnd,
 }
 
-/// What the target gets, in this order.
+/// The pieces that the target receives, in this order.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Piece {
     /// About so many bytes follow.

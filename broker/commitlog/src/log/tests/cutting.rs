@@ -22,7 +22,7 @@ fn deleted_prefix_stays_deleted_after_a_restart() {
 fn records_behind_a_lost_end_are_not_deleted_by_the_old_start() {
     let dir = tempfile::tempdir().unwrap();
     drop(filled(dir.path(), small(), 5));
-    // What a power loss leaves when the start was synced and the records before it were not.
+    // The state after a power loss: the start was synced, and the records before it were not.
     let start = dir.path().join(files::LOG_START);
     checkpoint::write_offset(&start, Offset(8)).unwrap();
     let mut log = open(dir.path(), small());

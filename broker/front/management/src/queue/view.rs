@@ -59,7 +59,7 @@ pub(super) fn of(
     parts.into_iter().fold(definition(queue), merge)
 }
 
-/// What was declared, with overrides in the place of the arguments that they replace.
+/// The declared arguments, with the overrides applied.
 pub(crate) fn definition(queue: &Queue) -> Value {
     json!({
         "name": queue.name,

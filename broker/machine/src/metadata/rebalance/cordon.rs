@@ -84,7 +84,7 @@ pub(super) fn remove(image: &mut Image, id: BrokerId) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// What cannot be placed on the brokers that accept replicas, and why.
+/// The topics and queues that do not fit on the uncordoned brokers, each with the reason.
 fn obstacles(image: &Image) -> Vec<Obstacle> {
     let left = image.accepting().count();
     if left == 0 {

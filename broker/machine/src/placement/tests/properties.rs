@@ -1,4 +1,4 @@
-//! What holds for the plan of any cluster.
+//! Properties of the plan of any cluster.
 
 use std::collections::BTreeSet;
 

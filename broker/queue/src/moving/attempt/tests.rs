@@ -151,6 +151,7 @@ async fn publishes_in_a_hand_over_wait_and_keep_their_order_whichever_broker_lea
         for (broker, from) in order.into_iter().zip([20, 30, 40]) {
             send(&mut client, &queue, from..from + 10);
             trio.apply_at(&[broker], &end).await;
+            // Gives a gate that opens too early the time to do so. A correct gate has no event to await.
             sleep(Duration::from_millis(50)).await;
         }
         send(&mut client, &trio.brokers[THIRD].find("q").unwrap(), 50..60);
