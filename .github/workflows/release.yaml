@@ -33,6 +33,9 @@ jobs:
       - uses: actions/upload-artifact@v4
         with: { name: chart, path: dist, if-no-files-found: error }
 
+  dependencies:
+    uses: ./.github/workflows/dependencies.yaml
+
   build:
     needs: chart
     strategy:
@@ -50,20 +53,21 @@ jobs:
         with: { persist-credentials: false }
       - uses: actions/setup-go@v6
         with: { go-version: "1.26", cache: false }
-      - name: Install jq
-        run: apt-get update && apt-get install -y --no-install-recommends jq
+      - name: Install jq and Python
+        run: apt-get update && apt-get install -y --no-install-recommends jq python3
       - name: Build the binary
         run: cargo build --release --locked -p millrace
-      - name: Pack the binary and the image
+      - name: Pack the binary, the image and the bill of materials
         run: |
           version=${GITHUB_REF_NAME#v}
           charts/image/build target/release/millrace "$IMAGE:$version" "dist/millrace-$version-image-$ARCHITECTURE.tar"
           tar -czf "dist/millrace-$version-linux-$ARCHITECTURE.tar.gz" LICENSE -C target/release millrace
+          charts/image/sbom target/release/millrace >"dist/millrace-$version-linux-$ARCHITECTURE.cdx.json"
       - uses: actions/upload-artifact@v4
         with: { name: "${{ matrix.architecture }}", path: dist, if-no-files-found: error }
 
   publish:
-    needs: build
+    needs: [build, dependencies]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -67,7 +67,7 @@ def test_containerd_imports_the_image_under_its_name(archive: Path, tmp_path: Pa
         assert " complete (2/2) " in run(*images, "check")
 
 
-def test_another_user_gets_the_same_bytes_without_root(archive: Path) -> None:
+def test_another_user_gets_the_same_bytes_without_root(archive: Path, unpacked: Path) -> None:
     # pytest's own folders, the checkout and the cache may be closed to other users.
     with tempfile.TemporaryDirectory() as name:
         home = Path(name)
@@ -76,8 +76,9 @@ def test_another_user_gets_the_same_bytes_without_root(archive: Path) -> None:
         shutil.copytree(ROOT / "charts/image", home / "charts/image")
         shutil.copy(ROOT / "LICENSE", home)
         shutil.copy(MILLRACE, home / "binary")
+        shutil.copy(unpacked / "sbom.cdx.json", home)
         run("chown", "-R", f"{USER}:{USER}", home)
-        environment = {"HOME": name, "PATH": "/usr/bin:/bin", "TZ": "Asia/Tokyo"}
+        environment = {"HOME": name, "PATH": "/usr/bin:/bin", "TZ": "Asia/Tokyo", "SBOM": "sbom.cdx.json"}
         if "SOURCE_DATE_EPOCH" in os.environ:
             environment["SOURCE_DATE_EPOCH"] = os.environ["SOURCE_DATE_EPOCH"]
         command = ["charts/image/build", "binary", IMAGE, "new/image.tar"]

@@ -164,8 +164,8 @@ def test_the_installed_operator_creates_brokers_with_its_image(way: str, kubecon
     assert run(*kubectl, "get", "lease", "millrace", "-o", "jsonpath={.spec.holderIdentity}").startswith("operator-0")
 
 
-def test_the_release_workflow_passes_actionlint() -> None:
-    run(os.environ["ACTIONLINT"], ".github/workflows/release.yaml", cwd=ROOT)
+def test_the_workflows_pass_actionlint() -> None:
+    run(os.environ["ACTIONLINT"], *(ROOT / ".github/workflows").iterdir(), cwd=ROOT)
 
 
 def test_the_files_of_a_release_name_its_image(tmp_path: Path) -> None:
