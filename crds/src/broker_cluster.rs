@@ -10,11 +10,19 @@ use serde::{Deserialize, Serialize};
 use crate::argument::{Argument, lacks, one_line};
 use crate::quantity::{Amount, Bytes};
 
+mod access_status;
+mod external;
 mod operation;
 mod progress;
+mod security;
 mod status;
 mod template;
 
+pub use access_status::{
+    BrokerAddress, CertificatesStatus, IssuedCertificate, ListenerStatus, PeerTls, Protocol,
+    Rotation, RotationPhase,
+};
+pub use external::{Access, ExternalListener, ExternalPorts, Routing, ServiceType, TrafficPolicy};
 pub use operation::{
     APPROVE_RESTART, Rebalance, RebalanceAction, Rebuild, RebuildPolicy, Update, UpdateStrategy,
 };
@@ -22,12 +30,21 @@ pub use progress::{
     LeavingBroker, PlanSummary, PlannedBroker, RebalanceStatus, RebuildStatus, Restart, Roll,
     RollPhase, ScaleIn, ScaleInPhase,
 };
+pub use security::{
+    CertificateAuthority, CertificateSource, ClientCertificates, IssuerRef, Mechanism,
+    NetworkPolicy, OAuth, Security, TlsPorts,
+};
 pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
 pub use template::{PodTemplate, ServiceTemplate, Template, UserIds};
 
 /// Ports that every broker uses for the admin API and for its peers.
 pub const ADMIN_PORT: i32 = 9644;
 pub const PEER_PORT: i32 = 7644;
+
+/// Condition: every listener needs TLS and a login. Otherwise the message says what is open.
+pub const SECURED: &str = "Secured";
+/// Condition: every certificate can be used, and none is about to expire.
+pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
 
 /// A cluster of brokers.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -114,7 +131,15 @@ pub const PEER_PORT: i32 = 7644;
     validation = Rule::new("!has(self.defaults) || !has(self.defaults.replicationFactor) || self.defaults.replicationFactor <= self.replicas")
         .message("defaults.replicationFactor cannot be above replicas").field_path(".defaults"),
     validation = Rule::new("!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync <= self.replicas")
-        .message("defaults.minInSync cannot be above replicas").field_path(".defaults")
+        .message("defaults.minInSync cannot be above replicas").field_path(".defaults"),
+    validation = Rule::new("!has(self.security) || has(oldSelf.security) || has(self.security.keepPlainListeners)")
+        .message("security closes the plain listeners of this cluster: set security.keepPlainListeners to true while clients move, or to false to close them now").field_path(".security"),
+    validation = Rule::new("has(self.security) || !has(oldSelf.security) || (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)")
+        .message("removing security opens the cluster to everybody: set security.keepPlainListeners to true first").field_path(".security"),
+    validation = Rule::new("has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l, l.access == 'InsecurePlaintext')")
+        .message("an external listener needs spec.security, unless it has access: InsecurePlaintext").field_path(".listeners"),
+    validation = Rule::new("!has(self.listeners.external) || self.listeners.external.all(l, l.access != 'ClientCertificate') || (has(self.security) && has(self.security.clientCertificates))")
+        .message("an external listener with access ClientCertificate needs security.clientCertificates").field_path(".listeners")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct BrokerClusterSpec {
@@ -168,6 +193,16 @@ pub struct BrokerClusterSpec {
     /// Ports that clients use.
     #[serde(default)]
     pub listeners: Listeners,
+    /// TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
+    /// Absent: clients use plain text, and Kafka and the admin API need no login.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub security: Option<Security>,
+    /// The built-in CA. Every cluster has one for the mutual TLS between its brokers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<CertificateAuthority>,
+    /// A NetworkPolicy for the brokers' pods. Absent: the operator makes none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network_policy: Option<NetworkPolicy>,
     /// Who may log in by AMQP.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amqp: Option<Amqp>,
@@ -179,6 +214,15 @@ pub struct BrokerClusterSpec {
         inner(length(max = 63), pattern(r"^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$"))
     )]
     pub allowed_namespaces: Vec<String>,
+    /// Allowed namespaces whose User resources may have any name, tag and ACL, and may adopt users; * is every
+    /// namespace. In other allowed namespaces a user's name starts with the namespace and a dot, and the user cannot
+    /// administer the cluster. The cluster's own namespace is always trusted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 256),
+        inner(length(max = 63), pattern(r"^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$"))
+    )]
+    pub trusted_namespaces: Vec<String>,
     /// Lowest feature level of the cluster. The operator raises the level once every broker
     /// supports it. A level is never lowered. Absent: the operator leaves the level alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -209,7 +253,7 @@ impl BrokerCluster {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Amqp {
-    /// Secret of this namespace with the users. Without one nobody can log in by AMQP.
+    /// Secret of this namespace with a users file. Its users exist beside those of User resources.
     pub users_secret: UsersSecret,
 }
 
@@ -340,6 +384,11 @@ pub struct Listeners {
     /// RabbitMQ's management API and metrics; 15672 is what its tools expect. Absent: not served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub management: Option<Listener>,
+    /// Listeners for clients outside the Kubernetes cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".into()]))]
+    pub external: Vec<ExternalListener>,
 }
 
 impl Default for Listeners {
@@ -348,6 +397,7 @@ impl Default for Listeners {
             kafka: kafka_listener(),
             amqp: amqp_listener(),
             management: None,
+            external: Vec::new(),
         }
     }
 }

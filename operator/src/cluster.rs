@@ -18,6 +18,7 @@ use crate::parsed::Parsed;
 
 mod apply;
 mod build;
+pub(crate) mod client_access;
 mod conditions;
 mod config;
 mod deploy;

@@ -5,7 +5,9 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{RebalanceStatus, RebuildStatus, Roll, ScaleIn};
+use super::{
+    CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus, Roll, ScaleIn,
+};
 use crate::quantity::Bytes;
 
 /// What the operator last saw and did.
@@ -35,6 +37,15 @@ pub struct BrokerClusterStatus {
     /// Address that AMQP clients connect to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amqp_address: Option<String>,
+    /// The address of each listener.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub listeners: Vec<ListenerStatus>,
+    /// Mutual TLS between the brokers. Off: a broker has no certificate. Optional: they use it, and
+    /// still accept plain text. Required: they refuse plain text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_tls: Option<PeerTls>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificates: Option<CertificatesStatus>,
     /// Broker that leads the metadata group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controller_id: Option<i32>,

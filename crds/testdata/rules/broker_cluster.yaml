@@ -72,3 +72,36 @@ cases:
   - { name: service annotation of the operator, create: { template: { brokersService: { annotations: { millrace.dev/x: x } } } }, refused: the operator sets the annotations }
   - { name: misspelt affinity, create: { template: { pod: { affinity: { nodeAfinity: {} } } } }, refused: unknown field }
   - { name: grace period without time to stop, create: { template: { pod: { terminationGracePeriodSeconds: 5 } } }, refused: at least 45 }
+  - { name: secured from the start, create: { security: {} } }
+  - name: every kind of login
+    create:
+      security:
+        mechanisms: [PLAIN]
+        oauth: { jwksUrl: "https://id.example.com/keys", issuer: "https://id.example.com", audience: millrace }
+        clientCertificates: {}
+        delegationTokens: true
+        superUsers: [admin]
+        certificate: { issuerRef: { name: corporate }, extraNames: ["*.example.com", 192.0.2.1] }
+  - { name: security added without a word on plain listeners, update: { security: { superUsers: [a] } }, refused: set security.keepPlainListeners }
+  - { name: security added beside plain listeners, update: { security: { keepPlainListeners: true } } }
+  - { name: security added in place of plain listeners, update: { security: { keepPlainListeners: false } } }
+  - { name: plain listeners closed, create: { security: { keepPlainListeners: true } }, update: { security: { keepPlainListeners: null } } }
+  - { name: security removed at once, create: { security: {} }, update: { security: null }, refused: opens the cluster }
+  - { name: security removed after plain listeners, create: { security: { keepPlainListeners: true } }, update: { security: null } }
+  - { name: super user that hides another, create: { security: { superUsers: ["a;User:b"] } }, refused: does not match }
+  - { name: issuer with a line break, create: { security: { oauth: { jwksUrl: "https://a", issuer: "a\nb=c", audience: a } } }, refused: does not match }
+  - { name: keys from a file, create: { security: { oauth: { jwksUrl: "file:///a", issuer: a, audience: a } } }, refused: does not match }
+  - { name: certificate from two sources, create: { security: { certificate: { issuerRef: { name: a }, secretName: b } } }, refused: remove one of them }
+  - { name: rotation, update: { ca: { rotate: monday, clientGrace: 10m } } }
+  - { name: rotation that outlasts the CA, create: { ca: { clientGrace: 9000h } }, refused: at most 2160h }
+  - { name: short certificates, create: { ca: { certificateLifetime: 1h } }, refused: between 720h and 8760h }
+  - { name: network policy, update: { networkPolicy: { admin: [{ namespaceSelector: { matchLabels: { team: monitoring } } }] } } }
+  - { name: external listener, create: { security: {}, listeners: { external: [{ name: out, type: NodePort, kafka: { port: 9095 }, brokerPort: "{id+9100}" }] } } }
+  - { name: external listener without security, create: { listeners: { external: [{ name: out, type: NodePort, kafka: { port: 9095 } }] } }, refused: needs spec.security }
+  - { name: plain external listener by name, create: { listeners: { external: [{ name: out, type: NodePort, access: InsecurePlaintext, kafka: { port: 9095 } }] } } }
+  - { name: external listener without a protocol, create: { security: {}, listeners: { external: [{ name: out, type: NodePort }] } }, refused: needs kafka or amqp }
+  - { name: external certificates without a CA, create: { security: {}, listeners: { external: [{ name: out, type: NodePort, access: ClientCertificate, kafka: { port: 9095 } }] } }, refused: needs security.clientCertificates }
+  - { name: one address, create: { security: {}, listeners: { external: [{ name: out, type: LoadBalancer, routing: Sni, brokerHost: "b{id}.example.com", brokerPort: 443, kafka: { port: 9095 } }] } } }
+  - { name: one address and one name, create: { security: {}, listeners: { external: [{ name: out, type: LoadBalancer, routing: Sni, brokerHost: example.com, kafka: { port: 9095 } }] } }, refused: "needs a brokerHost with {id}" }
+  - { name: one address without TLS, create: { listeners: { external: [{ name: out, type: LoadBalancer, routing: Sni, access: InsecurePlaintext, brokerHost: "b{id}.example.com", kafka: { port: 9095 } }] } }, refused: routing Sni needs TLS }
+  - { name: plain listener with a certificate, create: { listeners: { external: [{ name: out, type: NodePort, access: InsecurePlaintext, certificate: { secretName: a }, kafka: { port: 9095 } }] } }, refused: has no certificate }

@@ -79,7 +79,9 @@ spec:
                 description: Who may log in by AMQP.
                 properties:
                   usersSecret:
-                    description: Secret of this namespace with the users. Without one nobody can log in by AMQP.
+                    description: >-
+                      Secret of this namespace with a users file. Its users exist beside those of
+                      User resources.
                     properties:
                       key:
                         default: users
@@ -96,6 +98,35 @@ spec:
                     type: object
                 required:
                 - usersSecret
+                type: object
+              ca:
+                description: The built-in CA. Every cluster has one for the mutual TLS between its brokers.
+                properties:
+                  certificateLifetime:
+                    default: 8760h
+                    description: Lifetime of the brokers' certificates. They are renewed after two thirds of it.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.certificateLifetime must be between 720h and 8760h
+                      rule: duration(self) >= duration('720h') && duration(self) <= duration('8760h')
+                  clientGrace:
+                    default: 24h
+                    description: |-
+                      Time that clients have to load the new CA before it signs, and again to load their new
+                      certificates before the old CA is dropped.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.clientGrace can be at most 2160h
+                      rule: duration(self) <= duration('2160h')
+                  rotate:
+                    description: Any text, such as a date. Each new value replaces the CA once.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                 type: object
               config:
                 additionalProperties:
@@ -220,6 +251,250 @@ spec:
                     required:
                     - port
                     type: object
+                  external:
+                    description: Listeners for clients outside the Kubernetes cluster.
+                    items:
+                      description: A listener with Services of its own.
+                      properties:
+                        access:
+                          default: Sasl
+                          description: |-
+                            Sasl: TLS and a password or token. ClientCertificate: mutual TLS. InsecurePlaintext: no TLS,
+                            and no login for Kafka clients.
+                          enum:
+                          - Sasl
+                          - ClientCertificate
+                          - InsecurePlaintext
+                          type: string
+                        amqp:
+                          description: "Ports for AMQP clients. Absent: AMQP is not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        brokerHost:
+                          description: |-
+                            The host that a broker advertises. {id} is its id, {id+N} the id plus N, and {node} the name of
+                            its node. Absent: the address of its Service, or of its node with NodePort.
+                          maxLength: 253
+                          pattern: ^([-a-z0-9.:]|\{id(\+[0-9]{1,5})?\}|\{node\})+$
+                          type: string
+                        brokerPort:
+                          description: |-
+                            The port that a broker advertises: a number, or a template such as "{id+9100}". Absent: the
+                            port of its Service, or the node port with NodePort.
+                          x-kubernetes-int-or-string: true
+                        brokerService:
+                          description: >-
+                            Labels and annotations of each broker's Service. {id} in a value is the
+                            broker's id.
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              description: Annotations of the Service.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              description: Labels beside the operator's own.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                                rule: >-
+                                  self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                                  'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                                  'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                          type: object
+                        certificate:
+                          description: |-
+                            The listener's certificate. Absent: from the issuer or Secret of security.certificate, or else
+                            from the built-in CA.
+                          properties:
+                            extraNames:
+                              description: >-
+                                DNS names and IP addresses that the certificate has beside those of the
+                                listener.
+                              items:
+                                maxLength: 253
+                                pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                                type: string
+                              maxItems: 32
+                              type: array
+                            issuerRef:
+                              description: An issuer of cert-manager. The operator applies a Certificate for it.
+                              properties:
+                                group:
+                                  description: "Absent: cert-manager.io."
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                                kind:
+                                  description: "Absent: Issuer."
+                                  maxLength: 63
+                                  minLength: 1
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretName:
+                              description: >-
+                                Secret of this namespace with tls.crt and tls.key, and with ca.crt unless the
+                                CA is public.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          type: object
+                          x-kubernetes-validations:
+                          - message: "a certificate comes from issuerRef or from secretName: remove one of them"
+                            rule: "!has(self.issuerRef) || !has(self.secretName)"
+                        externalTrafficPolicy:
+                          description: As in a Service. With Local the brokers see the clients' own addresses.
+                          enum:
+                          - Cluster
+                          - Local
+                          - null
+                          type: string
+                        firstBrokerNodePort:
+                          description: "Node port of broker 0; broker N has this plus N. Absent: Kubernetes chooses."
+                          format: int32
+                          maximum: 65435
+                          minimum: 1
+                          type: integer
+                        host:
+                          description: "DNS name or IP address that clients start from. Absent: the address of the bootstrap Service."
+                          maxLength: 253
+                          pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        kafka:
+                          description: "Ports for Kafka clients. Absent: Kafka is not served."
+                          properties:
+                            nodePort:
+                              description: "Node port of the bootstrap Service. Absent: Kubernetes chooses."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: "Port of the Services. Absent: as port."
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        loadBalancerClass:
+                          description: As in a Service of type LoadBalancer.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        loadBalancerSourceRanges:
+                          description: "Networks that the load balancers admit, as in a Service. Absent: all."
+                          items:
+                            maxLength: 43
+                            type: string
+                          maxItems: 64
+                          type: array
+                        name:
+                          description: "Part of the names of its Services: CLUSTER-NAME-bootstrap, and CLUSTER-NAME-ID for each broker."
+                          maxLength: 12
+                          pattern: ^[a-z][a-z0-9]*$
+                          type: string
+                        routing:
+                          default: PerBroker
+                          description: |-
+                            PerBroker: each broker has a Service of its own. Sni: one Service serves all brokers, and the
+                            host name that a client asks for selects the broker.
+                          enum:
+                          - PerBroker
+                          - Sni
+                          type: string
+                        service:
+                          description: Labels and annotations of the bootstrap Service.
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              description: Annotations of the Service.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              description: Labels beside the operator's own.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                                rule: >-
+                                  self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                                  'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                                  'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                          type: object
+                        type:
+                          description: Type of its Services.
+                          enum:
+                          - LoadBalancer
+                          - NodePort
+                          - ClusterIP
+                          type: string
+                      required:
+                      - name
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: an external listener needs kafka or amqp
+                        rule: has(self.kafka) || has(self.amqp)
+                      - message: routing Sni needs a brokerHost with {id}, such as broker-{id}.example.com
+                        rule: >-
+                          self.routing != 'Sni' || (has(self.brokerHost) &&
+                          self.brokerHost.contains('{id'))
+                      - message: routing Sni needs TLS, and access InsecurePlaintext has none
+                        rule: self.routing != 'Sni' || self.access != 'InsecurePlaintext'
+                      - message: a listener with access InsecurePlaintext has no certificate
+                        rule: "!has(self.certificate) || self.access != 'InsecurePlaintext'"
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   kafka:
                     default:
                       port: 9092
@@ -251,6 +526,260 @@ spec:
                   rule: "![self.kafka.port, self.amqp.port].exists(p, p in [9644, 7644])"
                 - message: the port of listeners.management is taken
                   rule: "!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])"
+              networkPolicy:
+                description: "A NetworkPolicy for the brokers' pods. Absent: the operator makes none."
+                properties:
+                  admin:
+                    description: Peers beside the operator that may use the admin port, such as Prometheus.
+                    items:
+                      description: >-
+                        NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain
+                        combinations of fields are allowed
+                      properties:
+                        ipBlock:
+                          description: >-
+                            ipBlock defines policy on a particular IPBlock. If this field is set then
+                            neither of the other fields can be.
+                          properties:
+                            cidr:
+                              description: >-
+                                cidr is a string representing the IPBlock Valid examples are "192.168.1.0/24"
+                                or "2001:db8::/64"
+                              type: string
+                            except:
+                              description: >-
+                                except is a slice of CIDRs that should not be included within an IPBlock Valid
+                                examples are "192.168.1.0/24" or "2001:db8::/64" Except values will be rejected
+                                if they are outside the cidr range
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: |-
+                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
+
+                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          properties:
+                            matchExpressions:
+                              description: >-
+                                matchExpressions is a list of label selector requirements. The requirements are
+                                ANDed.
+                              items:
+                                description: >-
+                                  A label selector requirement is a selector that contains values, a key, and an
+                                  operator that relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector applies to.
+                                    type: string
+                                  operator:
+                                    description: >-
+                                      operator represents a key's relationship to a set of values. Valid operators
+                                      are In, NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: >-
+                                      values is an array of string values. If the operator is In or NotIn, the values
+                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                      array must be empty. This array is replaced during a strategic merge patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: >-
+                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                "key", the operator is "In", and the values array contains only "value". The
+                                requirements are ANDed.
+                              type: object
+                          type: object
+                        podSelector:
+                          description: |-
+                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
+
+                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          properties:
+                            matchExpressions:
+                              description: >-
+                                matchExpressions is a list of label selector requirements. The requirements are
+                                ANDed.
+                              items:
+                                description: >-
+                                  A label selector requirement is a selector that contains values, a key, and an
+                                  operator that relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector applies to.
+                                    type: string
+                                  operator:
+                                    description: >-
+                                      operator represents a key's relationship to a set of values. Valid operators
+                                      are In, NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: >-
+                                      values is an array of string values. If the operator is In or NotIn, the values
+                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                      array must be empty. This array is replaced during a strategic merge patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: >-
+                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                "key", the operator is "In", and the values array contains only "value". The
+                                requirements are ANDed.
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  clients:
+                    description: |-
+                      Peers that may use Kafka, AMQP and the management API, as in a NetworkPolicy. Absent or
+                      empty: the pods of this namespace and of allowedNamespaces.
+                    items:
+                      description: >-
+                        NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain
+                        combinations of fields are allowed
+                      properties:
+                        ipBlock:
+                          description: >-
+                            ipBlock defines policy on a particular IPBlock. If this field is set then
+                            neither of the other fields can be.
+                          properties:
+                            cidr:
+                              description: >-
+                                cidr is a string representing the IPBlock Valid examples are "192.168.1.0/24"
+                                or "2001:db8::/64"
+                              type: string
+                            except:
+                              description: >-
+                                except is a slice of CIDRs that should not be included within an IPBlock Valid
+                                examples are "192.168.1.0/24" or "2001:db8::/64" Except values will be rejected
+                                if they are outside the cidr range
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: |-
+                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
+
+                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          properties:
+                            matchExpressions:
+                              description: >-
+                                matchExpressions is a list of label selector requirements. The requirements are
+                                ANDed.
+                              items:
+                                description: >-
+                                  A label selector requirement is a selector that contains values, a key, and an
+                                  operator that relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector applies to.
+                                    type: string
+                                  operator:
+                                    description: >-
+                                      operator represents a key's relationship to a set of values. Valid operators
+                                      are In, NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: >-
+                                      values is an array of string values. If the operator is In or NotIn, the values
+                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                      array must be empty. This array is replaced during a strategic merge patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: >-
+                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                "key", the operator is "In", and the values array contains only "value". The
+                                requirements are ANDed.
+                              type: object
+                          type: object
+                        podSelector:
+                          description: |-
+                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
+
+                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          properties:
+                            matchExpressions:
+                              description: >-
+                                matchExpressions is a list of label selector requirements. The requirements are
+                                ANDed.
+                              items:
+                                description: >-
+                                  A label selector requirement is a selector that contains values, a key, and an
+                                  operator that relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector applies to.
+                                    type: string
+                                  operator:
+                                    description: >-
+                                      operator represents a key's relationship to a set of values. Valid operators
+                                      are In, NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: >-
+                                      values is an array of string values. If the operator is In or NotIn, the values
+                                      array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                      array must be empty. This array is replaced during a strategic merge patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: >-
+                                matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                "key", the operator is "In", and the values array contains only "value". The
+                                requirements are ANDed.
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               nodeSelector:
                 additionalProperties:
                   type: string
@@ -340,6 +869,168 @@ spec:
                       x-kubernetes-int-or-string: true
                     maxProperties: 16
                     type: object
+                type: object
+              security:
+                description: |-
+                  TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
+                  Absent: clients use plain text, and Kafka and the admin API need no login.
+                properties:
+                  certificate:
+                    description: "The certificate that clients see. Absent: the built-in CA signs it."
+                    properties:
+                      extraNames:
+                        description: >-
+                          DNS names and IP addresses that the certificate has beside those of the
+                          listener.
+                        items:
+                          maxLength: 253
+                          pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        maxItems: 32
+                        type: array
+                      issuerRef:
+                        description: An issuer of cert-manager. The operator applies a Certificate for it.
+                        properties:
+                          group:
+                            description: "Absent: cert-manager.io."
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          kind:
+                            description: "Absent: Issuer."
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          name:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretName:
+                        description: >-
+                          Secret of this namespace with tls.crt and tls.key, and with ca.crt unless the
+                          CA is public.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "a certificate comes from issuerRef or from secretName: remove one of them"
+                      rule: "!has(self.issuerRef) || !has(self.secretName)"
+                  clientCertificates:
+                    description: Lets clients log in with a certificate. The user's name is its common name.
+                    properties:
+                      caSecretName:
+                        description: |-
+                          Secret of this namespace whose ca.crt has further CAs of clients. The built-in CA is always
+                          trusted.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                  delegationTokens:
+                    description: Lets Kafka clients create delegation tokens. The operator generates their key.
+                    type: boolean
+                  keepPlainListeners:
+                    description: |-
+                      With true, the listeners without TLS stay open and ACLs do not apply to them, so that
+                      clients can move. The admin API then needs no login either. Absent or false: they are
+                      closed. An edit that adds security to an existing cluster must state this field.
+                    type: boolean
+                  mechanisms:
+                    default:
+                    - SCRAM-SHA-512
+                    - SCRAM-SHA-256
+                    description: SASL mechanisms by which Kafka clients log in with a password.
+                    items:
+                      enum:
+                      - SCRAM-SHA-512
+                      - SCRAM-SHA-256
+                      - PLAIN
+                      type: string
+                    maxItems: 3
+                    minItems: 1
+                    type: array
+                  oauth:
+                    description: Lets clients log in with an OAuth 2 access token.
+                    properties:
+                      audience:
+                        description: A token must name this in its aud claim.
+                        maxLength: 1024
+                        pattern: ^[^\s,\\]+$
+                        type: string
+                      caSecretName:
+                        description: "Secret of this namespace whose ca.crt verifies jwksUrl. Absent: the public CAs do."
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      issuer:
+                        description: A token must have this iss claim.
+                        maxLength: 1024
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      jwksUrl:
+                        description: The https or http address of the keys that sign tokens.
+                        maxLength: 1024
+                        pattern: ^https?://[^\s\\]+$
+                        type: string
+                      usernameClaim:
+                        description: "The claim that holds the user's name. Absent: sub."
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                    required:
+                    - audience
+                    - issuer
+                    - jwksUrl
+                    type: object
+                  ports:
+                    default:
+                      amqp: 5671
+                      kafka: 9093
+                      kafkaCertificates: 9094
+                      management: 15671
+                    description: Ports of the listeners with TLS.
+                    properties:
+                      amqp:
+                        default: 5671
+                        description: AMQP.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafka:
+                        default: 9093
+                        description: Kafka with SASL.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafkaCertificates:
+                        default: 9094
+                        description: Kafka with client certificates, if clientCertificates is set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      management:
+                        default: 15671
+                        description: The management API, if listeners.management is set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    type: object
+                  superUsers:
+                    description: Names of the users that ACLs do not restrict.
+                    items:
+                      maxLength: 255
+                      pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                      type: string
+                    maxItems: 64
+                    type: array
                 type: object
               storage:
                 description: The disk of each broker. Its size can grow; its class is immutable.
@@ -1758,6 +2449,24 @@ spec:
             - fieldPath: .defaults
               message: defaults.minInSync cannot be above replicas
               rule: "!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync <= self.replicas"
+            - fieldPath: .security
+              message: "security closes the plain listeners of this cluster: set security.keepPlainListeners to true while clients move, or to false to close them now"
+              rule: "!has(self.security) || has(oldSelf.security) || has(self.security.keepPlainListeners)"
+            - fieldPath: .security
+              message: "removing security opens the cluster to everybody: set security.keepPlainListeners to true first"
+              rule: >-
+                has(self.security) || !has(oldSelf.security) ||
+                (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .listeners
+              message: "an external listener needs spec.security, unless it has access: InsecurePlaintext"
+              rule: >-
+                has(self.security) || !has(self.listeners.external) ||
+                self.listeners.external.all(l, l.access == 'InsecurePlaintext')
+            - fieldPath: .listeners
+              message: >-
+                an external listener with access ClientCertificate needs
+                security.clientCertificates
+              rule: "!has(self.listeners.external) || self.listeners.external.all(l, l.access != 'ClientCertificate') || (has(self.security) && has(self.security.clientCertificates))"
           status:
             default:
               observedGeneration: -1
@@ -1794,6 +2503,67 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              certificates:
+                description: The built-in CA and the brokers' certificates.
+                properties:
+                  caBundleSecret:
+                    description: Secret whose ca.crt clients trust.
+                    type: string
+                  caFingerprint:
+                    description: SHA-256 of the CA certificate that signs.
+                    type: string
+                  caNotAfter:
+                    description: When that CA expires.
+                    format: date-time
+                    type: string
+                  issued:
+                    description: The certificates that the brokers are given.
+                    items:
+                      properties:
+                        name:
+                          description: internal, clients, or external-NAME.
+                          type: string
+                        notAfter:
+                          description: When it expires.
+                          format: date-time
+                          type: string
+                        request:
+                          description: The Certificate of cert-manager that the operator has applied for it.
+                          type: string
+                      required:
+                      - name
+                      - notAfter
+                      type: object
+                    type: array
+                  rotated:
+                    description: The last value of spec.ca.rotate for which a rotation has begun.
+                    type: string
+                  rotation:
+                    description: The rotation of the CA that is under way.
+                    properties:
+                      phase:
+                        enum:
+                        - TrustBoth
+                        - Reissue
+                        - DropOld
+                        type: string
+                      since:
+                        description: When the phase began.
+                        format: date-time
+                        type: string
+                      waitingFor:
+                        description: The reason why the next phase has not begun.
+                        type: string
+                    required:
+                    - phase
+                    - since
+                    - waitingFor
+                    type: object
+                required:
+                - caBundleSecret
+                - caFingerprint
+                - caNotAfter
+                type: object
               conditions:
                 items:
                   description: >-
@@ -1877,6 +2647,58 @@ spec:
               kafkaBootstrap:
                 description: Address that Kafka clients start from.
                 type: string
+              listeners:
+                description: The address of each listener.
+                items:
+                  description: One protocol on one listener.
+                  properties:
+                    access:
+                      enum:
+                      - Sasl
+                      - ClientCertificate
+                      - InsecurePlaintext
+                      type: string
+                    address:
+                      description: |-
+                        The host:port that clients start from; several are separated by commas. Absent while it is
+                        not known.
+                      type: string
+                    brokers:
+                      description: The addresses that the brokers advertise on an external Kafka listener.
+                      items:
+                        properties:
+                          host:
+                            type: string
+                          id:
+                            format: int32
+                            type: integer
+                          port:
+                            format: int32
+                            type: integer
+                        required:
+                        - host
+                        - id
+                        - port
+                        type: object
+                      type: array
+                    external:
+                      description: It is one of spec.listeners.external.
+                      type: boolean
+                    name:
+                      description: The name of an external listener, or else of a port of the cluster's Service.
+                      type: string
+                    protocol:
+                      enum:
+                      - Kafka
+                      - Amqp
+                      - Management
+                      type: string
+                  required:
+                  - access
+                  - name
+                  - protocol
+                  type: object
+                type: array
               liveConfig:
                 description: Config keys that the operator has set in the running brokers.
                 items:
@@ -1886,6 +2708,16 @@ spec:
                 description: Generation of the spec that the rest speaks of.
                 format: int64
                 type: integer
+              peerTls:
+                description: |-
+                  Mutual TLS between the brokers. Off: a broker has no certificate. Optional: they use it, and
+                  still accept plain text. Required: they refuse plain text.
+                enum:
+                - "Off"
+                - Optional
+                - Required
+                - null
+                type: string
               pendingRestart:
                 description: Config keys that take effect only when the brokers have restarted.
                 items:

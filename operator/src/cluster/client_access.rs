@@ -1,0 +1,91 @@
+//! How clients reach a cluster, and the Secrets that hold its CA. Pure.
+
+use crds::broker_cluster::{BrokerCluster, ListenerStatus};
+use kube::ResourceExt;
+
+/// Key of [`ca_bundle_secret`] with the CAs that clients trust. It is absent if only public CAs sign the
+/// listeners' certificates.
+pub(crate) const CA_BUNDLE_KEY: &str = "ca.crt";
+/// Key of [`ca_bundle_secret`] with the CAs that verify the admin API.
+pub(crate) const ADMIN_CA_KEY: &str = "admin-ca.crt";
+/// Key of [`ca_secret`] with the certificate of the CA that signs now. It changes during a rotation, and so does
+/// `status.certificates.caFingerprint`.
+pub(crate) const CA_CERTIFICATE_KEY: &str = "tls.crt";
+/// Key of [`ca_secret`] with that CA's private key.
+pub(crate) const CA_PRIVATE_KEY: &str = "tls.key";
+
+/// The addresses are those with TLS as soon as the spec has `security`, also while plain listeners are kept.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ClientAccess {
+    /// DNS name of the cluster's Service.
+    pub(crate) host: String,
+    /// For a client with a password.
+    pub(crate) kafka_bootstrap: String,
+    /// `security.protocol` at `kafka_bootstrap`: `PLAINTEXT` or `SASL_SSL`.
+    pub(crate) security_protocol: &'static str,
+    pub(crate) sasl_mechanism: Option<&'static str>,
+    /// For a client with a certificate, with `security.protocol=SSL`. Absent if the cluster takes none.
+    pub(crate) kafka_certificate_bootstrap: Option<String>,
+    pub(crate) amqp_port: i32,
+    /// The external listeners whose address is known.
+    pub(crate) external: Vec<ListenerStatus>,
+    /// In the cluster's namespace. Absent if clients use no TLS.
+    pub(crate) ca_bundle_secret: Option<String>,
+    /// In the cluster's namespace. Absent if the cluster takes no client certificates.
+    pub(crate) client_ca_secret: Option<String>,
+}
+
+pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
+    let (name, spec) = (cluster.name_any(), &cluster.spec);
+    let host = format!("{name}.{}.svc", cluster.namespace().unwrap_or_default());
+    let security = spec.security.as_ref();
+    let with_certificates = security.filter(|s| s.client_certificates.is_some());
+    let kafka_port = security.map_or(spec.listeners.kafka.port, |s| s.ports.kafka);
+    let listeners = cluster.status.iter().flat_map(|status| &status.listeners);
+    let external = listeners.filter(|listener| listener.external && listener.address.is_some());
+    ClientAccess {
+        kafka_bootstrap: format!("{host}:{kafka_port}"),
+        security_protocol: security.map_or("PLAINTEXT", |_| "SASL_SSL"),
+        sasl_mechanism: security.and_then(|s| Some(s.mechanisms.first()?.name())),
+        kafka_certificate_bootstrap: with_certificates
+            .map(|s| format!("{host}:{}", s.ports.kafka_certificates)),
+        amqp_port: security.map_or(spec.listeners.amqp.port, |s| s.ports.amqp),
+        external: external.cloned().collect(),
+        ca_bundle_secret: security.map(|_| ca_bundle_secret(&name)),
+        client_ca_secret: with_certificates.map(|_| ca_secret(&name)),
+        host,
+    }
+}
+
+/// Holds no private key.
+pub(crate) fn ca_bundle_secret(cluster: &str) -> String {
+    format!("{cluster}-ca-bundle")
+}
+
+pub(crate) fn ca_secret(cluster: &str) -> String {
+    format!("{cluster}-brokers-ca")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cluster::validated::tests::cluster;
+
+    #[test]
+    fn clients_get_the_tls_ports_while_plain_ones_are_kept() {
+        let storage = json!({ "size": "1Gi" });
+        let plain = of(&cluster(json!({ "storage": storage })));
+        assert_eq!(plain.kafka_bootstrap, "main.shop.svc:9092");
+        assert_eq!((plain.sasl_mechanism, plain.ca_bundle_secret), (None, None));
+
+        let security = json!({ "keepPlainListeners": true });
+        let moving = of(&cluster(
+            json!({ "storage": storage, "security": security }),
+        ));
+        assert_eq!(moving.kafka_bootstrap, "main.shop.svc:9093");
+        assert_eq!(moving.sasl_mechanism, Some("SCRAM-SHA-512"));
+        assert_eq!((moving.amqp_port, moving.client_ca_secret), (5671, None));
+    }
+}
