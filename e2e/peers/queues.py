@@ -56,6 +56,11 @@ def quorum(server, scale: float) -> dict:
     return found
 
 
+def tls_quorum(server, scale: float) -> dict:
+    return {f"TLS quorum, 3 replicas, 100 B, {window} in flight":
+            through(server, scale, "quorum", 100, "-queues", 4, "-window", window, "-prefetch", prefetch) for window, prefetch in DEPTHS}
+
+
 def copies(server, scale: float) -> dict:
     found, queues = {}, 100
     for size, records in ((100, int(5_000 * scale)), (10_000, int(2_000 * scale))):
@@ -146,3 +151,4 @@ def cut_off(server, scale: float) -> dict:
 ALONE = {"classic": classic, "copies": copies, "routes": routes, "many": many}
 REPLICATED = {"quorum": quorum, "returns": returns, "backlog-classic": partial(backlog, "classic"),
               "backlog-quorum": partial(backlog, "quorum"), "killed": killed}
+TLS = {"tls-quorum": tls_quorum}

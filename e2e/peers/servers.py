@@ -43,6 +43,20 @@ def script(name: str, *args: str, timeout: float | None = 180, env: dict | None 
         return f.read()
 
 
+def credentials(work: str) -> str:
+    """The folder with the certificates of this run."""
+    folder = os.path.join(work, "credentials")
+    if not os.path.exists(folder):
+        subprocess.run([os.path.join(ROOT, "e2e/suites/credentials"), folder], check=True)
+    return folder
+
+
+def tls_keys(folder: str) -> list[str]:
+    """The same for Kafka and Millrace."""
+    return ["ssl.keystore.type=PEM", f"ssl.keystore.location={folder}/server.pem",
+            "ssl.truststore.type=PEM", f"ssl.truststore.location={folder}/ca.crt"]
+
+
 def last_json(text: str) -> dict:
     return json.loads(text.strip().splitlines()[-1])
 
@@ -66,6 +80,8 @@ class Server:
     bootstrap: str
     nodes: int
     turn = 0
+    # The CA of a server with TLS.
+    ca = ""
     # Seconds that it may take to do without a broker that hangs.
     patience_s: int
     # What may befall which of its brokers.
@@ -76,6 +92,10 @@ class Server:
     def replicas(self) -> int:
         """Of each partition, where a row does not say otherwise."""
         return min(3, self.nodes)
+
+    @property
+    def client_env(self) -> dict:
+        return {"KBENCH_CA": self.ca}
 
     def compiles(self) -> bool:
         """Whether it is busy making itself faster: Kafka's JIT takes most of the machine for minutes."""
@@ -106,11 +126,12 @@ class Server:
 
     def await_produce(self) -> None:
         # It has a timeout of its own; with one here the end would be seen up to 50 ms late.
-        script("kbench", "wait", "-brokers", self.bootstrap, "-n", str(self.nodes), "-rf", str(self.replicas), timeout=None)
+        script("kbench", "wait", "-brokers", self.bootstrap, "-n", str(self.nodes), "-rf", str(self.replicas), timeout=None,
+               env=self.client_env)
 
     def whole(self, topic: str) -> None:
         """Waits until every replica of the topic is in sync and led by its first one."""
-        script("kbench", "whole", "-brokers", self.bootstrap, "-topic", topic, "-timeout", "120s")
+        script("kbench", "whole", "-brokers", self.bootstrap, "-topic", topic, "-timeout", "120s", env=self.client_env)
 
 
 class Kafka(Server):
@@ -120,13 +141,14 @@ class Kafka(Server):
 
     def __init__(self, work: str, nodes: int):
         self.dir, self.nodes = os.path.join(work, "kafka"), nodes
+        self.keys: list[str] = []
 
     def start(self) -> float:
         """Seconds from the first process to the first acknowledged produce."""
         shutil.rmtree(self.dir, ignore_errors=True)
-        script("kafka-up", str(self.nodes), self.dir, env={"FORMAT_ONLY": "1"})
+        script("kafka-up", str(self.nodes), self.dir, *self.keys, env={"FORMAT_ONLY": "1"})
         began = time.monotonic()
-        self.bootstrap = script("kafka-up", str(self.nodes), self.dir).split()[-1]
+        self.bootstrap = script("kafka-up", str(self.nodes), self.dir, env=self.client_env).split()[-1]
         return time.monotonic() - began
 
     def pids(self) -> list[int]:
@@ -153,6 +175,16 @@ class Kafka(Server):
         script("kafka-down", self.dir, "--wipe")
 
 
+class KafkaWithTls(Kafka):
+    """TLS for clients, between the brokers and to the controllers. The listeners keep their names."""
+
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes)
+        folder = credentials(work)
+        self.ca = f"{folder}/ca.crt"
+        self.keys = [*tls_keys(folder), "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL"]
+
+
 class Rabbit:
     """Version 4, unless RABBIT_VERSION=3 asks for that of the system."""
 
@@ -160,13 +192,13 @@ class Rabbit:
 
     def __init__(self, work: str, nodes: int):
         self.dir, self.nodes = os.path.join(work, "rabbit"), nodes
+        self.env = {"RABBIT_VERSION": os.environ.get("RABBIT_VERSION", "4")}
 
     def start(self) -> float:
         shutil.rmtree(self.dir, ignore_errors=True)
         began = time.monotonic()
-        version = {"RABBIT_VERSION": os.environ.get("RABBIT_VERSION", "4")}
         # The first start installs it.
-        self.urls = script("rabbit-up", str(self.nodes), self.dir, timeout=900, env=version).split()[-1]
+        self.urls = script("rabbit-up", str(self.nodes), self.dir, timeout=900, env=self.env).split()[-1]
         return time.monotonic() - began
 
     def pids(self) -> list[int]:
@@ -179,6 +211,14 @@ class Rabbit:
 
     def stop(self) -> None:
         script("rabbit-down", self.dir, "--wipe")
+
+
+class RabbitWithTls(Rabbit):
+    """TLS for clients and between the nodes."""
+
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes)
+        self.env["RABBIT_TLS"] = credentials(work)
 
 
 class Millrace(Server):
@@ -241,6 +281,82 @@ class Millrace(Server):
             self.process.send_signal(signal.SIGCONT)
             self.process.wait(60)
         shutil.rmtree(self.dir, ignore_errors=True)
+
+
+class FromProperties(Server):
+    """Millrace brokers that start from properties files, with the defaults of local mode."""
+
+    name = "Millrace"
+    first_port = 23400
+
+    def __init__(self, work: str, nodes: int, keys: tuple = ()):
+        self.dir, self.nodes, self.keys = os.path.join(work, f"millrace-{self.first_port}"), nodes, keys
+        self.bootstrap = ",".join(self.address("KAFKA", node) for node in range(nodes))
+        self.processes: list[subprocess.Popen] = []
+
+    def address(self, listener: str, node: int) -> str:
+        return f"127.0.0.1:{self.first_port + 10 * node + ('KAFKA', 'AMQP', 'PEER').index(listener)}"
+
+    def properties(self, node: int) -> list[str]:
+        peers = ",".join(f"{n}@{self.address('PEER', n)}" for n in range(self.nodes))
+        return [
+            f"node.id={node}", "cluster.id=suite", f"log.dirs={self.dir}/{node}",
+            "listeners=" + ",".join(f"{name}://{self.address(name, node)}" for name in ("KAFKA", "AMQP", "PEER")),
+            f"controller.quorum.voters={peers}", f"millrace.cluster.brokers={peers}",
+            f"default.replication.factor={self.replicas}", f"min.insync.replicas={max(1, self.replicas - 1)}",
+            "millrace.amqp.guest.loopback=true", *self.keys,
+        ]
+
+    def start(self) -> None:
+        os.makedirs(self.dir)
+        for node in range(self.nodes):
+            config = pathlib.Path(self.dir, f"{node}.properties")
+            config.write_text("\n".join(self.properties(node)) + "\n")
+            with open(config.with_suffix(".log"), "w") as log:
+                self.processes.append(subprocess.Popen([binary(), "broker", "--config", config], stdout=log, stderr=log,
+                                                       stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors))
+        try:
+            self.await_produce()
+        except subprocess.CalledProcessError as error:
+            raise RuntimeError(f"millrace did not start: {pathlib.Path(self.dir, '0.log').read_text()[-2000:]}") from error
+
+    def pids(self) -> list[int]:
+        return [process.pid for process in self.processes]
+
+    def stop(self) -> None:
+        # Their data is removed next, so nothing needs an orderly end.
+        for process in self.processes:
+            process.kill()
+            process.wait()
+        self.processes = []
+        shutil.rmtree(self.dir, ignore_errors=True)
+
+
+class MillraceWithTls(FromProperties):
+    """TLS for clients, and mutual TLS between the brokers."""
+
+    def __init__(self, work: str, nodes: int):
+        folder = credentials(work)
+        super().__init__(work, nodes, (*tls_keys(folder), "listener.security.protocol.map=KAFKA:SSL,AMQP:SSL,PEER:SSL"))
+        self.ca = f"{folder}/ca.crt"
+        self.urls = ",".join(f"amqps://guest:guest@{self.address('AMQP', node)}/?cacertfile={self.ca}" for node in range(nodes))
+
+
+class MillraceWithAcls(FromProperties):
+    """Without TLS, whose cost would hide that of the ACLs. The cluster resource has no ACL, so the client may create them."""
+
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes, ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                                       "allow.everyone.if.no.acl.found=true"))
+
+    def start(self) -> None:
+        super().start()
+        script("kbench", "acls", "-brokers", self.bootstrap, "-count", "10000", "-prefix", "acl")
+
+
+class MillraceWithoutAcls(FromProperties):
+    name = "Millrace without an authorizer"
+    first_port = 23450
 
 
 class Apart(Server):

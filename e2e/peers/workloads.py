@@ -19,7 +19,7 @@ FANOUT = ((1, 20_000), (10, 10_000), (50, 2_000))
 
 
 def kbench(server, mode: str, *args: str, timeout: float = 300) -> dict:
-    found = last_json(script("kbench", mode, "-brokers", server.bootstrap, *args, timeout=timeout))
+    found = last_json(script("kbench", mode, "-brokers", server.bootstrap, *args, timeout=timeout, env=server.client_env))
     if found.get("errors") or found.get("complete") is False or found.get("hook_err"):
         raise RuntimeError(f"{server.name}: {mode} {args}: {found}")
     return found
@@ -74,6 +74,26 @@ def fanout(server, scale: float) -> dict:
             r = kbench(server, "fanout", "-topic", topic, "-rf", "1", "-groups", str(groups), "-rate", str(rate),
                        "-duration", f"{seconds}s", "-timeout", "120s")
         found[f"W5 {groups} groups read along"] = {"broker CPU s/GB out": m.cpu_s / r["delivered_gb"], "MB/s": r["mb_s"]}
+    return found
+
+
+def tls_produce(server, scale: float) -> dict:
+    return {"TLS produce 1 KB RF 3 acks=all": producing(server, "tls", int(150_000 * scale), 1000)}
+
+
+def tls_fanout(server, scale: float) -> dict:
+    return {row.replace("W5", "TLS fan-out,"): figures for row, figures in fanout(server, scale).items()}
+
+
+def acls(server, scale: float) -> dict:
+    """ACLs are checked for each request, so the second and third row have small requests."""
+    found = {"ACLs, produce 100 B": producing(server, "acl-full", int(3_000_000 * scale), 100),
+             "ACLs, produce 100 B in batches of 1 KiB": producing(server, "acl-small", int(500_000 * scale), 100, "-batch-bytes", "1024")}
+    found = {row: {unit: figures[unit] for unit in ("records/s", "broker CPU s/M records")} for row, figures in found.items()}
+    with Meter(server.pids()) as m:
+        r = kbench(server, "fanout", "-topic", server.topic("acl-read"), "-rf", "1", "-groups", "10", "-rate", "10000", "-size", "100",
+                   "-duration", f"{max(2, int(8 * scale))}s", "-timeout", "120s")
+    found["ACLs, 10 groups read 100 B along"] = {"broker CPU s/GB out": m.cpu_s / r["delivered_gb"]}
     return found
 
 
@@ -175,6 +195,7 @@ def unclean(server, scale: float) -> dict:
 
 # Of brokers that have run for a while.
 WARM = {"produce": produce, "small": small, "compressed": compressed, "fanout": fanout, "latency": latency}
+TLS = {"tls-produce": tls_produce, "tls-fanout": tls_fanout}
 # By themselves: a broker that was killed is cold again.
 HURT = {"outages": outages}
 APART = {"cut-off": outages}

@@ -2,9 +2,12 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +52,13 @@ func dialWire(i int) *wire {
 	die(err)
 	conn, err := net.Dial("tcp", net.JoinHostPort(uri.Host, strconv.Itoa(uri.Port)))
 	die(err)
+	if uri.Scheme == "amqps" {
+		authorities, err := os.ReadFile(uri.CACertFile)
+		die(err)
+		config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: uri.Host}
+		config.RootCAs.AppendCertsFromPEM(authorities)
+		conn = tls.Client(conn, config)
+	}
 	die(conn.SetDeadline(time.Now().Add(*timeout)))
 	w := &wire{conn: conn, in: bufio.NewReaderSize(conn, 2*frameMax), out: []byte("AMQP\x00\x00\x09\x01")}
 	w.await(connectionStart)

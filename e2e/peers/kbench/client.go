@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand"
+	"os"
 	"strings"
 	"time"
 
@@ -16,7 +19,15 @@ import (
 )
 
 func base() []kgo.Opt {
-	return []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.ClientID("kbench")}
+	o := []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.ClientID("kbench")}
+	if *ca != "" {
+		authorities, err := os.ReadFile(*ca)
+		die(err)
+		config := &tls.Config{RootCAs: x509.NewCertPool()}
+		config.RootCAs.AppendCertsFromPEM(authorities)
+		o = append(o, kgo.DialTLSConfig(config))
+	}
+	return o
 }
 
 func prodOpts() []kgo.Opt {
