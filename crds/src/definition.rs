@@ -9,6 +9,7 @@ use crate::consumer_group::ConsumerGroup;
 use crate::exchange::Exchange;
 use crate::queue::Queue;
 use crate::topic::Topic;
+use crate::user::User;
 
 /// Kept on every definition, so that deleting the chart does not delete every resource with it.
 const KEEP: (&str, &str) = ("helm.sh/resource-policy", "keep");
@@ -29,6 +30,7 @@ pub fn all() -> Vec<Definition> {
         definition::<Queue>(),
         definition::<Exchange>(),
         definition::<ConsumerGroup>(),
+        definition::<User>(),
     ]
 }
 

@@ -21,6 +21,7 @@ pub mod consumer_group;
 pub mod exchange;
 pub mod queue;
 pub mod topic;
+pub mod user;
 
 pub mod admission;
 pub mod argument;

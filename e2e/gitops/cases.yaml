@@ -14,7 +14,7 @@
   flux: InProgress
 
 - name: declared
-  kinds: [Topic, Queue, Exchange]
+  kinds: [Topic, Queue, Exchange, User]
   metadata: { generation: 2 }
   status: &declared
     observedGeneration: 2

@@ -1,4 +1,4 @@
-//! Resources that live inside the brokers: topics, queues, exchanges, groups. One reconcile serves all kinds.
+//! Resources that live inside the brokers: topics, queues, exchanges, groups, users. One reconcile serves all kinds.
 //!
 //! ```text
 //! ownership -> look -> gap -> mandate -> apply -> report
@@ -12,14 +12,16 @@ use std::time::Duration;
 
 use api::admin::{Owned, OwnedKind};
 use api::client::Admin;
+use crds::broker_cluster::BrokerCluster;
 use crds::cluster_ref::ClusterRef;
-use crds::condition::Finding;
+use crds::condition::{Finding, Summary};
 use crds::deletion::{DeletionPolicy, Origin};
 use crds::policy::{AdoptionPolicy, DriftPolicy};
 
 use crate::desk::Note;
 use crate::directory::Name;
 use crate::error::{Doing, Error};
+use crate::parsed::Parsed;
 use crate::plan::Facts;
 use crate::plan::Refusal;
 use crate::status::Kind;
@@ -48,6 +50,8 @@ pub(crate) trait Declared: Kind {
     const OWNED: OwnedKind;
     /// The kind's name in messages.
     const NOUN: &'static str;
+    /// Deleting the object revokes access. A rival or a withdrawn allowance therefore does not keep it.
+    const GRANTS_ACCESS: bool = false;
 
     fn cluster_ref(&self) -> &ClusterRef;
 
@@ -61,6 +65,15 @@ pub(crate) trait Declared: Kind {
     fn set_history(status: &mut Self::Status, history: History);
 
     fn look(&self, brokers: &Admin) -> impl Future<Output = Result<Self::Seen, Error>> + Send;
+
+    /// Adds to `seen` what the object depends on outside the brokers. A summary ends the reconcile before any change.
+    fn prepare(
+        &self,
+        _seen: &mut Self::Seen,
+        _around: Surroundings<'_>,
+    ) -> impl Future<Output = Result<Option<Summary>, Error>> + Send {
+        std::future::ready(Ok(None))
+    }
 
     fn gap(&self, seen: &Self::Seen, facts: &Facts) -> Gap;
 
@@ -81,6 +94,11 @@ pub(crate) trait Declared: Kind {
         brokers: &Admin,
         only_if: OnlyIf,
     ) -> impl Future<Output = Result<Removal, Error>> + Send;
+
+    /// Whether resources of an allowed namespace may compete with those of other namespaces for an object.
+    fn trusts(_cluster: &Parsed<BrokerCluster>, _namespace: &str) -> bool {
+        true
+    }
 
     /// Namespace and name of its BrokerCluster.
     fn cluster(&self) -> (&str, &str) {
@@ -143,6 +161,15 @@ macro_rules! managed_by_its_fields {
 }
 pub(crate) use managed_by_its_fields;
 
+/// The arguments of [`Declared::prepare`].
+pub(crate) struct Surroundings<'a> {
+    pub(crate) client: &'a kube::Client,
+    pub(crate) cluster: &'a Parsed<BrokerCluster>,
+    pub(crate) brokers: &'a Admin,
+    /// The resource has created or adopted the object, or succeeds a resource that had.
+    pub(crate) manages: bool,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Policies {
     /// As stated: the default depends on the origin.
@@ -167,6 +194,8 @@ pub(crate) struct Gap {
     pub(crate) changes: Vec<String>,
     /// Differences that it cannot remove.
     pub(crate) refusals: Vec<Refusal>,
+    /// An input outside the spec has changed, which is applied as an edit of the spec is.
+    pub(crate) has_new_input: bool,
 }
 
 /// What [`Declared::apply`] did.

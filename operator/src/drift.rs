@@ -1,7 +1,7 @@
 //! Finds the resources that a change in a cluster's metadata concerns.
 //!
-//! One task per cluster follows the brokers' change stream. After a change it lists topics, queues and
-//! exchanges from the brokers, and asks for a reconcile of each resource whose [view](view::Viewed)
+//! One task per cluster follows the brokers' change stream. After a change it lists topics, queues,
+//! exchanges and users from the brokers, and asks for a reconcile of each resource whose [view](view::Viewed)
 //! differs from the last one. Groups are not in the metadata, so it lists them at an interval. It sends nothing to the API server.
 
 use std::collections::{BTreeSet, HashMap};
@@ -13,6 +13,7 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 use kube::ResourceExt;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -44,6 +45,7 @@ pub(crate) struct Resources {
     pub(crate) queues: Watched<Queue>,
     pub(crate) exchanges: Watched<Exchange>,
     pub(crate) groups: Watched<ConsumerGroup>,
+    pub(crate) users: Watched<User>,
 }
 
 /// Follows all clusters for ever.
@@ -62,6 +64,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     name,
                     index: None,
                     queues_digest: None,
+                    access: None,
                     groups_due: Instant::now(),
                     snapshot: Snapshot::default(),
                     views: HashMap::new(),
@@ -84,6 +87,8 @@ struct Follower {
     index: Option<u64>,
     /// Digest of the queues in the snapshot.
     queues_digest: Option<u64>,
+    /// The last [`view::access`] of the cluster.
+    access: Option<u64>,
     groups_due: Instant,
     snapshot: Snapshot,
     views: Views,
@@ -117,12 +122,18 @@ impl Follower {
         let queues = self.members(&self.resources.queues);
         let exchanges = self.members(&self.resources.exchanges);
         let groups = self.members(&self.resources.groups);
+        let users = self.members(&self.resources.users);
         let own = self.directory.cluster(&self.name.0, &self.name.1);
+        let access = own.as_ref().and_then(|own| own.valid()).map(view::access);
+        if std::mem::replace(&mut self.access, access) != access {
+            self.request_all(&self.resources.users);
+        }
         let has_new = self.has_new(own.as_slice())
             || self.has_new(&topics)
             || self.has_new(&queues)
             || self.has_new(&exchanges)
-            || self.has_new(&groups);
+            || self.has_new(&groups)
+            || self.has_new(&users);
         let lists_groups = !groups.is_empty() && Instant::now() >= self.groups_due;
         if lists_groups {
             let all = admin.groups().await.doing("list the groups")?;
@@ -165,6 +176,10 @@ impl Follower {
             let all = found(admin.exchanges(vhost).await).doing("list the exchanges")?;
             self.snapshot.add_exchanges(all.unwrap_or_default());
         }
+        if !users.is_empty() {
+            let all = found(admin.users().await).doing("list the users")?;
+            self.snapshot.set_users(&all.unwrap_or_default());
+        }
 
         self.index = Some(changes.index);
         let (all, mut views) = (&self.resources, Views::new());
@@ -173,6 +188,7 @@ impl Follower {
         self.compare(&all.queues, &queues, &mut views);
         self.compare(&all.exchanges, &exchanges, &mut views);
         self.compare(&all.groups, &groups, &mut views);
+        self.compare(&all.users, &users, &mut views);
         self.views = views;
         tokio::time::sleep(GATHER).await;
         Ok(())
@@ -200,6 +216,7 @@ impl Follower {
         self.request_all(&self.resources.queues);
         self.request_all(&self.resources.exchanges);
         self.request_all(&self.resources.groups);
+        self.request_all(&self.resources.users);
     }
 
     fn request_all<K: Declared>(&self, kind: &Watched<K>) {

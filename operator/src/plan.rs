@@ -11,6 +11,7 @@ use api::client;
 pub mod exchange;
 pub mod queue;
 pub mod topic;
+pub mod user;
 
 /// Reason of a refusal that ends when the cluster's feature level is raised.
 pub(crate) const NEEDS_LEVEL: &str = "NeedsFeatureLevel";

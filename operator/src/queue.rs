@@ -52,6 +52,7 @@ impl Declared for Queue {
             is_absent: seen.is_none(),
             changes: plan.changes,
             refusals: plan.refusals,
+            ..Gap::default()
         }
     }
 

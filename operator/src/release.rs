@@ -5,6 +5,7 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 use kube::api::ListParams;
 use kube::{Api, Client};
 
@@ -19,7 +20,8 @@ pub(crate) async fn all(client: &Client, namespace: Option<&str>) -> Result<(), 
     kind::<Topic>(client, namespace).await?;
     kind::<Queue>(client, namespace).await?;
     kind::<Exchange>(client, namespace).await?;
-    kind::<ConsumerGroup>(client, namespace).await
+    kind::<ConsumerGroup>(client, namespace).await?;
+    kind::<User>(client, namespace).await
 }
 
 async fn kind<K: Kind>(client: &Client, namespace: Option<&str>) -> Result<(), Error> {

@@ -8,6 +8,7 @@ use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus};
 use crds::exchange::{Exchange, ExchangeStatus};
 use crds::queue::{Queue, QueueStatus};
 use crds::topic::{Topic, TopicStatus};
+use crds::user::{User, UserStatus};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta, Time};
 use k8s_openapi::jiff::Timestamp;
@@ -65,6 +66,7 @@ kind!(Topic, TopicStatus);
 kind!(Queue, QueueStatus);
 kind!(Exchange, ExchangeStatus);
 kind!(ConsumerGroup, ConsumerGroupStatus);
+kind!(User, UserStatus);
 
 /// The effect of a write. Both fields are empty if nothing was written.
 #[derive(Default)]

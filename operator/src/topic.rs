@@ -42,14 +42,14 @@ impl Declared for Topic {
     fn gap(&self, seen: &Seen, facts: &Facts) -> Gap {
         match plan(&self.spec, seen.topic.as_ref(), facts, managed(self)) {
             Ok(Plan::Alter(alteration)) => Gap {
-                is_absent: false,
                 changes: alteration.changes(),
                 refusals: alteration.refusals,
+                ..Gap::default()
             },
             creation => Gap {
                 is_absent: true,
-                changes: Vec::new(),
                 refusals: creation.err().into_iter().collect(),
+                ..Gap::default()
             },
         }
     }

@@ -45,3 +45,4 @@ data:
   resource.customizations.health.millrace.dev_Exchange: *health
   resource.customizations.health.millrace.dev_Queue: *health
   resource.customizations.health.millrace.dev_Topic: *health
+  resource.customizations.health.millrace.dev_User: *health

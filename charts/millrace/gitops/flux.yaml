@@ -14,3 +14,4 @@ spec:
     - { apiVersion: millrace.dev/v1alpha1, kind: Exchange, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: Queue, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: Topic, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: User, inProgress: *deleting, failed: *stalled, current: *ready }

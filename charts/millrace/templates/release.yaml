@@ -27,7 +27,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 rules:
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups]
+    resources: [topics, queues, exchanges, consumergroups, users]
     verbs: [list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

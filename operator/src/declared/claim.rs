@@ -95,6 +95,9 @@ impl<K: Declared> Declarer<K> {
                     holder => holder,
                 };
                 let take_over = object.annotations().get(TAKE_OVER).map(String::as_str);
+                let own = &record.me.namespace;
+                let may_take_over = K::trusts(cluster, own) || recorded.namespace == *own;
+                let take_over = take_over.filter(|_| may_take_over);
                 ownership::claim(&record.me, recorded, holder, take_over, &kind)
             }
         };
@@ -110,14 +113,19 @@ impl<K: Declared> Declarer<K> {
         Ok((claim, record))
     }
 
-    /// A resource in a namespace that the cluster does not allow is no rival.
+    /// A resource in a namespace that the cluster does not allow is no rival. One in a namespace that it does not
+    /// trust is a rival only within that namespace.
     pub(super) fn rivals(
         &self,
         object: &K,
         cluster: &Parsed<BrokerCluster>,
     ) -> Vec<Arc<Parsed<K>>> {
         let mut rivals = self.claimants.rivals(object);
-        rivals.retain(|o| allows(cluster, o.meta().namespace.as_deref().unwrap_or_default()));
+        rivals.retain(|rival| {
+            let namespace = rival.meta().namespace.as_deref().unwrap_or_default();
+            let is_neighbour = rival.meta().namespace == object.meta().namespace;
+            allows(cluster, namespace) && (is_neighbour || K::trusts(cluster, namespace))
+        });
         rivals
     }
 }

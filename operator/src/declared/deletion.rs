@@ -79,10 +79,11 @@ impl<K: Declared> Declarer<K> {
         let Some(cluster) = cluster.filter(|_| deletes) else {
             return Ok(Verdict::Release(None));
         };
-        if !allows(&cluster, &name_of(object).0) {
+        let is_allowed = allows(&cluster, &name_of(object).0);
+        if !K::GRANTS_ACCESS && !is_allowed {
             return retained("its cluster does not allow this namespace");
         }
-        if !self.rivals(object, &cluster).is_empty() {
+        if !K::GRANTS_ACCESS && !self.rivals(object, &cluster).is_empty() {
             return retained("another resource declares it");
         }
         let mut conditions = parsed.conditions().iter();
@@ -103,7 +104,7 @@ impl<K: Declared> Declarer<K> {
         let (claim, mut record) = self.claim(object, &cluster, &brokers).await?;
         match claim {
             Claim::Held { .. } => {}
-            Claim::Free | Claim::Inherited if object.history().origin.is_some() => {}
+            Claim::Free | Claim::Inherited if is_allowed && object.history().origin.is_some() => {}
             Claim::Free | Claim::Inherited => return retained("this resource never managed it"),
             Claim::Pending(_) | Claim::Refused(_) => return retained("it has another owner"),
         }
@@ -158,7 +159,7 @@ impl<K: Declared> Declarer<K> {
 
     fn is_guarded(&self, object: &K) -> bool {
         self.installation.guard.is_on()
-            && K::OWNED != OwnedKind::Exchange
+            && !matches!(K::OWNED, OwnedKind::Exchange | OwnedKind::User)
             && object.deletion() != DeletionPolicy::DeleteIfEmpty
             && !is_annotated(object, CONFIRM)
     }

@@ -13,8 +13,8 @@ use super::claim::Record;
 use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
 use super::{
-    Cause, Claimants, Declared, Health, History, Installation, Report, conditions, is_paused,
-    name_of,
+    Cause, Claimants, Declared, Health, History, Installation, Report, Surroundings, conditions,
+    is_paused, name_of,
 };
 use crate::controller::Reconciler;
 use crate::desk::{Desk, Note};
@@ -225,12 +225,22 @@ impl<K: Declared> Declarer<K> {
         let facts = Facts {
             brokers: replicas.map_or(usize::MAX, |n| usize::try_from(n).unwrap_or_default()),
         };
-        let seen = object.look(brokers).await?;
+        let mut seen = object.look(brokers).await?;
+        let around = Surroundings {
+            client: &self.desk.client,
+            cluster,
+            brokers,
+            manages: origin.is_some(),
+        };
+        if let Some(summary) = object.prepare(&mut seen, around).await? {
+            return Ok(Outcome::unobserved(object, summary));
+        }
         let gap = object.gap(&seen, &facts);
         let standing = Standing {
             is_paused: is_paused(object),
             manages: origin.is_some(),
-            is_applied: history.applied_generation == object.meta().generation,
+            is_applied: history.applied_generation == object.meta().generation
+                && !gap.has_new_input,
         };
         let stalled = refused(&gap.refusals).map(Cause::stalled);
         let (summary, drift) = match mandate(standing, object.policies(), &gap, K::NOUN) {
@@ -296,7 +306,13 @@ impl<K: Declared> Declarer<K> {
         if change.creates {
             let (kind, (namespace, name)) = (K::NOUN, name_of(object));
             tracing::info!(step = "Create", kind, namespace, name, "step taken");
-            let note = Note::made(K::NOUN, object.identity().1, before.origin.is_some());
+            let note = match (before.origin, object.identity().1) {
+                (Some(_), name) if K::GRANTS_ACCESS => Note::warning(
+                    "Recreated",
+                    format!("{kind} {name} was gone and has its access again"),
+                ),
+                (origin, name) => Note::made(kind, name, origin.is_some()),
+            };
             self.desk.publish_once(object, note).await;
         }
         for note in applied.notes {

@@ -69,6 +69,7 @@ impl Sweeper<'_> {
                 OwnedKind::Queue => self.is_stale(&all.queues, &record).await,
                 OwnedKind::Exchange => self.is_stale(&all.exchanges, &record).await,
                 OwnedKind::Group => self.is_stale(&all.groups, &record).await,
+                OwnedKind::User => self.is_stale(&all.users, &record).await,
             };
             if is_stale? {
                 let swap = OwnerSwap {

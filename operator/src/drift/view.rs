@@ -9,6 +9,7 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::{BindingPolicy, Exchange};
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 
 use crate::consumer_group::OFFSETS_TOPIC;
 use crate::plan::exchange::binding;
@@ -32,6 +33,7 @@ pub(super) struct Snapshot {
     /// Hash of the partitions that are offline or refuse `acks=all`, for each topic that has some.
     faults: HashMap<String, u64>,
     groups: HashMap<String, u64>,
+    users: HashMap<String, u64>,
     pub(super) queues: HashMap<Key, u64>,
     pub(super) exchanges: HashMap<Key, admin::Exchange>,
 }
@@ -86,6 +88,11 @@ impl Snapshot {
             (group.id.clone(), hash((&group.state, group.members, lag)))
         };
         self.groups = groups.iter().map(entry).collect();
+    }
+
+    pub(super) fn set_users(&mut self, users: &[admin::User]) {
+        let entry = |user: &admin::User| (user.name.clone(), hash(format!("{user:?}")));
+        self.users = users.iter().map(entry).collect();
     }
 
     /// Leaves out the depths, which a Queue's periodic reconcile reads.
@@ -168,6 +175,26 @@ impl Viewed for ConsumerGroup {
             .map(|t| snapshot.faults.get(t));
         hash((snapshot.groups.get(self.id()), faults.collect::<Vec<_>>()))
     }
+}
+
+impl Viewed for User {
+    fn view(&self, snapshot: &Snapshot) -> u64 {
+        let user = snapshot.users.get(self.broker_name());
+        user.copied().unwrap_or(snapshot.brokers)
+    }
+}
+
+/// Changes when the addresses or the CAs in the Secrets of a cluster's users may have changed.
+pub(super) fn access(cluster: &BrokerCluster) -> u64 {
+    let status = cluster.status.as_ref();
+    let certificates = status.and_then(|status| status.certificates.as_ref());
+    let certificates = certificates.map(|c| {
+        let phase = c.rotation.as_ref().map(|rotation| rotation.phase);
+        (&c.ca_fingerprint, phase, &c.issued)
+    });
+    let listeners = status.map(|status| &status.listeners);
+    let described = format!("{certificates:?} {listeners:?}");
+    hash((cluster.metadata.generation, described))
 }
 
 fn key(vhost: &str, name: &str) -> Key {

@@ -42,6 +42,7 @@ impl Collector for Resources {
         conditions.add(&self.queues, now);
         conditions.add(&self.exchanges, now);
         conditions.add(&self.groups, now);
+        conditions.add(&self.users, now);
         conditions.encode(&mut encoder)?;
         let all = self.clusters.store.state();
         clusters::encode(all.iter().filter_map(|c| c.valid()), now, &mut encoder)?;

@@ -232,14 +232,15 @@ impl Export<'_> {
     fn managed(&mut self) {
         let records = self.snapshot.owners.iter();
         let owners: BTreeMap<_, _> = records
-            .map(|admin::Ownership { object, owner }| {
+            .filter_map(|admin::Ownership { object, owner }| {
                 let (kind, vhost) = match object.kind {
                     OwnedKind::Topic => (Kind::Topic, "/"),
                     OwnedKind::Queue => (Kind::Queue, &*object.vhost),
                     OwnedKind::Exchange => (Kind::Exchange, &*object.vhost),
                     OwnedKind::Group => (Kind::Group, "/"),
+                    OwnedKind::User => return None,
                 };
-                ((kind, (vhost, &*object.name)), owner)
+                Some(((kind, (vhost, &*object.name)), owner))
             })
             .collect();
         self.drafts.retain(|draft| {

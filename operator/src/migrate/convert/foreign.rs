@@ -12,7 +12,7 @@ pub(super) fn remark(resource: &Resource) -> Remark {
             "clusters are not converted; write a BrokerCluster with the replicas and the storage"
         }
         (STRIMZI, "KafkaUser") => {
-            "Kafka clients have no login, ACLs or quotas here; restrict access to the Kafka port in the network"
+            "users are not converted; write a User with its ACLs and quotas, and name its Secret in password.secretKeyRef to keep the password"
         }
         (STRIMZI, "KafkaRebalance") => "the brokers rebalance by themselves; remove it",
         (STRIMZI, "KafkaConnect" | "KafkaConnector" | "KafkaMirrorMaker2" | "KafkaBridge") => {

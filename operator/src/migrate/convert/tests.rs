@@ -49,7 +49,7 @@ fn every_object_without_a_counterpart_is_listed() {
     assert_remarks(
         &output,
         &[
-            "in:1: left out: KafkaUser 'a': Kafka clients have no login",
+            "in:1: left out: KafkaUser 'a': users are not converted",
             "in:2: left out: Shovel 'a': there are no shovels",
             "in:3: left out: Queu 'a': this kind has no counterpart",
             "in:4: note: Deployment 'a': apps/v1 needs no conversion",

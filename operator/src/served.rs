@@ -1,0 +1,28 @@
+//! Waits for the definition of a kind that an installation may not have yet.
+
+use std::fmt::Debug;
+use std::time::Duration;
+
+use kube::api::ListParams;
+use kube::{Api, Resource};
+use serde::de::DeserializeOwned;
+
+const INTERVAL: Duration = Duration::from_secs(15);
+
+/// Returns once the resources can be listed. A watch would log its failure at every attempt.
+pub(crate) async fn wait<K>(api: &Api<K>)
+where
+    K: Resource<DynamicType = ()> + Clone + Debug + DeserializeOwned,
+{
+    let mut is_logged = false;
+    while let Err(error) = api.list_metadata(&ListParams::default().limit(1)).await {
+        if !std::mem::replace(&mut is_logged, true) {
+            tracing::warn!(
+                kind = %K::kind(&()),
+                %error,
+                "this kind is not reconciled until its definition and the chart's roles are installed"
+            );
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}

@@ -1,0 +1,79 @@
+//! Limits for a `User` in a namespace that a cluster allows but does not trust. Pure.
+//!
+//! Such a namespace must not gain control of the cluster or of another identity. A password for a name is that
+//! identity, whether it comes from a token, a certificate or the users file. So its names have a prefix of their own.
+
+use crds::broker_cluster::BrokerCluster;
+use crds::user::{Acl, Effect, Operation, ResourceType, Tag, User};
+use kube::ResourceExt;
+
+use crate::plan::Refusal;
+
+#[cfg(test)]
+mod tests;
+
+pub(crate) fn trusts(cluster: &BrokerCluster, namespace: &str) -> bool {
+    let mut trusted = cluster.spec.trusted_namespaces.iter();
+    cluster.metadata.namespace.as_deref() == Some(namespace)
+        || trusted.any(|name| name == "*" || name == namespace)
+}
+
+/// `is_adoption` tells that the user exists, and that this resource does not manage it yet.
+pub(crate) fn check(
+    user: &User,
+    cluster: &BrokerCluster,
+    is_adoption: bool,
+) -> Result<(), Refusal> {
+    let (namespace, name) = (user.namespace().unwrap_or_default(), user.broker_name());
+    if trusts(cluster, &namespace) {
+        return Ok(());
+    }
+    let tag = user.spec.tags.iter().find(|tag| **tag != Tag::Management);
+    let acl = user.spec.acls.iter().find(|acl| is_privileged(acl));
+    let (field, what) = if !name.starts_with(&format!("{namespace}.")) {
+        (
+            "name",
+            format!("a name that does not start with '{namespace}.'"),
+        )
+    } else if is_super_user(cluster, name) {
+        ("name", "the name of a super user".to_owned())
+    } else if let Some(tag) = tag {
+        ("tags", format!("the tag {}", tag.name()))
+    } else if let Some(acl) = acl {
+        (
+            "acls",
+            format!("{:?} on {:?}", acl.operations, acl.resource),
+        )
+    } else if is_adoption {
+        ("name", format!("adopting the existing user '{name}'"))
+    } else {
+        return Ok(());
+    };
+    Err(Refusal {
+        field,
+        reason: "NamespaceNotTrusted",
+        message: format!(
+            "{what} needs {namespace} in spec.trustedNamespaces of BrokerCluster {}",
+            cluster.name_any()
+        ),
+    })
+}
+
+/// Alter on the cluster sets ACLs and passwords. The rights on tokens and users give a login as another user.
+fn is_privileged(acl: &Acl) -> bool {
+    let is_harmless = |o: &Operation| matches!(o, Operation::Describe | Operation::IdempotentWrite);
+    acl.effect == Effect::Allow
+        && match acl.resource {
+            ResourceType::Topic | ResourceType::Group | ResourceType::TransactionalId => false,
+            ResourceType::Cluster => !acl.operations.iter().all(is_harmless),
+            ResourceType::DelegationToken | ResourceType::User => true,
+        }
+}
+
+fn is_super_user(cluster: &BrokerCluster, name: &str) -> bool {
+    let configured = cluster.spec.config.get("super.users");
+    let configured = configured.map(ToString::to_string).unwrap_or_default();
+    let stated = cluster.spec.security.iter().flat_map(|s| &s.super_users);
+    let mut all = configured.split(';').chain(stated.map(String::as_str));
+    all.any(|entry| entry.trim().trim_start_matches("User:") == name)
+}
