@@ -11,22 +11,27 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use api::client::{self, Admin};
+use api::client::{self, Access, Admin};
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use tokio::process::Command;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+pub mod certificates;
 pub mod children;
 pub mod data_dir;
 pub mod layout;
 pub mod manifest;
+pub mod private;
+pub mod security;
 
 mod apply;
 mod broker_log;
 mod report;
 
+use certificates::Certificates;
 use children::{Children, Event};
 use data_dir::DataDir;
 use layout::{LISTENERS, Layout, Ports};
@@ -48,6 +53,8 @@ pub struct Options {
     pub data: PathBuf,
     /// Added to every port.
     pub port_offset: u16,
+    /// TLS, logins and ACLs, also if the BrokerCluster has no `spec.security`.
+    pub tls: bool,
     /// Written once everything is served; removed at the stop.
     pub ready_file: Option<PathBuf>,
     /// What one broker that had this machine for itself would let bodies of queues take
@@ -91,6 +98,15 @@ pub enum Error {
     },
     #[error("broker {broker} cannot be run: {source}")]
     NotRunnable { broker: u16, source: io::Error },
+    #[error(transparent)]
+    Certificates(#[from] certificates::Error),
+    #[error(
+        "the data is at feature level {level}, and users and TLS need level {}; start it without them and run `millrace cluster level --raise {0}`, or name a new directory with --data",
+        crate::user::LEVEL
+    )]
+    Level { level: i16 },
+    #[error("the administrator cannot be set up: {0}")]
+    Administrator(String),
     #[error("signals cannot be waited for: {0}")]
     Signals(io::Error),
     #[error(transparent)]
@@ -107,12 +123,16 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
     if let Some(file) = &options.ready_file {
         check_ready_file(file)?;
     }
+    let security = manifests.local_security(options.tls)?;
     let dir = open_data_dir(&options, &manifests)?;
-    let layout = lay_out(&options, &dir)?;
+    let layout = lay_out(&options, &dir, security)?;
     manifests.fit(layout.brokers)?;
     check_ports(&layout)?;
     dir.keep()?;
     prepare(&layout, &manifests, options.ready_file.as_deref())?;
+    let now = Timestamp::now().as_second();
+    let certificates = (layout.security.as_ref()).map(|s| certificates::prepare(&layout, s, now));
+    let certificates = certificates.transpose()?;
 
     let mut told = Told::listen().map_err(Error::Signals)?;
     let found = if dir.fresh { "new data" } else { "data found" };
@@ -121,11 +141,15 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
         layout.brokers,
         layout.data.display()
     ));
+    if let Some(notice) = security_notice(&layout) {
+        report.say(notice);
+    }
     let mut children = start(&layout, options.program.clone());
     let result = serve(
         &options,
         &layout,
         &manifests,
+        certificates.as_ref(),
         &mut children,
         &mut told,
         &mut report,
@@ -146,13 +170,13 @@ async fn serve(
     options: &Options,
     layout: &Layout,
     manifests: &Manifests,
+    certificates: Option<&Certificates>,
     children: &mut Children,
     told: &mut Told,
     report: &mut Report<impl Write>,
 ) -> Result<(), Error> {
-    let admin = Admin::new(layout.addresses(2))?;
     tokio::select! {
-        result = bring_up(&admin, layout, manifests, report) => result?,
+        result = Box::pin(bring_up(layout, manifests, certificates, report)) => result?,
         error = first_failure(children, layout) => return Err(error),
         () = told.wait() => return Ok(()),
     }
@@ -169,13 +193,21 @@ async fn serve(
 }
 
 async fn bring_up(
-    admin: &Admin,
     layout: &Layout,
     manifests: &Manifests,
+    certificates: Option<&Certificates>,
     report: &mut Report<impl Write>,
 ) -> Result<(), Error> {
     let started = Instant::now();
-    wait_ready(layout, report).await?;
+    let access = certificates.map(|c| c.access.clone()).unwrap_or_default();
+    wait_ready(layout, &access, report).await?;
+    let admin = Admin::with_access(layout.addresses(2), access)?;
+    if layout.security.is_some() || !manifests.users.is_empty() {
+        let level = admin.features().await?.level;
+        if level < crate::user::LEVEL {
+            return Err(Error::Level { level });
+        }
+    }
     let seconds = started.elapsed().as_secs_f32();
     report.say(format_args!(
         "{} brokers ready after {seconds:.1} s",
@@ -189,16 +221,33 @@ async fn bring_up(
     }
     let names = manifests.names();
     report.table(names.iter().map(String::as_str));
-    let brokers = usize::from(layout.brokers);
-    let refused = apply::apply(admin, manifests, brokers, report).await;
+    let authority = certificates.map(|c| &c.authority);
+    let refused = apply::apply(&admin, manifests, layout, authority, report).await?;
     Ok(manifest::refuse(refused)?)
 }
 
+/// A difference from what the manifests or the data may lead a reader to expect.
+fn security_notice(layout: &Layout) -> Option<&'static str> {
+    match &layout.security {
+        None if layout.tls_dir().exists() => Some(
+            "this cluster ran with TLS before; without --tls it serves plain text and checks no ACLs",
+        ),
+        Some(security) if security.spec.certificate.is_some() => Some(
+            "spec.security.certificate is for Kubernetes; here the local CA signs a certificate for localhost",
+        ),
+        _ => None,
+    }
+}
+
 /// Returns once every broker says that it is ready.
-async fn wait_ready(layout: &Layout, report: &mut Report<impl Write>) -> Result<(), Error> {
+async fn wait_ready(
+    layout: &Layout,
+    access: &Access,
+    report: &mut Report<impl Write>,
+) -> Result<(), Error> {
     let mut notice = Instant::now() + WAITING_NOTICE;
     for (i, address) in layout.addresses(2).into_iter().enumerate() {
-        let broker = Admin::new([address])?;
+        let broker = Admin::with_access([address], access.clone())?;
         while !broker.ready().await.unwrap_or(false) {
             if Instant::now() >= notice {
                 report.say(format_args!("still waiting for broker {i}"));
@@ -286,7 +335,11 @@ fn open_data_dir(options: &Options, manifests: &Manifests) -> Result<DataDir, Er
     Ok(DataDir::open(&options.data, brokers, BROKERS_DEFAULT, id)?)
 }
 
-fn lay_out(options: &Options, dir: &DataDir) -> Result<Layout, Error> {
+fn lay_out(
+    options: &Options,
+    dir: &DataDir,
+    security: Option<security::Settings>,
+) -> Result<Layout, Error> {
     let brokers = dir.cluster.brokers;
     let offset = options.port_offset;
     Ok(Layout {
@@ -296,6 +349,7 @@ fn lay_out(options: &Options, dir: &DataDir) -> Result<Layout, Error> {
         data: dir.path.clone(),
         ports: Ports::moved(offset, brokers).ok_or(Error::PortOffset { offset })?,
         queue_memory_bytes: options.queue_memory_bytes,
+        security,
     })
 }
 
@@ -303,7 +357,16 @@ fn lay_out(options: &Options, dir: &DataDir) -> Result<Layout, Error> {
 /// broker's log.
 fn check_ports(layout: &Layout) -> Result<(), Error> {
     for broker in 0..layout.brokers {
-        for (port, listener) in layout.ports.of(broker).into_iter().zip(LISTENERS) {
+        let mtls = layout
+            .kafka_mtls_port(broker)
+            .zip(Some("Kafka with mutual TLS"));
+        for (port, listener) in layout
+            .ports
+            .of(broker)
+            .into_iter()
+            .zip(LISTENERS)
+            .chain(mtls)
+        {
             let v4 = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
             let v6 = SocketAddr::from((Ipv6Addr::LOCALHOST, port));
             for address in [v4, v6] {
@@ -392,7 +455,10 @@ fn beside(file: &Path) -> PathBuf {
 /// Appears whole: written beside and renamed.
 fn write_ready_file(file: &Path, layout: &Layout) -> Result<(), Error> {
     let [kafka, amqp, admin, management] = [0, 1, 2, 4].map(|n| layout.addresses(n).join(","));
-    let text = format!("kafka={kafka}\namqp={amqp}\nadmin={admin}\nmanagement={management}\n");
+    let mut text = format!("kafka={kafka}\namqp={amqp}\nadmin={admin}\nmanagement={management}\n");
+    if let Some(addresses) = layout.kafka_mtls_addresses() {
+        text += &format!("kafka_mtls={addresses}\n");
+    }
     let beside = beside(file);
     std::fs::write(&beside, text)
         .and_then(|()| std::fs::rename(&beside, file))
@@ -450,6 +516,7 @@ impl Manifests {
             .chain(self.queues.iter().map(|l| l.resource.name_any()))
             .chain(self.exchanges.iter().map(|l| l.resource.name_any()))
             .chain(self.groups.iter().map(|l| l.resource.name_any()))
+            .chain(self.users.iter().map(|l| l.resource.name_any()))
             .collect()
     }
 }

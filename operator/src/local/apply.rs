@@ -19,14 +19,19 @@ use crds::topic::Topic;
 use kube::ResourceExt;
 use tokio::time::{Instant, sleep};
 
+use super::layout::Layout;
 use super::manifest::{Located, Manifests, Problem};
+use super::private;
 use super::report::Report;
 use crate::declared::is_paused;
 use crate::error::found;
+use crate::pki::{self, Authority};
 use crate::plan::Facts;
 use crate::plan::topic::Plan;
 use crate::plan::{self, Refusal};
 use crate::{queue, topic};
+
+mod user;
 
 /// Pause before a request is sent again that found no controller or no broker.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
@@ -42,6 +47,10 @@ enum Failure {
     Refused(Vec<Refusal>),
     #[error(transparent)]
     Admin(#[from] client::Error),
+    #[error(transparent)]
+    File(#[from] private::Error),
+    #[error(transparent)]
+    Certificate(#[from] pki::Error),
 }
 
 impl From<Refusal> for Failure {
@@ -54,11 +63,15 @@ impl From<Refusal> for Failure {
 pub(super) async fn apply(
     admin: &Admin,
     manifests: &Manifests,
-    brokers: usize,
+    layout: &Layout,
+    authority: Option<&Authority>,
     report: &mut Report<impl Write>,
-) -> Vec<Problem> {
+) -> Result<Vec<Problem>, super::Error> {
+    let brokers = usize::from(layout.brokers);
     let mut run = Run {
         admin,
+        layout,
+        authority,
         report,
         problems: Vec::new(),
         new_exchanges: Vec::new(),
@@ -86,11 +99,25 @@ pub(super) async fn apply(
         run.report
             .row("ConsumerGroup", &resource.name_any(), "watched", &detail);
     }
-    run.problems
+    for user in &manifests.users {
+        match manifests.given_password(user) {
+            Ok(given) => {
+                let result = run.user(&user.resource, given).await;
+                run.tell("User", user, &user.resource.name_any(), result);
+            }
+            Err(problem) => run.problems.push(problem),
+        }
+    }
+    let made = run.administrator().await;
+    made.map_err(|failure| super::Error::Administrator(failure.to_string()))?;
+    Ok(run.problems)
 }
 
 struct Run<'a, W> {
     admin: &'a Admin,
+    layout: &'a Layout,
+    /// The CA of a cluster with TLS.
+    authority: Option<&'a Authority>,
     report: &'a mut Report<W>,
     problems: Vec<Problem>,
     /// Virtual host and name of each exchange that this run has declared.
@@ -120,7 +147,7 @@ impl<W: Write> Run<'_, W> {
                     |r: Refusal| document.problem(&format!("spec.{}", r.field), r.message);
                 self.problems.extend(refusals.into_iter().map(problem));
             }
-            Failure::Admin(error) => self.problems.push(document.problem("", error.to_string())),
+            other => self.problems.push(document.problem("", other.to_string())),
         }
     }
 

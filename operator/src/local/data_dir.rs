@@ -6,6 +6,9 @@
 //! DIR/broker-N/            the broker's own data
 //! DIR/broker-N.properties  its configuration, rewritten at each start
 //! DIR/broker-N.log         what it says; the previous one is broker-N.log.1
+//! DIR/broker-N.audit.log   its audit log, with TLS
+//! DIR/tls/                 the CA and the brokers' certificate, with TLS
+//! DIR/users/NAME/          the credentials of one user
 //! ```
 
 use std::fs::{self, File, OpenOptions, TryLockError};

@@ -4,11 +4,16 @@ use std::path::{Path, PathBuf};
 
 use crds::broker_cluster::BrokerClusterSpec;
 
+use super::security::Settings;
+
 #[cfg(test)]
 mod tests;
 
 /// Most brokers one local cluster may have: ports of neighbouring listeners must not meet.
 pub const BROKERS_MAX: u16 = 100;
+
+/// From a broker's Kafka port to the one for client certificates. Kubernetes has 9094, which is broker 2 here.
+const KAFKA_MTLS_DISTANCE: u16 = 2 * BROKERS_MAX;
 
 /// The pretend failure domains; broker i lives in zone i modulo 3.
 const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
@@ -24,6 +29,8 @@ pub struct Layout {
     pub ports: Ports,
     /// Of the whole machine, for bodies of queues; each broker gets its part.
     pub queue_memory_bytes: usize,
+    /// `None` is plain text on every listener.
+    pub security: Option<Settings>,
 }
 
 /// Ports of broker 0; broker i has each plus i.
@@ -114,6 +121,43 @@ impl Layout {
         self.data.join(format!("broker-{i}.log"))
     }
 
+    #[must_use]
+    pub fn audit_file(&self, i: u16) -> PathBuf {
+        self.data.join(format!("broker-{i}.audit.log"))
+    }
+
+    #[must_use]
+    pub fn tls_dir(&self) -> PathBuf {
+        self.data.join("tls")
+    }
+
+    /// The files of the User with this `metadata.name`.
+    #[must_use]
+    pub fn user_dir(&self, name: &str) -> PathBuf {
+        self.data.join("users").join(name)
+    }
+
+    /// Of the admin API and the management API.
+    #[must_use]
+    pub fn http_scheme(&self) -> &'static str {
+        self.security.as_ref().map_or("http", |_| "https")
+    }
+
+    /// The port of broker `i` for Kafka clients with a certificate, if the cluster takes them.
+    #[must_use]
+    pub fn kafka_mtls_port(&self, i: u16) -> Option<u16> {
+        let is_served = self.security.as_ref()?.takes_certificates();
+        is_served.then_some(self.ports.kafka + KAFKA_MTLS_DISTANCE + i)
+    }
+
+    /// Those ports of all brokers, as a list of bootstrap servers.
+    #[must_use]
+    pub fn kafka_mtls_addresses(&self) -> Option<String> {
+        let address = |i| Some(format!("localhost:{}", self.kafka_mtls_port(i)?));
+        let all: Option<Vec<String>> = (0..self.brokers).map(address).collect();
+        Some(all?.join(","))
+    }
+
     /// Addresses of listener `n` of [`LISTENERS`], all brokers.
     #[must_use]
     pub fn addresses(&self, n: usize) -> Vec<String> {
@@ -137,12 +181,13 @@ impl Layout {
         let all: Vec<String> = (0..self.brokers)
             .map(|id| format!("{id}@127.0.0.1:{}", self.ports.peer + id))
             .collect();
+        let mtls = (self.kafka_mtls_port(i)).map(|port| format!(",KAFKA_MTLS://localhost:{port}"));
         let mut text = format!(
             "# Written by millrace local at each start; changes here are lost.\n\
              node.id={i}\n\
              cluster.id={cluster}\n\
              broker.rack={zone}\n\
-             listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}\n\
+             listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}{mtls}\n\
              log.dirs={dir}\n\
              controller.quorum.voters={quorum}\n\
              millrace.cluster.brokers={all}\n\
@@ -150,9 +195,11 @@ impl Layout {
              offsets.topic.replication.factor={offsets}\n\
              min.insync.replicas={min_insync}\n\
              auto.create.topics.enable=true\n\
-             millrace.amqp.guest.loopback=true\n\
+             millrace.amqp.guest.loopback={guest}\n\
              millrace.queue.memory.bytes={memory}\n",
             cluster = self.cluster_id,
+            mtls = mtls.unwrap_or_default(),
+            guest = self.security.is_none(),
             zone = Self::zone(i),
             dir = path_text(&self.broker_dir(i)),
             quorum = all[..usize::from(self.voters)].join(","),
@@ -163,8 +210,13 @@ impl Layout {
         if let Some(partitions) = defaults.partitions {
             text += &format!("num.partitions={partitions}\n");
         }
-        for (key, value) in spec.into_iter().flat_map(|s| &s.config) {
+        let config = spec.map(|s| s.config.clone()).unwrap_or_default();
+        for (key, value) in &config {
             text += &format!("{key}={value}\n");
+        }
+        // The last of two equal keys wins, so no manifest weakens `--tls`.
+        if let Some(security) = &self.security {
+            text += &security.properties(self, i, &config);
         }
         text
     }

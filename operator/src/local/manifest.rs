@@ -7,15 +7,18 @@
 //!
 //! Every complaint carries file and line. Never looks at a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 
+mod access;
 mod brokers;
 mod document;
 mod foreign;
@@ -25,6 +28,7 @@ mod problem;
 pub mod raw;
 mod resource;
 mod scalar;
+mod secrets;
 mod set;
 mod source;
 #[cfg(test)]
@@ -34,6 +38,7 @@ mod tree;
 pub use document::Document;
 pub use problem::{Place, Problem};
 use resource::Resource;
+use secrets::Secrets;
 pub use source::Sources;
 
 /// Memory of all resources as JSON: about 70,000 small ones.
@@ -48,6 +53,9 @@ pub struct Manifests {
     pub queues: Vec<Located<Queue>>,
     pub exchanges: Vec<Located<Exchange>>,
     pub groups: Vec<Located<ConsumerGroup>>,
+    pub users: Vec<Located<User>>,
+    /// Those of all files, whichever cluster they are for.
+    secrets: Arc<Secrets>,
     /// What is taken and may be a mistake: config keys that no broker reads, bindings to what is not here.
     pub doubtful: Vec<Problem>,
     /// Objects that are not this program's to apply.
@@ -113,8 +121,16 @@ fn read_grouped(
     if clusters.is_empty() {
         clusters.push(Manifests::default());
     }
+    let (secrets, mut in_use) = (Arc::new(found.secrets), BTreeSet::new());
+    for manifests in &mut clusters {
+        manifests.secrets = Arc::clone(&secrets);
+        in_use.extend(manifests.secrets_in_use());
+    }
     if let Some(first) = clusters.first_mut() {
         first.skipped = found.skipped;
+        first
+            .skipped
+            .retain(|object| !in_use.contains(&object.place));
         first.doubtful.splice(0..0, found.warnings);
     }
     Ok(clusters)
@@ -124,6 +140,7 @@ fn read_grouped(
 #[derive(Default)]
 struct Found {
     resources: Vec<Resource>,
+    secrets: Secrets,
     problems: Vec<Problem>,
     warnings: Vec<Problem>,
     skipped: Vec<Problem>,
@@ -142,9 +159,12 @@ impl Found {
                 Vec::new()
             });
             for document in documents {
+                let is_secret = Secrets::is_secret(&document);
                 if resource::is_foreign(&document) {
                     self.skipped.push(foreign::describe(&document));
-                    continue;
+                    if !is_secret {
+                        continue;
+                    }
                 }
                 bytes += document.root.bytes;
                 if bytes > RESOURCES_BYTES_MAX {
@@ -153,6 +173,10 @@ impl Found {
                         RESOURCES_BYTES_MAX >> 20
                     );
                     return refuse(vec![document.problem("", reason)]);
+                }
+                if is_secret {
+                    self.secrets.add(document);
+                    continue;
                 }
                 match judge.judge(document) {
                     Ok(resource) => self.resources.push(resource),
@@ -174,7 +198,8 @@ impl Manifests {
     #[must_use]
     pub fn len(&self) -> usize {
         let cluster = usize::from(self.cluster.is_some());
-        cluster + self.topics.len() + self.queues.len() + self.exchanges.len() + self.groups.len()
+        let objects = self.topics.len() + self.queues.len() + self.exchanges.len();
+        cluster + objects + self.groups.len() + self.users.len()
     }
 
     #[must_use]

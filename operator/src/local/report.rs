@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use api::escape;
 
 use super::layout::{LISTENERS, Layout};
+use super::security::{ADMINISTRATOR, CA, Settings};
 
 #[cfg(test)]
 mod tests;
@@ -59,13 +60,17 @@ impl<W: Write> Report<W> {
     /// Where clients find the brokers.
     pub(super) fn endpoints(&mut self, layout: &Layout) {
         self.print(format_args!("\n"));
+        let http = layout.http_scheme();
         for i in 0..layout.brokers {
             let [kafka, amqp, admin, _, management] = layout.ports.of(i);
             let zone = Layout::zone(i);
             self.print(format_args!(
                 "broker {i}  {zone}  Kafka localhost:{kafka}  AMQP localhost:{amqp}  \
-                 admin http://localhost:{admin}  RabbitMQ management http://localhost:{management}\n"
+                 admin {http}://localhost:{admin}  RabbitMQ management {http}://localhost:{management}\n"
             ));
+        }
+        if let Some(security) = &layout.security {
+            return self.secured(layout, security);
         }
         let [kafka, amqp, _] = [0, 1, 2].map(|n| layout.addresses(n).join(","));
         debug_assert_eq!(LISTENERS.len(), 5);
@@ -78,6 +83,50 @@ impl<W: Write> Report<W> {
                 .unwrap_or_default(),
             layout.data.display(),
         ));
+    }
+
+    /// Names the files that hold the administrator's password, and never the password.
+    fn secured(&mut self, layout: &Layout, security: &Settings) {
+        let mechanisms: Vec<&str> = security.spec.mechanisms.iter().map(|m| m.name()).collect();
+        let kafka = layout.addresses(0).join(",");
+        let name = if security.generates_administrator {
+            ADMINISTRATOR
+        } else {
+            "NAME"
+        };
+        let dir = layout.user_dir(name).display().to_string();
+        let mtls = layout.kafka_mtls_addresses();
+        self.say("");
+        for (label, value) in [
+            (
+                "Kafka bootstrap:",
+                Some(format!("{kafka}  SASL_SSL with {}", mechanisms.join(", "))),
+            ),
+            (
+                "Kafka, mutual TLS:",
+                mtls.map(|addresses| format!("{addresses}  SSL")),
+            ),
+            (
+                "AMQP:",
+                Some(format!("amqps://localhost:{}/", layout.ports.amqp)),
+            ),
+            ("CA:", Some(layout.tls_dir().join(CA).display().to_string())),
+            (
+                "User:",
+                Some(format!("{name}, with the password in {dir}/password")),
+            ),
+            (
+                "Kafka's tools:",
+                Some(format!("--command-config {dir}/client.properties")),
+            ),
+            ("millrace:", Some(format!("--credentials {dir}"))),
+            ("Data:", Some(layout.data.display().to_string())),
+        ] {
+            if let Some(value) = value {
+                self.say(format_args!("{label:<18} {value}"));
+            }
+        }
+        self.say("Stop with Ctrl-C.");
     }
 
     fn line(&mut self, [progress, kind, name, result, detail]: [&str; 5]) {

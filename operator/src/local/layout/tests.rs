@@ -8,6 +8,7 @@ fn layout(brokers: u16) -> Layout {
         data: PathBuf::from("/data"),
         ports: Ports::moved(100, brokers).unwrap(),
         queue_memory_bytes: 3000,
+        security: None,
     }
 }
 

@@ -55,6 +55,19 @@ pub(super) fn judge_cluster(cluster: &Located<BrokerCluster>) -> Verdict {
             }
         }
     }
+    // A key that is refused above would be reported twice.
+    if verdict.refused.is_empty()
+        && let Err(refusal) = crate::cluster::check_access(&resource.spec)
+    {
+        let mut words = refusal.message.split([' ', ':']);
+        let field = match words.find(|word| resource.spec.config.contains_key(*word)) {
+            Some(key) if refusal.field == "config" => format!("spec.config.{key}"),
+            _ => format!("spec.{}", refusal.field),
+        };
+        verdict
+            .refused
+            .push(document.problem(&field, refusal.message));
+    }
     verdict
 }
 
@@ -97,6 +110,7 @@ impl Manifests {
             data: "data".into(),
             ports: Ports::DEFAULT,
             queue_memory_bytes: usize::from(brokers) << 30,
+            security: self.settings(false),
         };
         layout.properties(0, self.cluster.as_ref().map(|c| &c.resource.spec))
     }

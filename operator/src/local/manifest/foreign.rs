@@ -3,24 +3,22 @@
 use super::{Document, Problem};
 
 /// API group, kind, and what Millrace has for it.
-const COUNTERPARTS: [(&str, &str, &str); 12] = [
+const COUNTERPARTS: [(&str, &str, &str); 14] = [
     ("kafka.strimzi.io", "Kafka", "BrokerCluster"),
     ("kafka.strimzi.io", "KafkaNodePool", "BrokerCluster"),
     ("kafka.strimzi.io", "KafkaTopic", "Topic"),
+    ("kafka.strimzi.io", "KafkaUser", "User"),
     ("rabbitmq.com", "RabbitmqCluster", "BrokerCluster"),
     ("rabbitmq.com", "Queue", "Queue"),
     ("rabbitmq.com", "Exchange", "Exchange"),
     ("rabbitmq.com", "Binding", "spec.bindings of an Exchange"),
     ("rabbitmq.com", "Vhost", "spec.vhost of a Queue or Exchange"),
+    ("rabbitmq.com", "User", "User"),
+    ("rabbitmq.com", "Permission", "spec.permissions of a User"),
     (
         "rabbitmq.com",
-        "User",
-        "spec.amqp.usersSecret of a BrokerCluster",
-    ),
-    (
-        "rabbitmq.com",
-        "Permission",
-        "millrace amqpctl set_permissions",
+        "TopicPermission",
+        "spec.topicPermissions of a User",
     ),
     ("rabbitmq.com", "Policy", "millrace amqpctl set_policy"),
     (

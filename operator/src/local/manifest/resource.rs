@@ -9,16 +9,18 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 use serde::de::DeserializeOwned;
 
 use super::{Document, Located, Problem, metadata};
 
-pub(super) const KINDS: [&str; 5] = [
+pub(super) const KINDS: [&str; 6] = [
     "BrokerCluster",
     "Topic",
     "Queue",
     "Exchange",
     "ConsumerGroup",
+    "User",
 ];
 /// Memory of one resource as JSON. An API server stores at most 1.5 MiB of text.
 const RESOURCE_BYTES_MAX: usize = 16 << 20;
@@ -29,6 +31,7 @@ pub(super) enum Resource {
     Queue(Box<Located<Queue>>),
     Exchange(Box<Located<Exchange>>),
     Group(Box<Located<ConsumerGroup>>),
+    User(Box<Located<User>>),
 }
 
 impl Resource {
@@ -39,6 +42,7 @@ impl Resource {
             Self::Queue(located) => &located.document,
             Self::Exchange(located) => &located.document,
             Self::Group(located) => &located.document,
+            Self::User(located) => &located.document,
         }
     }
 
@@ -55,6 +59,7 @@ impl Resource {
             Self::Queue(located) => Some(&located.resource.spec.cluster_ref),
             Self::Exchange(located) => Some(&located.resource.spec.cluster_ref),
             Self::Group(located) => Some(&located.resource.spec.cluster_ref),
+            Self::User(located) => Some(&located.resource.spec.cluster_ref),
         }
     }
 }
@@ -103,6 +108,7 @@ impl Judge {
             "Queue" => self.admit(document).map(Resource::Queue),
             "Exchange" => self.admit(document).map(Resource::Exchange),
             "ConsumerGroup" => self.admit(document).map(Resource::Group),
+            "User" => self.admit(document).map(Resource::User),
             _ => {
                 let (group, kinds) = (crds::GROUP, KINDS.join(", "));
                 refuse(

@@ -6,11 +6,12 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 use kube::ResourceExt;
 
 use super::document::Document;
 use super::resource::Resource;
-use super::{Located, Manifests, Place, Problem, Seen, brokers};
+use super::{Located, Manifests, Place, Problem, Seen, access, brokers};
 
 /// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
 pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Manifests {
@@ -23,9 +24,11 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
             Resource::Queue(located) => set.queue(*located),
             Resource::Exchange(located) => set.exchange(*located),
             Resource::Group(located) => set.group(*located),
+            Resource::User(located) => set.user(*located),
         }
     }
     set.check_references();
+    set.check_users();
     set.doubt_destinations();
     problems.append(&mut set.problems);
     set.manifests
@@ -121,6 +124,31 @@ impl Builder {
         } = &located;
         self.reference(&group.spec.cluster_ref.name, document);
         self.manifests.groups.push(located);
+    }
+
+    fn user(&mut self, located: Located<User>) {
+        let Located {
+            resource: user,
+            document,
+        } = &located;
+        self.object(format!("user '{}'", user.broker_name()), document);
+        self.reference(&user.spec.cluster_ref.name, document);
+        let namespace = user.namespace().map(|namespace| namespace + "/");
+        let secret = format!(
+            "the Secret '{}{}'",
+            namespace.unwrap_or_default(),
+            user.secret_name()
+        );
+        let problem = once(&mut self.objects, secret, document, "spec.secret.name");
+        self.problems.extend(problem);
+        self.manifests.users.push(located);
+    }
+
+    fn check_users(&mut self) {
+        let cluster = self.manifests.cluster.as_ref().map(|c| &c.resource);
+        let users = self.manifests.users.iter();
+        self.problems
+            .extend(users.filter_map(|user| access::judge_user(user, cluster)));
     }
 
     fn object(&mut self, object: String, document: &Document) {

@@ -3,6 +3,7 @@ use std::path::Path;
 
 use super::*;
 
+mod access;
 mod syntax;
 
 fn read(path: &Path) -> Result<Manifests, Error> {
