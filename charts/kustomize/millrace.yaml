@@ -98,8 +98,8 @@ spec:
                 description: Who may log in by AMQP.
                 properties:
                   usersSecret:
-                    description: Secret of this namespace with the users. Without
-                      one nobody can log in by AMQP.
+                    description: Secret of this namespace with a users file. Its users
+                      exist beside those of User resources.
                     properties:
                       key:
                         default: users
@@ -116,6 +116,39 @@ spec:
                     type: object
                 required:
                 - usersSecret
+                type: object
+              ca:
+                description: The built-in CA. Every cluster has one for the mutual
+                  TLS between its brokers.
+                properties:
+                  certificateLifetime:
+                    default: 8760h
+                    description: Lifetime of the brokers' certificates. They are renewed
+                      after two thirds of it.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.certificateLifetime must be between 720h and 8760h
+                      rule: duration(self) >= duration('720h') && duration(self) <=
+                        duration('8760h')
+                  clientGrace:
+                    default: 24h
+                    description: |-
+                      Time that clients have to load the new CA before it signs, and again to load their new
+                      certificates before the old CA is dropped.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.clientGrace can be at most 2160h
+                      rule: duration(self) <= duration('2160h')
+                  rotate:
+                    description: Any text, such as a date. Each new value replaces
+                      the CA once.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                 type: object
               config:
                 additionalProperties:
@@ -242,6 +275,266 @@ spec:
                     required:
                     - port
                     type: object
+                  external:
+                    description: Listeners for clients outside the Kubernetes cluster.
+                    items:
+                      description: A listener with Services of its own.
+                      properties:
+                        access:
+                          default: Sasl
+                          description: |-
+                            Sasl: TLS and a password or token. ClientCertificate: mutual TLS. InsecurePlaintext: no TLS,
+                            and no login for Kafka clients.
+                          enum:
+                          - Sasl
+                          - ClientCertificate
+                          - InsecurePlaintext
+                          type: string
+                        amqp:
+                          description: 'Ports for AMQP clients. Absent: AMQP is not
+                            served.'
+                          properties:
+                            nodePort:
+                              description: 'Node port of the bootstrap Service. Absent:
+                                Kubernetes chooses.'
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener
+                                may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: 'Port of the Services. Absent: as port.'
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        brokerHost:
+                          description: |-
+                            The host that a broker advertises. {id} is its id, {id+N} the id plus N, and {node} the name of
+                            its node. Absent: the address of its Service, or of its node with NodePort.
+                          maxLength: 253
+                          pattern: ^([-a-z0-9.:]|\{id(\+[0-9]{1,5})?\}|\{node\})+$
+                          type: string
+                        brokerPort:
+                          description: |-
+                            The port that a broker advertises: a number, or a template such as "{id+9100}". Absent: the
+                            port of its Service, or the node port with NodePort.
+                          x-kubernetes-int-or-string: true
+                        brokerService:
+                          description: Labels and annotations of each broker's Service.
+                            {id} in a value is the broker's id.
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              description: Annotations of the Service.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the annotations millrace.dev/*:
+                                  use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              description: Labels beside the operator's own.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the labels millrace.dev/*
+                                  and app.kubernetes.io/name, component, instance,
+                                  part-of and managed-by: use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/') &&
+                                  !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                                  'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                                  'app.kubernetes.io/managed-by']))
+                          type: object
+                        certificate:
+                          description: |-
+                            The listener's certificate. Absent: from the issuer or Secret of security.certificate, or else
+                            from the built-in CA.
+                          properties:
+                            extraNames:
+                              description: DNS names and IP addresses that the certificate
+                                has beside those of the listener.
+                              items:
+                                maxLength: 253
+                                pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                                type: string
+                              maxItems: 32
+                              type: array
+                            issuerRef:
+                              description: An issuer of cert-manager. The operator
+                                applies a Certificate for it.
+                              properties:
+                                group:
+                                  description: 'Absent: cert-manager.io.'
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                                kind:
+                                  description: 'Absent: Issuer.'
+                                  maxLength: 63
+                                  minLength: 1
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretName:
+                              description: Secret of this namespace with tls.crt and
+                                tls.key, and with ca.crt unless the CA is public.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          type: object
+                          x-kubernetes-validations:
+                          - message: 'a certificate comes from issuerRef or from secretName:
+                              remove one of them'
+                            rule: '!has(self.issuerRef) || !has(self.secretName)'
+                        externalTrafficPolicy:
+                          description: As in a Service. With Local the brokers see
+                            the clients' own addresses.
+                          enum:
+                          - Cluster
+                          - Local
+                          - null
+                          type: string
+                        firstBrokerNodePort:
+                          description: 'Node port of broker 0; broker N has this plus
+                            N. Absent: Kubernetes chooses.'
+                          format: int32
+                          maximum: 65435
+                          minimum: 1
+                          type: integer
+                        host:
+                          description: 'DNS name or IP address that clients start
+                            from. Absent: the address of the bootstrap Service.'
+                          maxLength: 253
+                          pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        kafka:
+                          description: 'Ports for Kafka clients. Absent: Kafka is
+                            not served.'
+                          properties:
+                            nodePort:
+                              description: 'Node port of the bootstrap Service. Absent:
+                                Kubernetes chooses.'
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              description: Port in the brokers' pods. No other listener
+                                may have it.
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              description: 'Port of the Services. Absent: as port.'
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        loadBalancerClass:
+                          description: As in a Service of type LoadBalancer.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        loadBalancerSourceRanges:
+                          description: 'Networks that the load balancers admit, as
+                            in a Service. Absent: all.'
+                          items:
+                            maxLength: 43
+                            type: string
+                          maxItems: 64
+                          type: array
+                        name:
+                          description: 'Part of the names of its Services: CLUSTER-NAME-bootstrap,
+                            and CLUSTER-NAME-ID for each broker.'
+                          maxLength: 12
+                          pattern: ^[a-z][a-z0-9]*$
+                          type: string
+                        routing:
+                          default: PerBroker
+                          description: |-
+                            PerBroker: each broker has a Service of its own. Sni: one Service serves all brokers, and the
+                            host name that a client asks for selects the broker.
+                          enum:
+                          - PerBroker
+                          - Sni
+                          type: string
+                        service:
+                          description: Labels and annotations of the bootstrap Service.
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              description: Annotations of the Service.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the annotations millrace.dev/*:
+                                  use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              description: Labels beside the operator's own.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the labels millrace.dev/*
+                                  and app.kubernetes.io/name, component, instance,
+                                  part-of and managed-by: use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/') &&
+                                  !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                                  'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                                  'app.kubernetes.io/managed-by']))
+                          type: object
+                        type:
+                          description: Type of its Services.
+                          enum:
+                          - LoadBalancer
+                          - NodePort
+                          - ClusterIP
+                          type: string
+                      required:
+                      - name
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: an external listener needs kafka or amqp
+                        rule: has(self.kafka) || has(self.amqp)
+                      - message: routing Sni needs a brokerHost with {id}, such as
+                          broker-{id}.example.com
+                        rule: self.routing != 'Sni' || (has(self.brokerHost) && self.brokerHost.contains('{id'))
+                      - message: routing Sni needs TLS, and access InsecurePlaintext
+                          has none
+                        rule: self.routing != 'Sni' || self.access != 'InsecurePlaintext'
+                      - message: a listener with access InsecurePlaintext has no certificate
+                        rule: '!has(self.certificate) || self.access != ''InsecurePlaintext'''
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   kafka:
                     default:
                       port: 9092
@@ -276,6 +569,266 @@ spec:
                 - message: the port of listeners.management is taken
                   rule: '!has(self.management) || !(self.management.port in [9644,
                     7644, self.kafka.port, self.amqp.port])'
+              networkPolicy:
+                description: 'A NetworkPolicy for the brokers'' pods. Absent: the
+                  operator makes none.'
+                properties:
+                  admin:
+                    description: Peers beside the operator that may use the admin
+                      port, such as Prometheus.
+                    items:
+                      description: NetworkPolicyPeer describes a peer to allow traffic
+                        to/from. Only certain combinations of fields are allowed
+                      properties:
+                        ipBlock:
+                          description: ipBlock defines policy on a particular IPBlock.
+                            If this field is set then neither of the other fields
+                            can be.
+                          properties:
+                            cidr:
+                              description: cidr is a string representing the IPBlock
+                                Valid examples are "192.168.1.0/24" or "2001:db8::/64"
+                              type: string
+                            except:
+                              description: except is a slice of CIDRs that should
+                                not be included within an IPBlock Valid examples are
+                                "192.168.1.0/24" or "2001:db8::/64" Except values
+                                will be rejected if they are outside the cidr range
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: |-
+                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
+
+                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          properties:
+                            matchExpressions:
+                              description: matchExpressions is a list of label selector
+                                requirements. The requirements are ANDed.
+                              items:
+                                description: A label selector requirement is a selector
+                                  that contains values, a key, and an operator that
+                                  relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector
+                                      applies to.
+                                    type: string
+                                  operator:
+                                    description: operator represents a key's relationship
+                                      to a set of values. Valid operators are In,
+                                      NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: values is an array of string values.
+                                      If the operator is In or NotIn, the values array
+                                      must be non-empty. If the operator is Exists
+                                      or DoesNotExist, the values array must be empty.
+                                      This array is replaced during a strategic merge
+                                      patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: matchLabels is a map of {key,value} pairs.
+                                A single {key,value} in the matchLabels map is equivalent
+                                to an element of matchExpressions, whose key field
+                                is "key", the operator is "In", and the values array
+                                contains only "value". The requirements are ANDed.
+                              type: object
+                          type: object
+                        podSelector:
+                          description: |-
+                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
+
+                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          properties:
+                            matchExpressions:
+                              description: matchExpressions is a list of label selector
+                                requirements. The requirements are ANDed.
+                              items:
+                                description: A label selector requirement is a selector
+                                  that contains values, a key, and an operator that
+                                  relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector
+                                      applies to.
+                                    type: string
+                                  operator:
+                                    description: operator represents a key's relationship
+                                      to a set of values. Valid operators are In,
+                                      NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: values is an array of string values.
+                                      If the operator is In or NotIn, the values array
+                                      must be non-empty. If the operator is Exists
+                                      or DoesNotExist, the values array must be empty.
+                                      This array is replaced during a strategic merge
+                                      patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: matchLabels is a map of {key,value} pairs.
+                                A single {key,value} in the matchLabels map is equivalent
+                                to an element of matchExpressions, whose key field
+                                is "key", the operator is "In", and the values array
+                                contains only "value". The requirements are ANDed.
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  clients:
+                    description: |-
+                      Peers that may use Kafka, AMQP and the management API, as in a NetworkPolicy. Absent or
+                      empty: the pods of this namespace and of allowedNamespaces.
+                    items:
+                      description: NetworkPolicyPeer describes a peer to allow traffic
+                        to/from. Only certain combinations of fields are allowed
+                      properties:
+                        ipBlock:
+                          description: ipBlock defines policy on a particular IPBlock.
+                            If this field is set then neither of the other fields
+                            can be.
+                          properties:
+                            cidr:
+                              description: cidr is a string representing the IPBlock
+                                Valid examples are "192.168.1.0/24" or "2001:db8::/64"
+                              type: string
+                            except:
+                              description: except is a slice of CIDRs that should
+                                not be included within an IPBlock Valid examples are
+                                "192.168.1.0/24" or "2001:db8::/64" Except values
+                                will be rejected if they are outside the cidr range
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          description: |-
+                            namespaceSelector selects namespaces using cluster-scoped labels. This field follows standard label selector semantics; if present but empty, it selects all namespaces.
+
+                            If podSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the namespaces selected by namespaceSelector. Otherwise it selects all pods in the namespaces selected by namespaceSelector.
+                          properties:
+                            matchExpressions:
+                              description: matchExpressions is a list of label selector
+                                requirements. The requirements are ANDed.
+                              items:
+                                description: A label selector requirement is a selector
+                                  that contains values, a key, and an operator that
+                                  relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector
+                                      applies to.
+                                    type: string
+                                  operator:
+                                    description: operator represents a key's relationship
+                                      to a set of values. Valid operators are In,
+                                      NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: values is an array of string values.
+                                      If the operator is In or NotIn, the values array
+                                      must be non-empty. If the operator is Exists
+                                      or DoesNotExist, the values array must be empty.
+                                      This array is replaced during a strategic merge
+                                      patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: matchLabels is a map of {key,value} pairs.
+                                A single {key,value} in the matchLabels map is equivalent
+                                to an element of matchExpressions, whose key field
+                                is "key", the operator is "In", and the values array
+                                contains only "value". The requirements are ANDed.
+                              type: object
+                          type: object
+                        podSelector:
+                          description: |-
+                            podSelector is a label selector which selects pods. This field follows standard label selector semantics; if present but empty, it selects all pods.
+
+                            If namespaceSelector is also set, then the NetworkPolicyPeer as a whole selects the pods matching podSelector in the Namespaces selected by NamespaceSelector. Otherwise it selects the pods matching podSelector in the policy's own namespace.
+                          properties:
+                            matchExpressions:
+                              description: matchExpressions is a list of label selector
+                                requirements. The requirements are ANDed.
+                              items:
+                                description: A label selector requirement is a selector
+                                  that contains values, a key, and an operator that
+                                  relates the key and values.
+                                properties:
+                                  key:
+                                    description: key is the label key that the selector
+                                      applies to.
+                                    type: string
+                                  operator:
+                                    description: operator represents a key's relationship
+                                      to a set of values. Valid operators are In,
+                                      NotIn, Exists and DoesNotExist.
+                                    type: string
+                                  values:
+                                    description: values is an array of string values.
+                                      If the operator is In or NotIn, the values array
+                                      must be non-empty. If the operator is Exists
+                                      or DoesNotExist, the values array must be empty.
+                                      This array is replaced during a strategic merge
+                                      patch.
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              description: matchLabels is a map of {key,value} pairs.
+                                A single {key,value} in the matchLabels map is equivalent
+                                to an element of matchExpressions, whose key field
+                                is "key", the operator is "In", and the values array
+                                contains only "value". The requirements are ANDed.
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               nodeSelector:
                 additionalProperties:
                   type: string
@@ -368,6 +921,177 @@ spec:
                       x-kubernetes-int-or-string: true
                     maxProperties: 16
                     type: object
+                type: object
+              security:
+                description: |-
+                  TLS, logins and ACLs for all clients, and an audit log. An empty block secures everything.
+                  Absent: clients use plain text, and Kafka and the admin API need no login.
+                properties:
+                  certificate:
+                    description: 'The certificate that clients see. Absent: the built-in
+                      CA signs it.'
+                    properties:
+                      extraNames:
+                        description: DNS names and IP addresses that the certificate
+                          has beside those of the listener.
+                        items:
+                          maxLength: 253
+                          pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        maxItems: 32
+                        type: array
+                      issuerRef:
+                        description: An issuer of cert-manager. The operator applies
+                          a Certificate for it.
+                        properties:
+                          group:
+                            description: 'Absent: cert-manager.io.'
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          kind:
+                            description: 'Absent: Issuer.'
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          name:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretName:
+                        description: Secret of this namespace with tls.crt and tls.key,
+                          and with ca.crt unless the CA is public.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'a certificate comes from issuerRef or from secretName:
+                        remove one of them'
+                      rule: '!has(self.issuerRef) || !has(self.secretName)'
+                  clientCertificates:
+                    description: Lets clients log in with a certificate. The user's
+                      name is its common name.
+                    properties:
+                      caSecretName:
+                        description: |-
+                          Secret of this namespace whose ca.crt has further CAs of clients. The built-in CA is always
+                          trusted.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                  delegationTokens:
+                    description: Lets Kafka clients create delegation tokens. The
+                      operator generates their key.
+                    type: boolean
+                  keepPlainListeners:
+                    description: |-
+                      With true, the listeners without TLS stay open and ACLs do not apply to them, so that
+                      clients can move. The admin API then needs no login either. Absent or false: they are
+                      closed. An edit that adds security to an existing cluster must state this field.
+                    type: boolean
+                  mechanisms:
+                    default:
+                    - SCRAM-SHA-512
+                    - SCRAM-SHA-256
+                    description: SASL mechanisms by which Kafka clients log in with
+                      a password.
+                    items:
+                      enum:
+                      - SCRAM-SHA-512
+                      - SCRAM-SHA-256
+                      - PLAIN
+                      type: string
+                    maxItems: 3
+                    minItems: 1
+                    type: array
+                  oauth:
+                    description: Lets clients log in with an OAuth 2 access token.
+                    properties:
+                      audience:
+                        description: A token must name this in its aud claim.
+                        maxLength: 1024
+                        pattern: ^[^\s,\\]+$
+                        type: string
+                      caSecretName:
+                        description: 'Secret of this namespace whose ca.crt verifies
+                          jwksUrl. Absent: the public CAs do.'
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      issuer:
+                        description: A token must have this iss claim.
+                        maxLength: 1024
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      jwksUrl:
+                        description: The https or http address of the keys that sign
+                          tokens.
+                        maxLength: 1024
+                        pattern: ^https?://[^\s\\]+$
+                        type: string
+                      usernameClaim:
+                        description: 'The claim that holds the user''s name. Absent:
+                          sub.'
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                    required:
+                    - audience
+                    - issuer
+                    - jwksUrl
+                    type: object
+                  ports:
+                    default:
+                      amqp: 5671
+                      kafka: 9093
+                      kafkaCertificates: 9094
+                      management: 15671
+                    description: Ports of the listeners with TLS.
+                    properties:
+                      amqp:
+                        default: 5671
+                        description: AMQP.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafka:
+                        default: 9093
+                        description: Kafka with SASL.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafkaCertificates:
+                        default: 9094
+                        description: Kafka with client certificates, if clientCertificates
+                          is set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      management:
+                        default: 15671
+                        description: The management API, if listeners.management is
+                          set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    type: object
+                  superUsers:
+                    description: Names of the users that ACLs do not restrict.
+                    items:
+                      maxLength: 255
+                      pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                      type: string
+                    maxItems: 64
+                    type: array
                 type: object
               storage:
                 description: The disk of each broker. Its size can grow; its class
@@ -2012,6 +2736,17 @@ spec:
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: atomic
+              trustedNamespaces:
+                description: |-
+                  Allowed namespaces whose User resources may have any name, tag and ACL, and may adopt users; * is every
+                  namespace. In other allowed namespaces a user's name starts with the namespace and a dot, and the user cannot
+                  administer the cluster. The cluster's own namespace is always trusted.
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
               update:
                 default:
                   strategy: Auto
@@ -2059,6 +2794,24 @@ spec:
               message: defaults.minInSync cannot be above replicas
               rule: '!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync
                 <= self.replicas'
+            - fieldPath: .security
+              message: 'security closes the plain listeners of this cluster: set security.keepPlainListeners
+                to true while clients move, or to false to close them now'
+              rule: '!has(self.security) || has(oldSelf.security) || has(self.security.keepPlainListeners)'
+            - fieldPath: .security
+              message: 'removing security opens the cluster to everybody: set security.keepPlainListeners
+                to true first'
+              rule: has(self.security) || !has(oldSelf.security) || (has(oldSelf.security.keepPlainListeners)
+                && oldSelf.security.keepPlainListeners)
+            - fieldPath: .listeners
+              message: 'an external listener needs spec.security, unless it has access:
+                InsecurePlaintext'
+              rule: has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l,
+                l.access == 'InsecurePlaintext')
+            - fieldPath: .listeners
+              message: an external listener with access ClientCertificate needs security.clientCertificates
+              rule: '!has(self.listeners.external) || self.listeners.external.all(l,
+                l.access != ''ClientCertificate'') || (has(self.security) && has(self.security.clientCertificates))'
           status:
             default:
               observedGeneration: -1
@@ -2096,6 +2849,69 @@ spec:
                 x-kubernetes-list-map-keys:
                 - id
                 x-kubernetes-list-type: map
+              certificates:
+                description: The built-in CA and the brokers' certificates.
+                properties:
+                  caBundleSecret:
+                    description: Secret whose ca.crt clients trust.
+                    type: string
+                  caFingerprint:
+                    description: SHA-256 of the CA certificate that signs.
+                    type: string
+                  caNotAfter:
+                    description: When that CA expires.
+                    format: date-time
+                    type: string
+                  issued:
+                    description: The certificates that the brokers are given.
+                    items:
+                      properties:
+                        name:
+                          description: internal, clients, or external-NAME.
+                          type: string
+                        notAfter:
+                          description: When it expires.
+                          format: date-time
+                          type: string
+                        request:
+                          description: The Certificate of cert-manager that the operator
+                            has applied for it.
+                          type: string
+                      required:
+                      - name
+                      - notAfter
+                      type: object
+                    type: array
+                  rotated:
+                    description: The last value of spec.ca.rotate for which a rotation
+                      has begun.
+                    type: string
+                  rotation:
+                    description: The rotation of the CA that is under way.
+                    properties:
+                      phase:
+                        enum:
+                        - TrustBoth
+                        - Reissue
+                        - DropOld
+                        type: string
+                      since:
+                        description: When the phase began.
+                        format: date-time
+                        type: string
+                      waitingFor:
+                        description: The reason why the next phase has not begun.
+                        type: string
+                    required:
+                    - phase
+                    - since
+                    - waitingFor
+                    type: object
+                required:
+                - caBundleSecret
+                - caFingerprint
+                - caNotAfter
+                type: object
               conditions:
                 items:
                   description: Condition contains details for one aspect of the current
@@ -2178,6 +2994,60 @@ spec:
               kafkaBootstrap:
                 description: Address that Kafka clients start from.
                 type: string
+              listeners:
+                description: The address of each listener.
+                items:
+                  description: One protocol on one listener.
+                  properties:
+                    access:
+                      enum:
+                      - Sasl
+                      - ClientCertificate
+                      - InsecurePlaintext
+                      type: string
+                    address:
+                      description: |-
+                        The host:port that clients start from; several are separated by commas. Absent while it is
+                        not known.
+                      type: string
+                    brokers:
+                      description: The addresses that the brokers advertise on an
+                        external Kafka listener.
+                      items:
+                        properties:
+                          host:
+                            type: string
+                          id:
+                            format: int32
+                            type: integer
+                          port:
+                            format: int32
+                            type: integer
+                        required:
+                        - host
+                        - id
+                        - port
+                        type: object
+                      type: array
+                    external:
+                      description: It is one of spec.listeners.external.
+                      type: boolean
+                    name:
+                      description: The name of an external listener, or else of a
+                        port of the cluster's Service.
+                      type: string
+                    protocol:
+                      enum:
+                      - Kafka
+                      - Amqp
+                      - Management
+                      type: string
+                  required:
+                  - access
+                  - name
+                  - protocol
+                  type: object
+                type: array
               liveConfig:
                 description: Config keys that the operator has set in the running
                   brokers.
@@ -2188,6 +3058,16 @@ spec:
                 description: Generation of the spec that the rest speaks of.
                 format: int64
                 type: integer
+              peerTls:
+                description: |-
+                  Mutual TLS between the brokers. Off: a broker has no certificate. Optional: they use it, and
+                  still accept plain text. Required: they refuse plain text.
+                enum:
+                - "Off"
+                - Optional
+                - Required
+                - null
+                type: string
               pendingRestart:
                 description: Config keys that take effect only when the brokers have
                   restarted.
@@ -4409,6 +5289,607 @@ spec:
     subresources:
       status: {}
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.1.0
+  name: users.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: User
+    plural: users
+    shortNames:
+    - mu
+    singular: user
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.authentication
+      name: Authentication
+      type: string
+    - jsonPath: .status.binding.name
+      name: Secret
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A user of Kafka, AMQP and the HTTP APIs, with its credentials
+          and its rights.
+        properties:
+          spec:
+            description: A user of the brokers.
+            properties:
+              acls:
+                description: All Kafka ACLs of this user. They also decide AMQP's
+                  use of streams and of queues that a topic feeds.
+                items:
+                  description: Allows or denies operations on one resource, or on
+                    all resources with a prefix.
+                  properties:
+                    effect:
+                      default: Allow
+                      description: Deny wins over Allow.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    host:
+                      description: 'The IP address of the client. Absent or *: every
+                        address.'
+                      maxLength: 45
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: host is one IP address or *, not a name and not a
+                          range
+                        rule: self.matches('^([*]|([0-9]{1,3}[.]){3}[0-9]{1,3}|[0-9a-fA-F]*:[0-9a-fA-F:.]+)$')
+                    name:
+                      description: The name of the resource, or its prefix. The literal
+                        name * matches every resource of the type.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    operations:
+                      description: Kafka's operations. Read, Write, Delete and Alter
+                        also allow Describe.
+                      items:
+                        enum:
+                        - All
+                        - Read
+                        - Write
+                        - Create
+                        - Delete
+                        - Alter
+                        - Describe
+                        - ClusterAction
+                        - DescribeConfigs
+                        - AlterConfigs
+                        - IdempotentWrite
+                        - CreateTokens
+                        - DescribeTokens
+                        - TwoPhaseCommit
+                        type: string
+                      maxItems: 14
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    pattern:
+                      default: Literal
+                      description: Whether name is the whole name or a prefix.
+                      enum:
+                      - Literal
+                      - Prefix
+                      type: string
+                    resource:
+                      description: The type of the resource.
+                      enum:
+                      - Topic
+                      - Group
+                      - Cluster
+                      - TransactionalId
+                      - DelegationToken
+                      - User
+                      type: string
+                  required:
+                  - operations
+                  - resource
+                  type: object
+                  x-kubernetes-validations:
+                  - message: an ACL needs a name, except for the resource Cluster,
+                      which has none
+                    rule: (self.resource == 'Cluster') != has(self.name)
+                  - message: 'pattern Prefix needs a name without *: for orders.*
+                      write orders.'
+                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                  - fieldPath: .operations
+                    message: the operations on a Topic are All, Read, Write, Create,
+                      Delete, Alter, Describe, DescribeConfigs, AlterConfigs
+                    rule: self.resource != 'Topic' || self.operations.all(o, o in
+                      ['All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe',
+                      'DescribeConfigs', 'AlterConfigs'])
+                  - fieldPath: .operations
+                    message: the operations on a Group are All, Read, Delete, Describe,
+                      DescribeConfigs, AlterConfigs
+                    rule: self.resource != 'Group' || self.operations.all(o, o in
+                      ['All', 'Read', 'Delete', 'Describe', 'DescribeConfigs', 'AlterConfigs'])
+                  - fieldPath: .operations
+                    message: the operations on a Cluster are All, Create, Alter, Describe,
+                      ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite
+                    rule: self.resource != 'Cluster' || self.operations.all(o, o in
+                      ['All', 'Create', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
+                      'AlterConfigs', 'IdempotentWrite'])
+                  - fieldPath: .operations
+                    message: the operations on a TransactionalId are All, Write, Describe,
+                      TwoPhaseCommit
+                    rule: self.resource != 'TransactionalId' || self.operations.all(o,
+                      o in ['All', 'Write', 'Describe', 'TwoPhaseCommit'])
+                  - fieldPath: .operations
+                    message: the operations on a DelegationToken are All, Describe
+                    rule: self.resource != 'DelegationToken' || self.operations.all(o,
+                      o in ['All', 'Describe'])
+                  - fieldPath: .operations
+                    message: the operations on a User are All, CreateTokens, DescribeTokens
+                    rule: self.resource != 'User' || self.operations.all(o, o in ['All',
+                      'CreateTokens', 'DescribeTokens'])
+                maxItems: 256
+                type: array
+              adoptionPolicy:
+                description: |-
+                  What to do with a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
+                  if nothing has to change; setting a password is a change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              authentication:
+                default: Password
+                description: |-
+                  The credentials that the operator provides. External provides none: the user logs in with a token, or with a
+                  certificate of another CA.
+                enum:
+                - Password
+                - Certificate
+                - PasswordAndCertificate
+                - External
+                type: string
+              certificate:
+                description: The client certificate from the cluster's built-in CA.
+                properties:
+                  validity:
+                    default: 2160h
+                    description: How long a certificate is valid. It is renewed after
+                      two thirds of that time.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: validity must be at least 1h and below 292 years, like
+                        2160h
+                      rule: duration(self) >= duration('1h') && duration(self) <=
+                        duration('2562047h')
+                type: object
+              clusterRef:
+                description: The BrokerCluster that holds the user. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deletionPolicy:
+                default: Delete
+                description: 'Delete: deleting this resource deletes the user and
+                  its Secret, also if the user was adopted. Retain: both stay.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of a User is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  What to do when the user's rights are changed, or the user is deleted, directly in the brokers. Correct: undo that.
+                  Report: set the condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              limits:
+                description: AMQP limits, over all brokers.
+                properties:
+                  maxChannels:
+                    description: AMQP channels of the user.
+                    format: int32
+                    maximum: 1000000000
+                    minimum: 0
+                    type: integer
+                  maxConnections:
+                    description: AMQP connections of the user.
+                    format: int32
+                    maximum: 1000000000
+                    minimum: 0
+                    type: integer
+                type: object
+              name:
+                description: Name of the user in the brokers, where it differs from
+                  metadata.name. Kafka's principal is User:NAME. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: 'write the name without the prefix User:'
+                  rule: '!self.startsWith(''User:'')'
+              password:
+                description: 'The source and the rotation of the password. Absent:
+                  it is generated once.'
+                properties:
+                  overlap:
+                    default: 1h
+                    description: How long the previous password stays valid after
+                      a change. 0s ends it at once.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: overlap is at most 8760h
+                      rule: duration(self) <= duration('8760h')
+                  revision:
+                    description: Any change of this number generates a new password.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  rotateEvery:
+                    description: 'The age at which a generated password is replaced.
+                      Absent: never.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rotateEvery must be at least 10m and below 292 years,
+                        like 720h
+                      rule: duration(self) >= duration('10m') && duration(self) <=
+                        duration('2562047h')
+                  secretKeyRef:
+                    description: 'A Secret of this namespace that holds the password.
+                      Absent: the operator generates the password.'
+                    properties:
+                      key:
+                        default: password
+                        description: The key that holds the password. A line break
+                          at the end of the value is not part of the password.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: revision and rotateEvery are for a generated password;
+                    with secretKeyRef, change that Secret
+                  rule: '!has(self.secretKeyRef) || !(has(self.revision) || has(self.rotateEvery))'
+                - fieldPath: .overlap
+                  message: 'overlap cannot be longer than rotateEvery: only two passwords
+                    are valid at a time'
+                  rule: '!has(self.rotateEvery) || duration(self.overlap) <= duration(self.rotateEvery)'
+              permissions:
+                description: The virtual hosts that the user may open, with RabbitMQ's
+                  permissions. A missing virtual host is created.
+                items:
+                  description: RabbitMQ's regular expressions for the names of queues
+                    and exchanges. An empty one matches nothing.
+                  properties:
+                    configure:
+                      default: ""
+                      description: Names that the user may declare and delete.
+                      maxLength: 1024
+                      type: string
+                    read:
+                      default: ""
+                      description: Names that the user may consume from.
+                      maxLength: 1024
+                      type: string
+                    vhost:
+                      default: /
+                      description: The virtual host.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    write:
+                      default: ""
+                      description: Names that the user may publish to. The default
+                        exchange is amq.default.
+                      maxLength: 1024
+                      type: string
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - vhost
+                x-kubernetes-list-type: map
+              quotas:
+                description: Kafka's quotas, for each broker.
+                properties:
+                  consumerByteRate:
+                    description: Bytes each second that the user may fetch from one
+                      broker.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                  controllerMutationRate:
+                    description: Partitions each second that the user may create or
+                      delete.
+                    format: double
+                    maximum: 1000000
+                    minimum: 0.001
+                    type: number
+                  producerByteRate:
+                    description: Bytes each second that the user may produce to one
+                      broker.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                  requestPercentage:
+                    description: Percent of one thread's time that the user's requests
+                      may take on one broker.
+                    format: int32
+                    maximum: 100000
+                    minimum: 1
+                    type: integer
+                type: object
+              secret:
+                description: The Secret into which the operator writes the credentials
+                  and the cluster's addresses.
+                properties:
+                  bindingType:
+                    default: kafka
+                    description: The value of the key `type`, by which Service Binding
+                      libraries choose the client to configure.
+                    enum:
+                    - kafka
+                    - rabbitmq
+                    type: string
+                  name:
+                    description: 'Name of the Secret, in this namespace. Absent: metadata.name
+                      followed by -credentials. Immutable.'
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                type: object
+              tags:
+                description: Roles in the admin API and the management API.
+                items:
+                  enum:
+                  - administrator
+                  - editor
+                  - monitoring
+                  - policymaker
+                  - management
+                  - impersonator
+                  type: string
+                maxItems: 6
+                type: array
+                x-kubernetes-list-type: set
+              topicPermissions:
+                description: Restricts the routing keys that the user may use at topic
+                  exchanges.
+                items:
+                  description: RabbitMQ's regular expressions for the routing keys
+                    of one topic exchange. An empty one matches nothing.
+                  properties:
+                    exchange:
+                      description: The name of the exchange.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    read:
+                      default: ""
+                      description: Routing keys that the user may bind with.
+                      maxLength: 1024
+                      type: string
+                    vhost:
+                      default: /
+                      description: The virtual host.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    write:
+                      default: ""
+                      description: Routing keys that the user may publish with.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - exchange
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - vhost
+                - exchange
+                x-kubernetes-list-type: map
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .name
+              message: 'name is immutable: another name is another user'
+              rule: has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name
+                == oldSelf.name)
+            - fieldPath: .password
+              message: password needs authentication Password or PasswordAndCertificate
+              rule: '!has(self.password) || self.authentication in [''Password'',
+                ''PasswordAndCertificate'']'
+            - fieldPath: .certificate
+              message: certificate needs authentication Certificate or PasswordAndCertificate
+              rule: '!has(self.certificate) || self.authentication in [''Certificate'',
+                ''PasswordAndCertificate'']'
+            - fieldPath: .name
+              message: the names * and ANONYMOUS, and a name with a colon, need authentication
+                External
+              rule: '!has(self.name) || self.authentication == ''External'' || !(self.name
+                in [''*'', ''ANONYMOUS''] || self.name.contains('':''))'
+            - fieldPath: .secret
+              message: secret.name is immutable
+              rule: '(has(self.secret) && has(self.secret.name) ? self.secret.name
+                : '''') == (has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name
+                : '''')'
+          status:
+            default:
+              observedGeneration: -1
+            description: The state of the user. It holds no credential.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied completely.
+                format: int64
+                type: integer
+              binding:
+                description: The Secret with the credentials, as Service Binding expects
+                  it.
+                properties:
+                  name:
+                    description: Name of the Secret, in the namespace of this resource.
+                    type: string
+                required:
+                - name
+                type: object
+              certificateExpiresAt:
+                description: When the client certificate in the Secret expires.
+                format: date-time
+                type: string
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              name:
+                description: Name of the user in the brokers.
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              passwordChangedAt:
+                description: When the password in the Secret last changed.
+                format: date-time
+                type: string
+              previousPasswordValidUntil:
+                description: The end of the overlap, while the previous password is
+                  still valid.
+                format: date-time
+                type: string
+            type: object
+        required:
+        - spec
+        title: User
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 # What the operator does where it watches, verb by verb.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -4422,7 +5903,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -4430,14 +5911,14 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups]
+    resources: [topics, queues, exchanges, consumergroups, users]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/finalizers]
     verbs: [update]
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status]
+    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.
@@ -4451,6 +5932,22 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, delete]
+  # Removes the Services of external listeners and brokers that are gone.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, delete]
+  # Keeps the CA, the certificates and the users' credentials. Reads Secrets by name only.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, create, update]
+  # For a cluster with issuerRef.
+  - apiGroups: [cert-manager.io]
+    resources: [certificates]
+    verbs: [get, create, patch, delete]
+  # For a cluster with networkPolicy.
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [get, create, patch, delete]
   # Finds and expands the brokers' volumes. Deletes those of removed and of rebuilt brokers.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
@@ -4507,7 +6004,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -4523,7 +6020,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/scale]

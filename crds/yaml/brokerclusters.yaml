@@ -2406,6 +2406,17 @@ spec:
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: atomic
+              trustedNamespaces:
+                description: |-
+                  Allowed namespaces whose User resources may have any name, tag and ACL, and may adopt users; * is every
+                  namespace. In other allowed namespaces a user's name starts with the namespace and a dot, and the user cannot
+                  administer the cluster. The cluster's own namespace is always trusted.
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
               update:
                 default:
                   strategy: Auto

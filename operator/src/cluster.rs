@@ -18,20 +18,27 @@ use crate::parsed::Parsed;
 
 mod apply;
 mod build;
+mod certificates;
 pub(crate) mod client_access;
 mod conditions;
 mod config;
 mod deploy;
 mod deployed;
+mod exposure;
+mod external;
 mod fallback;
 mod level;
+mod listeners;
 mod live_config;
 mod loss;
 mod made;
+mod network_policy;
 mod ownership;
 mod pass;
+mod peer_tls;
 mod pod_check;
 mod pods;
+mod probe;
 mod quorum;
 mod rebalance;
 mod rebuild;
@@ -39,6 +46,8 @@ mod replacement;
 mod report;
 mod roll;
 mod scale_in;
+pub(crate) mod security_config;
+mod security_gate;
 mod storage;
 mod trouble;
 mod validated;
@@ -49,12 +58,15 @@ use deployed::Deployed;
 use pass::{Pass, SOON};
 use view::View;
 
-pub(crate) use validated::{check_name, check_resources};
+pub(crate) use certificates::credentials::load as load_credentials;
+pub(crate) use validated::{check_access, check_name, check_resources};
 
 pub(crate) struct Brokers {
     desk: Desk,
     /// Image of brokers whose spec names none.
     image: String,
+    /// The operator's own namespace, if it is known.
+    namespace: Option<String>,
     applied: apply::Applied,
 }
 
@@ -92,6 +104,7 @@ impl Reconciler for Brokers {
                 Box::pin(pass.conclude()).await
             }
             Parsed::Invalid(invalid) => {
+                load_credentials(&self.desk, &namespace, &name).await;
                 let written = self.desk.refuse_invalid::<BrokerCluster>(invalid).await;
                 if let Some(deployed) = set?.as_ref().map(Deployed::of) {
                     let pods = pods::list(client, &namespace, &name).await?;
@@ -104,12 +117,44 @@ impl Reconciler for Brokers {
 }
 
 impl Brokers {
-    pub(crate) fn new(desk: Desk, image: String) -> Self {
+    pub(crate) fn new(desk: Desk, image: String, namespace: Option<String>) -> Self {
         Self {
             desk,
             image,
+            namespace,
             applied: apply::Applied::default(),
         }
+    }
+
+    /// Applies the certificates and the spec. Returns `None` if the spec was not applied.
+    async fn deploy(
+        &self,
+        pass: &mut Pass<'_>,
+        view: &View,
+        set: Option<&StatefulSet>,
+    ) -> Option<deploy::Deployment> {
+        // A pod template must not name files that the brokers' Secret lacks.
+        let mut certificates = None;
+        if let Some(set) = set {
+            certificates = Some(certificates::step(pass, view, &Deployed::of(set)).await?);
+        }
+        if pass.is_paused() {
+            return None;
+        }
+        let outcome = Box::pin(deploy::run(self, pass, view, set)).await;
+        let deployment = pass.attempt(outcome)?;
+        // A new cluster that is refused gets no Secrets. The pods of another wait for theirs.
+        if set.is_none() {
+            certificates = certificates::step(pass, view, &Deployed::of(&deployment.set)).await;
+        }
+        let cluster = &deployment.cluster;
+        let restricted = network_policy::step(self, pass.object, cluster).await;
+        pass.attempt(restricted);
+        let is_loading = certificates.is_none_or(|outcome| outcome.is_loading);
+        let exposed = external::step(&self.applied, pass, view, cluster, is_loading);
+        let exposed = Box::pin(exposed).await;
+        pass.attempt(exposed);
+        Some(deployment)
     }
 
     /// `set` is the StatefulSet before this reconcile.
@@ -117,15 +162,18 @@ impl Brokers {
         // First: a name that is too long is no label value to search for either.
         check_name(&pass.object.name_any())?;
         let client = &self.desk.client;
+        let (namespace, name) = (
+            pass.object.namespace().unwrap_or_default(),
+            pass.object.name_any(),
+        );
+        if pass.is_paused() || self.desk.directory.credentials(&namespace, &name).is_none() {
+            load_credentials(&self.desk, &namespace, &name).await;
+        }
         let view = Box::pin(View::read(&self.desk, pass.object)).await?;
         let requested = rebalance::step(pass, &view).await;
         pass.attempt(requested);
 
-        let mut deployment = None;
-        if !pass.is_paused() {
-            let outcome = Box::pin(deploy::run(self, pass, &view, set)).await;
-            deployment = pass.attempt(outcome);
-        }
+        let deployment = Box::pin(self.deploy(pass, &view, set)).await;
         let cluster = deployment.as_ref().map(|d| &d.cluster);
         let Some(set) = deployment.as_ref().map(|d| &d.set).or(set) else {
             return Ok(());
@@ -148,6 +196,8 @@ impl Brokers {
         pass.attempt(rolled);
         let raised = level::step(pass, &view).await;
         pass.attempt(raised);
+        let required = peer_tls::step(pass, &view, &deployed).await;
+        pass.attempt(required);
 
         let refusal = pod_check::refusal(client, &deployed, &view.pods).await;
         let refusal = pass.attempt(refusal).flatten();

@@ -2,17 +2,24 @@
 //! cluster.
 
 use std::collections::HashMap;
-use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api::client::Admin;
-use crds::broker_cluster::{ADMIN_PORT, BrokerCluster};
+use api::client::{Access, Admin};
+use api::http::Tls;
+use crds::broker_cluster::{BrokerCluster, PeerTls};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
 use kube::runtime::reflector::{ObjectRef, Store};
 
 use crate::error::Error;
 use crate::parsed::Parsed;
+
+mod endpoint;
+
+use endpoint::scheme;
+pub(crate) use endpoint::{
+    CERTIFICATES_VOLUME, KAFKA_TLS_PORT, Scheme, admin_address, has_certificate, schemes,
+};
 
 /// Namespace and name of a cluster.
 pub(crate) type Name = (String, String);
@@ -23,10 +30,12 @@ pub(crate) struct Directory {
     clusters: Store<Parsed<BrokerCluster>>,
     pods: Store<Pod>,
     clients: Arc<Mutex<HashMap<Name, Client>>>,
+    credentials: Arc<Mutex<HashMap<Name, Tls>>>,
 }
 
 struct Client {
     addresses: Vec<String>,
+    tls: Tls,
     admin: Admin,
 }
 
@@ -36,6 +45,7 @@ impl Directory {
             clusters,
             pods,
             clients: Arc::default(),
+            credentials: Arc::default(),
         }
     }
 
@@ -47,43 +57,80 @@ impl Directory {
         self.clusters.get(&ObjectRef::new(name).within(namespace))
     }
 
+    /// The brokers' pods as the watch has them.
+    pub(crate) fn pods(&self, namespace: &str, cluster: &str) -> Vec<Arc<Pod>> {
+        let mut pods = self.pods.state();
+        pods.retain(|p| {
+            p.metadata.namespace.as_deref() == Some(namespace) && is_broker_of(p, cluster)
+        });
+        pods
+    }
+
     /// A client of the brokers that run now.
     pub(crate) fn admin(&self, namespace: &str, cluster: &str) -> Result<Admin, Error> {
-        let mut addresses: Vec<(bool, String)> = self
-            .pods
-            .state()
+        let tls = self.credentials(namespace, cluster);
+        let object = self.cluster(namespace, cluster);
+        let status = object.as_ref().and_then(|c| c.valid()?.status.as_ref());
+        let all_have_tls = status.is_some_and(|status| status.peer_tls != Some(PeerTls::Off));
+        let address = |pod: &Arc<Pod>| {
+            let scheme = scheme(pod, tls.is_some(), all_have_tls)?;
+            Some((!is_ready(pod), admin_address(pod, scheme)?))
+        };
+        let pods = self.pods(namespace, cluster);
+        let staying = pods
             .iter()
-            .filter(|p| p.namespace().as_deref() == Some(namespace))
-            .filter(|p| is_broker_of(p, cluster))
-            .filter(|p| p.metadata.deletion_timestamp.is_none())
-            .filter_map(|p| Some((!is_ready(p), admin_address(p)?)))
-            .collect();
+            .filter(|p| p.metadata.deletion_timestamp.is_none());
+        let mut addresses: Vec<(bool, String)> = staying.filter_map(address).collect();
         // Those that are ready are asked first.
         addresses.sort();
         let addresses: Vec<String> = addresses.into_iter().map(|(_, a)| a).collect();
-        let name = (namespace.to_owned(), cluster.to_owned());
-        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let (name, tls) = (name(namespace, cluster), tls.unwrap_or_default());
+        let mut clients = lock(&self.clients);
         if let Some(client) = clients.get(&name)
             && client.addresses == addresses
+            && client.tls == tls
         {
             return Ok(client.admin.clone());
         }
-        let admin = Admin::new(&addresses).map_err(|_| Error::NoBroker(cluster.to_owned()))?;
-        clients.insert(
-            name,
-            Client {
-                addresses,
-                admin: admin.clone(),
-            },
-        );
+        let access = Access {
+            tls: tls.clone(),
+            login: None,
+        };
+        let admin = Admin::with_access(&addresses, access);
+        let admin = admin.map_err(|_| Error::NoBroker(cluster.to_owned()))?;
+        let client = Client {
+            addresses,
+            tls,
+            admin: admin.clone(),
+        };
+        clients.insert(name, client);
         Ok(admin)
     }
 
-    /// Drops the client of a deleted cluster.
-    pub(crate) fn forget(&self, name: &Name) {
-        let mut clients = self.clients.lock().unwrap_or_else(PoisonError::into_inner);
-        clients.remove(name);
+    /// The operator's certificate for a cluster, and the CAs of its brokers.
+    pub(crate) fn credentials(&self, namespace: &str, cluster: &str) -> Option<Tls> {
+        lock(&self.credentials)
+            .get(&name(namespace, cluster))
+            .cloned()
     }
+
+    pub(crate) fn set_credentials(&self, namespace: &str, cluster: &str, tls: Tls) {
+        lock(&self.credentials).insert(name(namespace, cluster), tls);
+    }
+
+    /// Drops the client and the certificate of a deleted cluster.
+    pub(crate) fn forget(&self, name: &Name) {
+        lock(&self.clients).remove(name);
+        lock(&self.credentials).remove(name);
+    }
+}
+
+fn name(namespace: &str, cluster: &str) -> Name {
+    (namespace.to_owned(), cluster.to_owned())
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Whether resources of `namespace` may use the cluster. An unreadable cluster allows only its own namespace.
@@ -112,12 +159,4 @@ pub(crate) fn is_ready(pod: &Pod) -> bool {
         .iter()
         .flat_map(|s| s.conditions.iter().flatten())
         .any(|c| c.type_ == "Ready" && c.status == "True")
-}
-
-fn admin_address(pod: &Pod) -> Option<String> {
-    let ip: IpAddr = pod.status.as_ref()?.pod_ip.as_ref()?.parse().ok()?;
-    Some(match ip {
-        IpAddr::V4(ip) => format!("http://{ip}:{ADMIN_PORT}"),
-        IpAddr::V6(ip) => format!("http://[{ip}]:{ADMIN_PORT}"),
-    })
 }

@@ -9,6 +9,7 @@
 
 pub mod args;
 pub mod await_rack;
+pub mod forward;
 pub mod local;
 pub mod migrate;
 pub mod plan;
@@ -27,15 +28,19 @@ mod finalizer;
 mod lease;
 mod metrics;
 mod parsed;
+mod pki;
 mod queue;
 mod release;
 mod run;
+mod served;
 mod status;
 mod telemetry;
 mod topic;
+mod user;
 mod watch;
 
 pub use run::run;
+pub use user::entries::key as credential_key;
 
 /// Field manager of everything the operator applies, and the name of its events.
 const MANAGER: &str = "millrace-operator";

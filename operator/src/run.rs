@@ -11,6 +11,7 @@ use crds::consumer_group::ConsumerGroup;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
 use crds::topic::Topic;
+use crds::user::User;
 use futures::FutureExt;
 use futures::future::Shared;
 use k8s_openapi::NamespaceResourceScope;
@@ -19,7 +20,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::runtime::events::{Recorder, Reporter};
 use kube::runtime::reflector::{self, store::Writer};
 use kube::runtime::watcher::Event;
-use kube::{Api, Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt};
 use prometheus_client::registry::Registry;
 
 use crate::args::Args;
@@ -33,7 +34,7 @@ use crate::metrics::Metrics;
 use crate::parsed::Parsed;
 use crate::status::Kind;
 use crate::watch::{Requests, Watched};
-use crate::{MANAGER, cluster, release, telemetry};
+use crate::{MANAGER, cluster, release, served, telemetry};
 
 /// A reconcile that takes longer to end after SIGTERM is dropped, and mended by the next leader:
 /// well below the pod's grace period, so that the lead is always handed over.
@@ -124,7 +125,8 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         reporter,
         metrics,
     };
-    let brokers = cluster::Brokers::new(desk.clone(), args.broker_image.clone());
+    let (image, namespace) = (args.broker_image.clone(), args.lease_namespace.clone());
+    let brokers = cluster::Brokers::new(desk.clone(), image, namespace);
     let controllers = async {
         // Without the stores everything would look gone.
         if let Err(e) = pods.wait_until_ready().await {
@@ -143,12 +145,26 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
             if clusters.store.wait_until_ready().await.is_err() {
                 return;
             }
+            // Without its certificate the operator would report every secured cluster as unreachable.
+            for object in clusters.store.state() {
+                let namespace = object.namespace().unwrap_or_default();
+                cluster::load_credentials(&desk, &namespace, &object.name_any()).await;
+            }
+            let users = async {
+                let api = scope.api::<Parsed<User>>();
+                tokio::select! {
+                    () = served::wait(&api) => {}
+                    () = stop.clone() => return,
+                }
+                kinds.users.declare(&scope, &desk, &own, stop.clone()).await;
+            };
             let all = async {
                 tokio::join!(
                     kinds.topics.declare(&scope, &desk, &own, stop.clone()),
                     kinds.queues.declare(&scope, &desk, &own, stop.clone()),
                     kinds.exchanges.declare(&scope, &desk, &own, stop.clone()),
                     kinds.groups.declare(&scope, &desk, &own, stop.clone()),
+                    users,
                 )
             };
             let grace = Duration::from_secs(args.owner_grace_seconds.into());
@@ -180,6 +196,7 @@ struct Kinds {
     queues: Controller<Queue>,
     exchanges: Controller<Exchange>,
     groups: Controller<ConsumerGroup>,
+    users: Controller<User>,
 }
 
 impl Kinds {
@@ -190,6 +207,7 @@ impl Kinds {
             queues: self.queues.watched.clone(),
             exchanges: self.exchanges.watched.clone(),
             groups: self.groups.watched.clone(),
+            users: self.users.watched.clone(),
         }
     }
 }

@@ -21,7 +21,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -29,14 +29,14 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups]
+    resources: [topics, queues, exchanges, consumergroups, users]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/finalizers]
     verbs: [update]
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status]
+    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.
@@ -50,6 +50,22 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, delete]
+  # Removes the Services of external listeners and brokers that are gone.
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, delete]
+  # Keeps the CA, the certificates and the users' credentials. Reads Secrets by name only.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, create, update]
+  # For a cluster with issuerRef.
+  - apiGroups: [cert-manager.io]
+    resources: [certificates]
+    verbs: [get, create, patch, delete]
+  # For a cluster with networkPolicy.
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [get, create, patch, delete]
   # Finds and expands the brokers' volumes. Deletes those of removed and of rebuilt brokers.
   - apiGroups: [""]
     resources: [persistentvolumeclaims]

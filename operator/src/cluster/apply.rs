@@ -8,7 +8,7 @@ use crds::broker_cluster::BrokerCluster;
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::{DeleteParams, Patch, PatchParams};
+use kube::api::{DeleteParams, ObjectMeta, Patch, PatchParams, Preconditions};
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -45,7 +45,7 @@ struct Claimed<K> {
     resource_version: Option<String>,
 }
 
-trait Built:
+pub(super) trait Built:
     Resource<DynamicType = (), Scope = NamespaceResourceScope>
     + Clone
     + Debug
@@ -150,12 +150,28 @@ pub(super) async fn prune(
     let api: Api<ConfigMap> = Api::namespaced(client.clone(), &deployed.namespace);
     let (owner, current) = (object.uid().unwrap_or_default(), &deployed.config_map);
     for map in config_map::unused(&owner, current.as_deref(), &view.config_maps, &view.pods) {
-        match api.delete(&map.name_any(), &DeleteParams::default()).await {
-            Err(kube::Error::Api(e)) if e.code == 404 => {}
-            answer => answer.doing("delete a ConfigMap").map(drop)?,
-        }
+        delete(&api, &map.metadata, "delete a ConfigMap").await?;
     }
     Ok(())
+}
+
+/// Deletes `object` unless it is going, gone or replaced.
+pub(super) async fn delete<K: Built>(
+    api: &Api<K>,
+    object: &ObjectMeta,
+    doing: &'static str,
+) -> Result<(), Error> {
+    let (Some(name), None) = (&object.name, &object.deletion_timestamp) else {
+        return Ok(());
+    };
+    let params = DeleteParams::default().preconditions(Preconditions {
+        uid: object.uid.clone(),
+        resource_version: None,
+    });
+    match api.delete(name, &params).await {
+        Err(kube::Error::Api(e)) if e.code == 404 || e.code == 409 => Ok(()),
+        answer => answer.doing(doing).map(drop),
+    }
 }
 
 async fn claim<K: Built>(
@@ -178,6 +194,30 @@ async fn claim<K: Built>(
 }
 
 impl Applied {
+    /// Applies an object on its own. `listed` is the cluster's object of that name, if the caller has read it.
+    /// Returns as [`Self::put`].
+    pub(super) async fn put_one<K: Built>(
+        &self,
+        client: &Client,
+        cluster: &Cluster,
+        mut object: K,
+        listed: Option<&ObjectMeta>,
+        doing: &'static str,
+    ) -> Result<Option<K>, Error> {
+        let claimed = match listed {
+            None => claim(client, cluster, object).await?,
+            Some(listed) => {
+                object.meta_mut().uid.clone_from(&listed.uid);
+                let resource_version = listed.resource_version.clone();
+                Claimed {
+                    object,
+                    resource_version,
+                }
+            }
+        };
+        self.put(client, &claimed, doing).await
+    }
+
     /// The object as it is afterwards; `None` if neither it nor its content has changed since the last apply.
     async fn put<K: Built>(
         &self,

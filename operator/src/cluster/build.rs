@@ -2,19 +2,23 @@
 
 use std::collections::BTreeMap;
 
+use crds::broker_cluster::BrokerCluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, OwnerReference};
-use kube::Resource;
+use kube::{Resource, ResourceExt};
 
 use super::validated::Cluster;
 use crate::{CLUSTER_LABEL, MANAGER};
 
 pub(super) mod config_map;
+pub(super) mod external;
 pub(super) mod fingerprint;
+pub(super) mod network_policy;
 pub(super) mod pdb;
 mod security;
 pub(super) mod service;
 pub(super) mod service_account;
 pub(super) mod statefulset;
+pub(super) mod tls;
 
 #[cfg(test)]
 mod tests;
@@ -40,21 +44,28 @@ pub(super) const RACK: &str = "millrace.dev/rack";
 /// On a pod: `true` once [`RACK`] is final.
 pub(super) const PLACED: &str = "millrace.dev/placed";
 
+/// Label of an external listener's Services: its name.
+pub(super) const LISTENER: &str = "millrace.dev/listener";
+
 /// Labels that select a cluster's pods; never change.
 pub(super) fn selector(cluster: &Cluster) -> BTreeMap<String, String> {
+    selector_of(&cluster.name)
+}
+
+fn selector_of(cluster: &str) -> BTreeMap<String, String> {
     [
         ("app.kubernetes.io/name", "millrace"),
         ("app.kubernetes.io/component", "broker"),
-        ("app.kubernetes.io/instance", cluster.name.as_str()),
-        (CLUSTER_LABEL, cluster.name.as_str()),
+        ("app.kubernetes.io/instance", cluster),
+        (CLUSTER_LABEL, cluster),
     ]
     .map(|(key, value)| (key.to_owned(), value.to_owned()))
     .into()
 }
 
 /// Labels of the pods and of every object.
-fn labels(cluster: &Cluster) -> BTreeMap<String, String> {
-    let mut labels = selector(cluster);
+fn labels(cluster: &str) -> BTreeMap<String, String> {
+    let mut labels = selector_of(cluster);
     labels.insert(
         "app.kubernetes.io/part-of".to_owned(),
         "millrace".to_owned(),
@@ -81,6 +92,17 @@ fn label_selector(cluster: &Cluster) -> LabelSelector {
 
 /// Named, labelled and owned by the BrokerCluster, so that it goes with it.
 fn metadata(cluster: &Cluster, name: String) -> ObjectMeta {
+    owned_by(&cluster.namespace, &cluster.name, &cluster.uid, name)
+}
+
+/// As [`metadata`], for an object that is kept up to date while the spec is refused.
+pub(super) fn owned(cluster: &BrokerCluster, name: &str) -> ObjectMeta {
+    let (namespace, uid) = (cluster.namespace(), cluster.uid());
+    let (namespace, uid) = (namespace.unwrap_or_default(), uid.unwrap_or_default());
+    owned_by(&namespace, &cluster.name_any(), &uid, name.to_owned())
+}
+
+fn owned_by(namespace: &str, cluster: &str, uid: &str, name: String) -> ObjectMeta {
     let mut labels = labels(cluster);
     labels.insert(
         "app.kubernetes.io/managed-by".to_owned(),
@@ -88,13 +110,13 @@ fn metadata(cluster: &Cluster, name: String) -> ObjectMeta {
     );
     ObjectMeta {
         name: Some(name),
-        namespace: Some(cluster.namespace.clone()),
+        namespace: Some(namespace.to_owned()),
         labels: Some(labels),
         owner_references: Some(vec![OwnerReference {
-            api_version: crds::broker_cluster::BrokerCluster::api_version(&()).into_owned(),
-            kind: crds::broker_cluster::BrokerCluster::kind(&()).into_owned(),
-            name: cluster.name.clone(),
-            uid: cluster.uid.clone(),
+            api_version: BrokerCluster::api_version(&()).into_owned(),
+            kind: BrokerCluster::kind(&()).into_owned(),
+            name: cluster.to_owned(),
+            uid: uid.to_owned(),
             controller: Some(true),
             block_owner_deletion: Some(true),
         }]),

@@ -4,6 +4,7 @@ use api::config::{Scope, Unknown, catalogue};
 use crds::condition::{CONFIG_IGNORED, Finding};
 
 use super::live_config::Properties;
+use super::security_config::PROTOCOL_MAP;
 use super::validated::Cluster;
 use crate::plan::Refusal;
 
@@ -34,7 +35,10 @@ pub(super) fn check_spelling(key: &str, value: &str) -> Result<(), Refusal> {
 }
 
 pub(super) fn warning(cluster: &Cluster) -> Option<Finding> {
-    let all: Vec<String> = ignored(cluster).map(|unknown| advice(&unknown)).collect();
+    let mut all: Vec<String> = ignored(cluster).map(|unknown| advice(&unknown)).collect();
+    if cluster.properties.contains_key(PROTOCOL_MAP) && !cluster.internal_tls.is_empty() {
+        all.push(format!("the operator replaces {PROTOCOL_MAP}: remove it"));
+    }
     (!all.is_empty())
         .then(|| Finding::warning(CONFIG_IGNORED, format!("spec.config: {}", all.join("; "))))
 }

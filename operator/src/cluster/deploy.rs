@@ -1,7 +1,7 @@
 //! From the spec to the cluster's objects: decides how many pods the StatefulSet has now and how large its
 //! claims are, validates the rest, and applies it.
 
-use crds::broker_cluster::UserIds;
+use crds::broker_cluster::{BrokerClusterSpec, UserIds};
 use crds::condition::VOLUMES_DIFFER;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -11,10 +11,12 @@ use kube::{Api, Client, ResourceExt};
 use super::build::{TARGET, config_map, statefulset};
 use super::deployed::Deployed;
 use super::pass::Pass;
+use super::security_gate::{self, Gate};
 use super::validated::{self, Cluster};
 use super::view::View;
 use super::{
-    Brokers, apply, config, fallback, live_config, made, quorum, scale_in, storage, volumes,
+    Brokers, apply, config, fallback, live_config, made, peer_tls, quorum, scale_in, storage,
+    volumes,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -40,8 +42,8 @@ pub(super) async fn run(
     let mut object = pass.object.clone();
     if let Some(before) = &before {
         object.spec.replicas = Box::pin(scale_in::step(pass, view, before)).await;
-        let running = before.config_map.as_ref().and_then(|name| view.file(name));
-        if let Some(running) = running {
+        hold_back_security(pass, &mut object.spec, before)?;
+        if let Some(running) = view.template_file(before) {
             for refusal in fallback::keep_running(&mut object.spec, &running, before) {
                 pass.fault(refusal);
             }
@@ -62,6 +64,7 @@ pub(super) async fn run(
     if let Some(before) = &before {
         cluster.restart = cluster.restart.or_else(|| before.restart.clone());
     }
+    cluster.requires_peer_tls = peer_tls::is_required(before.as_ref(), pass.status.peer_tls, view);
     check(client, pass, view, &cluster, before.as_ref()).await?;
     if let Some(before) = &before {
         let grown = storage::grow(pass, view, before).await;
@@ -80,6 +83,26 @@ pub(super) async fn run(
         pass.took(Note::normal("Scaled", message)).await;
     }
     Ok(Deployment { cluster, set })
+}
+
+/// Takes `security` and the external listeners out of `spec` while the brokers cannot serve them.
+fn hold_back_security(
+    pass: &mut Pass<'_>,
+    spec: &mut BrokerClusterSpec,
+    before: &Deployed,
+) -> Result<(), Error> {
+    match security_gate::judge(spec, before, pass.status.feature_level) {
+        Gate::Open => return Ok(()),
+        Gate::Refused(refusal) => return Err(refusal.into()),
+        Gate::NeedsLevel(refusal) => pass.fault(refusal),
+        Gate::AwaitsLevel => {
+            let message = "security and external listeners wait for the feature level";
+            pass.working("RaisingFeatureLevel", message);
+        }
+    }
+    spec.security = None;
+    spec.listeners.external.clear();
+    Ok(())
 }
 
 /// Checks the spec against the claims and configurations that exist.

@@ -6,8 +6,11 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
-use super::build::{EQUIVALENT_TARGETS, RESOURCES, RESTART, USER_IDS, config_map, statefulset};
+use super::build::{
+    CLUSTER_ID, EQUIVALENT_TARGETS, RESOURCES, RESTART, USER_IDS, config_map, statefulset, tls,
+};
 use super::storage;
+use crate::directory::KAFKA_TLS_PORT;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Deployed {
@@ -15,6 +18,7 @@ pub(super) struct Deployed {
     pub(super) namespace: String,
     /// Of the StatefulSet.
     pub(super) uid: String,
+    pub(super) cluster_id: String,
     pub(super) replicas: i32,
     /// What every pod should run.
     pub(super) target: String,
@@ -25,8 +29,12 @@ pub(super) struct Deployed {
     pub(super) selector: String,
     pub(super) image: Option<String>,
     pub(super) zone_label: Option<String>,
+    /// The plain port while there is one, else the one with TLS.
     pub(super) kafka_port: Option<i32>,
     pub(super) amqp_port: Option<i32>,
+    /// The pod template was made from a spec with `security`.
+    pub(super) is_secured: bool,
+    pub(super) requires_peer_tls: bool,
     pub(super) users_secret: Option<String>,
     /// Name of the ConfigMap in the pod template.
     pub(super) config_map: Option<String>,
@@ -61,6 +69,7 @@ impl Deployed {
             name: set.name_any(),
             namespace: set.namespace().unwrap_or_default(),
             uid: set.uid().unwrap_or_default(),
+            cluster_id: annotation(CLUSTER_ID).unwrap_or_default().to_owned(),
             replicas: spec.replicas.unwrap_or_default(),
             target: statefulset::target_of(set).unwrap_or_default().to_owned(),
             equivalent_targets: (annotation(EQUIVALENT_TARGETS).into_iter())
@@ -71,8 +80,10 @@ impl Deployed {
             selector: labels.join(","),
             image: broker.and_then(|c| c.image.clone()),
             zone_label: over_zones.map(|spread| spread.topology_key.clone()),
-            kafka_port: port("kafka"),
-            amqp_port: port("amqp"),
+            kafka_port: port("kafka").or_else(|| port(KAFKA_TLS_PORT)),
+            amqp_port: port("amqp").or_else(|| port("amqp-tls")),
+            is_secured: port(KAFKA_TLS_PORT).is_some(),
+            requires_peer_tls: tls::requires_peer_tls(&pod),
             users_secret: volume("users").and_then(|v| v.secret.as_ref()?.secret_name.clone()),
             config_map: config_map::mounted(&pod).map(str::to_owned),
             claim_size: (spec.volume_claim_templates.iter().flatten())

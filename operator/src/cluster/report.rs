@@ -11,7 +11,7 @@ use super::deployed::Deployed;
 use super::loss::Losses;
 use super::pass::Pass;
 use super::view::View;
-use super::{conditions, pods, quorum, roll, trouble};
+use super::{conditions, exposure, pods, quorum, roll, trouble};
 use crate::directory::is_ready;
 use crate::error::API_SERVER_REFUSED;
 
@@ -82,6 +82,7 @@ pub(super) fn state(
         conditions::available(&observed),
         conditions::degraded(&observed),
         quorum::finding(seen),
+        exposure::finding(&view.files(deployed), status),
     ];
     pass.findings.extend(findings);
     pass.state = Some(match refusal {

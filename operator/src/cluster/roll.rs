@@ -10,7 +10,7 @@ use kube::ResourceExt;
 use super::deployed::Deployed;
 use super::pass::Pass;
 use super::view::View;
-use super::{pods, storage};
+use super::{peer_tls, pods, storage};
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
@@ -90,7 +90,9 @@ fn brokers_pods(pass: &Pass<'_>, view: &View, deployed: &Deployed) -> Vec<roller
             pod.target.clone_from(&deployed.target);
         }
         let claim = view.claim(id);
-        if claim.is_some_and(|claim| storage::needs_restart(claim, real, pass.now)) {
+        if claim.is_some_and(|claim| storage::needs_restart(claim, real, pass.now))
+            || peer_tls::needs_restart(real, view.answers.get(&id))
+        {
             pod.target.clear();
         }
         Some(pod)

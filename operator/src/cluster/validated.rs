@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use api::config::{Scope, catalogue};
 use crds::argument::Argument;
 use crds::broker_cluster::{
-    ADMIN_PORT, BrokerCluster, PEER_PORT, PodTemplate, PullSecret, Resources, ServiceTemplate,
-    Storage, UsersSecret,
+    BrokerCluster, BrokerClusterSpec, ExternalListener, PEER_PORT, PodTemplate, PullSecret,
+    Resources, ServiceTemplate, Storage, UsersSecret,
 };
 use k8s_openapi::api::core::v1::Toleration;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
+use super::listeners::{self, Listener};
 use super::made::Made;
-use super::quorum;
+use super::{external, quorum, security_config};
 use crate::plan::Refusal;
 
 #[cfg(test)]
@@ -48,10 +49,14 @@ pub(super) struct Cluster {
     pub(super) resources: Option<Resources>,
     pub(super) node_selector: BTreeMap<String, String>,
     pub(super) tolerations: Vec<Toleration>,
-    pub(super) kafka_port: i32,
-    pub(super) amqp_port: i32,
-    /// Of RabbitMQ's management API, where it is served.
-    pub(super) management_port: Option<i32>,
+    /// Those for clients, the external ones included.
+    pub(super) listeners: Vec<Listener>,
+    pub(super) external: Vec<ExternalListener>,
+    pub(super) needs_admin_login: bool,
+    /// Keys for the TLS of PEER and ADMIN that are not in `properties`, because a released image would refuse them.
+    pub(super) internal_tls: BTreeMap<String, String>,
+    /// A new pod refuses brokers without TLS from its start.
+    pub(super) requires_peer_tls: bool,
     /// Users file of the AMQP listener.
     pub(super) users: Option<UsersSecret>,
     /// The brokers' configuration but for what differs from broker to broker.
@@ -81,6 +86,7 @@ pub(super) fn validate(
     for (key, value) in &spec.config {
         check_config_key(key, value)?;
     }
+    check_access(spec)?;
     if let Some(resources) = &spec.resources {
         check_resources(resources)?;
     }
@@ -122,9 +128,11 @@ pub(super) fn validate(
         resources: spec.resources.clone(),
         node_selector: spec.node_selector.clone(),
         tolerations: spec.tolerations.clone(),
-        kafka_port: spec.listeners.kafka.port,
-        amqp_port: spec.listeners.amqp.port,
-        management_port: spec.listeners.management.map(|listener| listener.port),
+        listeners: listeners::of(spec),
+        external: spec.listeners.external.clone(),
+        needs_admin_login: security_config::needs_admin_login(spec),
+        internal_tls: security_config::of(spec),
+        requires_peer_tls: false,
         users: spec.amqp.as_ref().map(|a| a.users_secret.clone()),
         properties: BTreeMap::new(),
         pod: template.pod.unwrap_or_default(),
@@ -135,7 +143,18 @@ pub(super) fn validate(
         name,
     };
     validated.properties = properties(cluster, &validated);
+    if !security_config::is_basic(spec) {
+        validated.properties.append(&mut validated.internal_tls);
+    }
     Ok(validated)
+}
+
+/// # Errors
+/// The listeners, `security` and the security keys of `config` do not fit together.
+pub(crate) fn check_access(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
+    listeners::check(spec)?;
+    external::check(spec)?;
+    security_config::check(spec)
 }
 
 /// # Errors
@@ -230,14 +249,11 @@ fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> 
     set("log.dirs", "/var/lib/millrace/data".to_owned());
     set("controller.quorum.voters", v.peers(v.candidates));
     // Without a host: every address, IPv4 and IPv6, whichever the cluster gives its pods.
-    let mut listeners = format!(
-        "KAFKA://:{},AMQP://:{},ADMIN://:{ADMIN_PORT},PEER://:{PEER_PORT}",
-        v.kafka_port, v.amqp_port
-    );
-    if let Some(port) = v.management_port {
-        listeners += &format!(",MANAGEMENT://:{port}");
-    }
-    set("listeners", listeners);
+    let ports = listeners::ports(&v.listeners).into_iter();
+    let ports: Vec<String> = ports
+        .map(|(name, _, port)| format!("{name}://:{port}"))
+        .collect();
+    set("listeners", ports.join(","));
     if let Some(users) = &v.users {
         set(
             "millrace.amqp.users.file",

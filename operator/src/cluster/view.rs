@@ -9,8 +9,9 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 
 use super::build::config_map;
+use super::deployed::Deployed;
 use super::live_config::Properties;
-use super::{ownership, pods};
+use super::{ownership, pods, probe};
 use crate::CLUSTER_LABEL;
 use crate::desk::Desk;
 use crate::error::{Doing, Error};
@@ -27,11 +28,16 @@ pub(super) struct View {
     pub(super) seen: Option<admin::Cluster>,
     /// Absent also for brokers of release 0.1.0.
     pub(super) health: Option<admin::Health>,
+    /// The certificates that each broker uses.
+    pub(super) answers: probe::Answers,
 }
 
 impl View {
     pub(super) async fn read(desk: &Desk, object: &BrokerCluster) -> Result<Self, Error> {
         let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
+        // First, so that a broker which is slow to answer does not age the rest.
+        let tls = desk.directory.credentials(&namespace, &name);
+        let answers = probe::all(&desk.directory.pods(&namespace, &name), tls.as_ref()).await;
         let (mut admin, mut seen, mut health) = (None, None, None);
         if let Ok(client) = desk.directory.admin(&namespace, &name)
             && let Ok(cluster) = client.cluster().await
@@ -55,6 +61,7 @@ impl View {
             admin,
             seen,
             health,
+            answers,
         })
     }
 
@@ -78,6 +85,17 @@ impl View {
     pub(super) fn file(&self, name: &str) -> Option<Properties> {
         let mut maps = self.config_maps.iter();
         config_map::properties(maps.find(|map| map.metadata.name.as_deref() == Some(name))?)
+    }
+
+    /// The configuration file of a pod that is created now.
+    pub(super) fn template_file(&self, deployed: &Deployed) -> Option<Properties> {
+        self.file(deployed.config_map.as_ref()?)
+    }
+
+    /// The configuration files of all pods and of the pod template.
+    pub(super) fn files(&self, deployed: &Deployed) -> Vec<Properties> {
+        let of_pods = self.pods.iter().filter_map(|pod| self.file_of(pod));
+        of_pods.chain(self.template_file(deployed)).collect()
     }
 
     /// The configuration file that `pod` was made with.

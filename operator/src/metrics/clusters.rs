@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use crds::broker_cluster::{BrokerCluster, BrokerClusterStatus, Roll, RollPhase};
+use crds::broker_cluster::{
+    BrokerCluster, BrokerClusterStatus, CERTIFICATES_HEALTHY, Roll, RollPhase,
+};
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -21,11 +23,12 @@ struct Figures {
     roll_left: i64,
     roll_waiting_seconds: i64,
     roll_is_healthy: bool,
+    has_certificate_problem: bool,
 }
 
 type Value = fn(&Figures) -> i64;
 
-const GAUGES: [(&str, &str, Value); 5] = [
+const GAUGES: [(&str, &str, Value); 6] = [
     (
         "millrace_cluster_brokers_wanted",
         "Brokers that should run now",
@@ -50,6 +53,11 @@ const GAUGES: [(&str, &str, Value); 5] = [
         "millrace_cluster_roll_healthy",
         "1 while a roll makes progress and no other broker is down",
         |figures| figures.roll_is_healthy.into(),
+    ),
+    (
+        "millrace_cluster_certificate_problem",
+        "1 while a certificate, or a Secret that should hold one, cannot be used",
+        |figures| figures.has_certificate_problem.into(),
     ),
 ];
 
@@ -92,6 +100,8 @@ fn figures(replicas: i32, status: &BrokerClusterStatus, now: i64) -> Figures {
         roll_waiting_seconds: waiting,
         roll_is_healthy: waiting < WAIT_SECONDS_MAX
             && active.is_some_and(|roll| explains_every_absence(roll, status)),
+        has_certificate_problem: (status.conditions.iter())
+            .any(|c| c.type_ == CERTIFICATES_HEALTHY && c.reason == "Unusable"),
     }
 }
 

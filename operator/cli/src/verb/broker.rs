@@ -20,6 +20,9 @@ pub(crate) struct Args {
     /// Every broker as ID@host:port, for millrace.cluster.brokers. An older build ignores the variable.
     #[arg(long, env = "MILLRACE_CLUSTER_BROKERS", hide = true)]
     cluster_brokers: Option<String>,
+    /// Further overrides, one a line, with the TLS between brokers. An older build ignores the variable.
+    #[arg(long, env = "MILLRACE_INTERNAL_TLS", hide = true)]
+    internal_tls: Option<String>,
     /// End when the process that started this one ends, however it ends
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -38,6 +41,7 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
         args.overrides
             .push(format!("millrace.cluster.brokers={brokers}"));
     }
+    args.overrides.extend(args.internal_tls.take());
     let mut config = broker::Config::load(&args.config, &args.overrides)?;
     if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
         config.base.rack = operator::await_rack::saved(file);

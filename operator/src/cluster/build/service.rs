@@ -49,7 +49,7 @@ pub(in crate::cluster) fn brokers(cluster: &Cluster) -> Service {
 }
 
 /// The operator's own labels win over the template's.
-fn with(mut metadata: ObjectMeta, template: &ServiceTemplate) -> ObjectMeta {
+pub(super) fn with(mut metadata: ObjectMeta, template: &ServiceTemplate) -> ObjectMeta {
     let mut labels = template.labels.clone();
     labels.extend(metadata.labels.take().unwrap_or_default());
     metadata.labels = Some(labels);
@@ -58,15 +58,11 @@ fn with(mut metadata: ObjectMeta, template: &ServiceTemplate) -> ObjectMeta {
 }
 
 fn client_ports(cluster: &Cluster) -> Vec<ServicePort> {
-    let management = cluster.management_port.map(|of| port("management", of));
-    let ports = [
-        port("kafka", cluster.kafka_port),
-        port("amqp", cluster.amqp_port),
-    ];
-    ports.into_iter().chain(management).collect()
+    let inside = cluster.listeners.iter().filter(|l| l.external.is_none());
+    inside.map(|l| port(&l.port_name, l.port)).collect()
 }
 
-fn port(name: &str, port: i32) -> ServicePort {
+pub(super) fn port(name: &str, port: i32) -> ServicePort {
     ServicePort {
         name: Some(name.to_owned()),
         port,

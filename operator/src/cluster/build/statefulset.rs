@@ -11,17 +11,17 @@
 
 use std::collections::BTreeMap;
 
-use crds::broker_cluster::{ADMIN_PORT, PEER_PORT, PullSecret, Reclaim, Resources, UserIds};
+use crds::broker_cluster::{PullSecret, Reclaim, Resources, UserIds};
 use k8s_openapi::api::apps::v1::{
     StatefulSet, StatefulSetPersistentVolumeClaimRetentionPolicy, StatefulSetSpec,
     StatefulSetUpdateStrategy,
 };
 use k8s_openapi::api::core::v1::{
     ConfigMapVolumeSource, Container, ContainerPort, DownwardAPIVolumeFile,
-    DownwardAPIVolumeSource, EnvVar, EnvVarSource, HTTPGetAction, Lifecycle, LifecycleHandler,
-    LocalObjectReference, ObjectFieldSelector, PersistentVolumeClaim, PersistentVolumeClaimSpec,
-    PodSpec, PodTemplateSpec, Probe, ResourceRequirements, SecretVolumeSource,
-    TopologySpreadConstraint, Volume, VolumeMount, VolumeResourceRequirements,
+    DownwardAPIVolumeSource, EnvVar, EnvVarSource, ExecAction, HTTPGetAction, Lifecycle,
+    LifecycleHandler, LocalObjectReference, ObjectFieldSelector, PersistentVolumeClaim,
+    PersistentVolumeClaimSpec, PodSpec, PodTemplateSpec, Probe, ResourceRequirements,
+    SecretVolumeSource, TopologySpreadConstraint, Volume, VolumeMount, VolumeResourceRequirements,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -29,10 +29,11 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::ResourceExt;
 use serde_json::json;
 
+use super::super::listeners;
 use super::super::validated::USERS_DIR;
 use super::{
     CANDIDATES, Cluster, EQUIVALENT_TARGETS, PLACED, RACK, RESOURCES, RESTART, TARGET, USER_IDS,
-    config_map, fingerprint, label_selector, labels, made, metadata, security, selector,
+    config_map, fingerprint, label_selector, labels, made, metadata, security, selector, tls,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
@@ -60,8 +61,9 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     }
     if let Some(pod) = &mut template.spec {
         save_rack(pod);
+        tls::add(cluster, pod);
         list_brokers(cluster, pod);
-        await_verdict(pod);
+        await_verdict(cluster, pod);
     }
     let mut meta = metadata(cluster, cluster.name.clone());
     let mut annotations = made(cluster);
@@ -151,7 +153,7 @@ pub(in crate::cluster) fn is_in_use(set: &StatefulSet) -> bool {
 fn template(cluster: &Cluster) -> PodTemplateSpec {
     let given = &cluster.pod;
     let mut all_labels = given.labels.clone();
-    all_labels.extend(labels(cluster));
+    all_labels.extend(labels(&cluster.name));
     let mut annotations = given.annotations.clone();
     annotations.extend(cluster.restart.clone().map(|id| (RESTART.to_owned(), id)));
     let grace = given.termination_grace_period_seconds;
@@ -221,17 +223,22 @@ fn list_brokers(cluster: &Cluster, pod: &mut PodSpec) {
 
 /// Makes a deleted or evicted pod wait until its broker may stop. This is no part of the target, so it
 /// restarts no broker. A build without the route answers 404, which the kubelet takes as done.
-fn await_verdict(pod: &mut PodSpec) {
+fn await_verdict(cluster: &Cluster, pod: &mut PodSpec) {
     let grace = pod
         .termination_grace_period_seconds
         .unwrap_or(GRACE_SECONDS);
     let wait_ms = (grace - STOP_SECONDS).max(0) * 1000;
+    let mut hook = LifecycleHandler::default();
+    if cluster.needs_admin_login {
+        let command = [BINARY, "pre-stop", "--wait-ms", &wait_ms.to_string()].map(str::to_owned);
+        let command = Some(command.into());
+        hook.exec = Some(ExecAction { command });
+    } else {
+        hook.http_get = probe(&format!("/v1/pre-stop?wait_ms={wait_ms}")).http_get;
+    }
     for broker in &mut pod.containers {
         broker.lifecycle = Some(Lifecycle {
-            pre_stop: Some(LifecycleHandler {
-                http_get: probe(&format!("/v1/pre-stop?wait_ms={wait_ms}")).http_get,
-                ..LifecycleHandler::default()
-            }),
+            pre_stop: Some(hook.clone()),
             ..Lifecycle::default()
         });
     }
@@ -286,10 +293,12 @@ fn await_rack(cluster: &Cluster) -> Container {
 
 fn broker(cluster: &Cluster) -> Container {
     let host = cluster.broker_host("$(POD_NAME)");
-    let advertised = format!(
-        "advertised.listeners=KAFKA://{host}:{},AMQP://{host}:{},ADMIN://{host}:{ADMIN_PORT},PEER://{host}:{PEER_PORT}",
-        cluster.kafka_port, cluster.amqp_port
-    );
+    let ports = listeners::ports(&cluster.listeners);
+    // A dynamic config replaces the address of an external listener.
+    let advertised = ports.iter().filter(|p| !p.0.starts_with("MANAGEMENT"));
+    let advertised = advertised.map(|(name, _, port)| format!("{name}://{host}:{port}"));
+    let advertised = advertised.collect::<Vec<_>>().join(",");
+    let advertised = format!("advertised.listeners={advertised}");
     let overrides = [
         "node.id=$(BROKER_ID)",
         "broker.rack=$(BROKER_RACK)",
@@ -303,14 +312,6 @@ fn broker(cluster: &Cluster) -> Container {
     for setting in overrides {
         args.extend(["--override".to_owned(), setting.to_owned()]);
     }
-    let management = cluster.management_port.map(|port| ("management", port));
-    let ports = [
-        ("kafka", cluster.kafka_port),
-        ("amqp", cluster.amqp_port),
-        ("admin", ADMIN_PORT),
-        ("peer", PEER_PORT),
-    ];
-    let ports = ports.into_iter().chain(management);
     Container {
         name: "broker".to_owned(),
         image: Some(cluster.image.clone()),
@@ -327,7 +328,8 @@ fn broker(cluster: &Cluster) -> Container {
         ]),
         ports: Some(
             ports
-                .map(|(name, port)| ContainerPort {
+                .into_iter()
+                .map(|(_, name, port)| ContainerPort {
                     name: Some(name.to_owned()),
                     container_port: port,
                     ..ContainerPort::default()
@@ -452,7 +454,7 @@ fn field(name: &str, path: &str) -> EnvVar {
     }
 }
 
-fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
+pub(super) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
     VolumeMount {
         name: name.to_owned(),
         mount_path: path.to_owned(),

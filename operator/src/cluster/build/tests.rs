@@ -383,3 +383,42 @@ fn a_pod_needs_no_restart_only_if_dynamic_configs_are_all_that_changed() {
         assert_eq!(found, expected, "{spec}");
     }
 }
+
+#[test]
+fn a_pod_whose_admin_api_needs_a_login_stops_with_its_own_certificate() {
+    let hook = |security| {
+        let set = built(json!({ "storage": { "size": "1Gi" }, "security": security }));
+        let pod = serde_json::to_value(set.spec.unwrap().template.spec).unwrap();
+        pod["containers"][0]["lifecycle"]["preStop"].clone()
+    };
+    let command = json!(["/millrace", "pre-stop", "--wait-ms", "80000"]);
+    assert_eq!(hook(json!({})), json!({ "exec": { "command": command } }));
+    assert!(hook(json!({ "keepPlainListeners": true }))["httpGet"].is_object());
+}
+
+#[test]
+fn the_network_policy_opens_only_external_ports_to_everybody() {
+    let rules = |listeners| {
+        let object = cluster(json!({
+            "storage": { "size": "1Gi" }, "security": {}, "networkPolicy": {},
+            "allowedNamespaces": ["web"], "listeners": { "external": listeners },
+        }));
+        let v = validate(&object, "millrace:1", None).unwrap();
+        let policy = network_policy::build(&object, &v, Some("operators")).unwrap();
+        policy.spec.unwrap().ingress.unwrap()
+    };
+    let inside = rules(json!([]));
+    assert!(
+        inside
+            .iter()
+            .all(|rule| rule.from.iter().flatten().count() > 0)
+    );
+    let [peers, admin, clients] = [0, 1, 2].map(|n| json!(inside[n]).to_string());
+    assert!(peers.contains(r#""port":"peer""#) && !peers.contains("namespaceSelector"));
+    assert!(admin.contains(r#""values":["operators"]"#), "{admin}");
+    assert!(clients.contains(r#""values":["web","shop"]"#), "{clients}");
+    assert!(clients.contains(r#""port":"kafka-tls""#), "{clients}");
+    let all = rules(json!([{ "name": "out", "type": "NodePort", "kafka": { "port": 9095 } }]));
+    let open = json!([{ "ports": [{ "port": "k-out", "protocol": "TCP" }] }]);
+    assert_eq!((&all[..3], json!(all[3..])), (&inside[..], open));
+}

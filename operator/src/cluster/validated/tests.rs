@@ -10,6 +10,15 @@ pub(in crate::cluster) fn cluster(spec: serde_json::Value) -> BrokerCluster {
     .unwrap()
 }
 
+pub(in crate::cluster) fn with_storage(mut spec: serde_json::Value) -> BrokerCluster {
+    spec["storage"] = json!({ "size": "1Gi" });
+    cluster(spec)
+}
+
+pub(in crate::cluster) fn validated(spec: serde_json::Value) -> Cluster {
+    validate(&with_storage(spec), "img", None).unwrap()
+}
+
 pub(in crate::cluster) fn made() -> Made {
     Made {
         cluster_id: "u-0".to_owned(),

@@ -57,6 +57,7 @@ fn a_wait_counts_only_in_a_roll_under_way_and_ends_its_health() {
             roll_left: left,
             roll_waiting_seconds: waiting,
             roll_is_healthy: healthy,
+            has_certificate_problem: false,
         };
         assert_eq!(figures(1, &status(phase, None, "yyy"), now), expected);
     }

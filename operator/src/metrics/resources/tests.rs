@@ -23,6 +23,7 @@ fn series_follow_their_resources_and_end_with_them() {
         topics: Watched::new().0,
         queues: Watched::new().0,
         exchanges: Watched::new().0,
+users: Watched::new().0,
         groups,
     }));
     let series = || -> Vec<String> {
@@ -52,6 +53,7 @@ fn series_follow_their_resources_and_end_with_them() {
             r#"millrace_cluster_roll_brokers_left{cluster="main"} 0"#,
             r#"millrace_cluster_roll_waiting_seconds{cluster="main"} 0"#,
             r#"millrace_cluster_roll_healthy{cluster="main"} 0"#,
+            r#"millrace_cluster_certificate_problem{cluster="main"} 0"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="a"} 1.5"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="b"} 1.5"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="a"} 10"#,
@@ -95,6 +97,7 @@ fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
             topics: Watched::new().0,
             queues: Watched::new().0,
             exchanges: Watched::new().0,
+users: Watched::new().0,
             groups,
         }));
         let mut text = String::new();

@@ -1,0 +1,54 @@
+//! The operator's certificate for one cluster. It exists in memory only.
+
+use std::time::Duration;
+
+use api::http::{Tls, Trust};
+use k8s_openapi::jiff::Timestamp;
+
+use super::authority::Ca;
+use super::store::Stored;
+use super::{keystores, wanted};
+use crate::cluster::client_access;
+use crate::desk::Desk;
+use crate::pki;
+
+const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+
+/// Takes the certificate from the CA as it is stored. The cluster's reconcile reports why that fails.
+pub(crate) async fn load(desk: &Desk, namespace: &str, cluster: &str) {
+    let name = client_access::ca_secret(cluster);
+    let stored = Stored::read(&desk.client, namespace, cluster, name).await;
+    if let Some(files) = stored.ok().and_then(|stored| stored.files())
+        && let Err(error) = Ca::read(&files).and_then(|ca| renew(desk, namespace, cluster, &ca))
+    {
+        tracing::debug!(namespace, cluster, %error, "the operator has no certificate");
+    }
+}
+
+/// Keeps a certificate that is still current, so that the connections to the brokers stay.
+pub(super) fn renew(
+    desk: &Desk,
+    namespace: &str,
+    cluster: &str,
+    ca: &Ca,
+) -> Result<(), pki::Error> {
+    let (leaf, now) = (
+        wanted::operator(&ca.cluster_id),
+        Timestamp::now().as_second(),
+    );
+    let held = desk.directory.credentials(namespace, cluster);
+    let identity = match held.and_then(|tls| tls.identity) {
+        Some(held) if (ca.signer).is_current(&keystores::identity(held.expose()), &leaf, now) => {
+            held
+        }
+        _ => ca.signer.issue(&leaf, now, LIFETIME)?.keystore(),
+    };
+    let trust = Trust::Named {
+        pem: ca.bundle(),
+        name: wanted::internal_name(namespace, cluster),
+    };
+    let identity = Some(identity);
+    let tls = Tls { trust, identity };
+    desk.directory.set_credentials(namespace, cluster, tls);
+    Ok(())
+}

@@ -1,0 +1,218 @@
+//! The brokers' keys for TLS, logins and ACLs, and the keys that `spec.config` may not have beside them. Pure.
+
+use api::config::protection;
+use crds::broker_cluster::{Access, BrokerClusterSpec, Mechanism, Protocol, Routing, Security};
+
+use super::certificates::file;
+use super::listeners::{self, Listener};
+use super::live_config::Properties;
+use crate::plan::Refusal;
+
+#[cfg(test)]
+mod tests;
+
+pub(super) const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+pub(super) const ADMIN_PLAINTEXT: &str = "millrace.admin.plaintext";
+pub(super) const PEER_TLS_REQUIRED: &str = "millrace.peer.tls.required";
+pub(super) const ADVERTISED_ADDRESSES: &str = "millrace.advertised.addresses";
+const AUDIT_LOG: &str = "millrace.audit.log";
+const MAPPING_RULES: &str = "ssl.principal.mapping.rules";
+const EXEMPT: &str = "millrace.authorizer.exempt.listeners";
+const KINDS: &str = "millrace.listener.kinds";
+const SNI: &str = "millrace.sni.listeners";
+const TOKEN_FILE: &str = "millrace.delegation.token.secret.file";
+
+/// The operator's value for these is a default, which `spec.config` replaces.
+pub(crate) const DEFAULTS: [&str; 2] = [AUDIT_LOG, MAPPING_RULES];
+/// Only the operator sets these, also when it leaves them out.
+const RESERVED: [&str; 8] = [
+    ADMIN_PLAINTEXT,
+    ADVERTISED_ADDRESSES,
+    EXEMPT,
+    KINDS,
+    PEER_TLS_REQUIRED,
+    SNI,
+    TOKEN_FILE,
+    "delegation.token.secret.key",
+];
+/// Takes the first common name. A comma after a backslash is part of a value, and starts no attribute.
+pub(crate) const COMMON_NAME: &str = r"RULE:^(?:.*?[^\x5c],)??CN=([^,\x5c]+)(?:,.*)?$/$1/,DEFAULT";
+
+/// Whether the spec has only what release 0.1.0 can serve. The configuration file of such a cluster has none of
+/// these keys, since that release refuses some of them.
+pub(super) fn is_basic(spec: &BrokerClusterSpec) -> bool {
+    spec.security.is_none() && spec.listeners.external.is_empty()
+}
+
+/// All keys but [`PEER_TLS_REQUIRED`], without those that `spec.config` replaces.
+pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
+    let listeners = listeners::of(spec);
+    let mut keys = Keys::default();
+    let protocols = listeners.iter();
+    let protocols = protocols.map(|l| format!("{}:{}", l.name, l.security_protocol()));
+    let internal = ["ADMIN:SSL", "PEER:SSL"].map(str::to_owned);
+    keys.list(PROTOCOL_MAP, protocols.chain(internal));
+    keys.list(KINDS, listeners.iter().filter_map(kind));
+    for (name, client_auth) in [("PEER", "required"), ("ADMIN", "requested")] {
+        keys.keystore(name, &file::keystore(file::INTERNAL));
+        keys.truststore(name, file::CA, client_auth);
+    }
+    let plaintext = if needs_admin_login(spec) {
+        "probes"
+    } else {
+        "all"
+    };
+    keys.set(ADMIN_PLAINTEXT, plaintext);
+    if let Some(security) = &spec.security {
+        keys.client_tls(security, &listeners);
+        keys.logins(security);
+        keys.acls(security, &listeners);
+        keys.set(AUDIT_LOG, "stdout");
+    }
+    let external = spec.listeners.external.iter();
+    let routed = external.filter(|l| l.routing == Routing::Sni && l.kafka.is_some());
+    let routed = routed.map(|l| listeners::external_name(&l.name, Protocol::Kafka));
+    keys.list(SNI, routed);
+    let is_replaced = |key: &str| DEFAULTS.contains(&key) && spec.config.contains_key(key);
+    keys.0.retain(|key, _| !is_replaced(key));
+    keys.0
+}
+
+pub(super) fn needs_admin_login(spec: &BrokerClusterSpec) -> bool {
+    let security = spec.security.as_ref();
+    security.is_some_and(|security| !security.keeps_plain_listeners())
+}
+
+/// # Errors
+/// `spec.config` has a key that the operator would override, or that asks for a protection past `spec.security`.
+pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
+    let own = of(spec);
+    for (key, value) in &spec.config {
+        let value = value.to_string();
+        let asked = protection::asked_for(key, &value);
+        let tunes_acls = key == "allow.everyone.if.no.acl.found" && spec.security.is_some();
+        // Release 0.1.0 ignored a map without TLS, so it is only warned about.
+        let is_tolerated = key == PROTOCOL_MAP && is_basic(spec) && asked.is_none();
+        let message = match (own.get(key), asked) {
+            _ if tunes_acls || is_tolerated => continue,
+            (Some(own), _) if *own == value && !is_basic(spec) => continue,
+            (None, Some(protection)) => {
+                format!("{key} asks for {protection}: remove it, and use spec.security")
+            }
+            (None, None) if !RESERVED.contains(&key.as_str()) => continue,
+            _ => {
+                format!("the operator sets {key} from spec.security and spec.listeners: remove it")
+            }
+        };
+        return Err(Refusal {
+            field: "config",
+            reason: "InvalidConfig",
+            message,
+        });
+    }
+    let has_no_scram = |s: &Security| s.mechanisms.iter().all(|m| *m == Mechanism::Plain);
+    if (spec.security.iter()).any(|s| s.delegation_tokens && has_no_scram(s)) {
+        return Err(Refusal {
+            field: "security",
+            reason: "InvalidSecurity",
+            message: "delegation tokens log in by SCRAM: add it to mechanisms".to_owned(),
+        });
+    }
+    Ok(())
+}
+
+/// The entry of a listener whose name does not tell its kind.
+fn kind(listener: &Listener) -> Option<String> {
+    let name = &listener.name;
+    match listener.protocol {
+        Protocol::Amqp if !matches!(name.as_str(), "AMQP" | "AMQPS") => {
+            Some(format!("{name}:AMQP"))
+        }
+        Protocol::Management if name != "MANAGEMENT" => Some(format!("{name}:MANAGEMENT")),
+        _ => None,
+    }
+}
+
+#[derive(Default)]
+struct Keys(Properties);
+
+impl Keys {
+    fn set(&mut self, key: &str, value: &str) {
+        self.0.insert(key.to_owned(), value.to_owned());
+    }
+
+    /// Leaves the key out if there is no item.
+    fn list(&mut self, key: &str, items: impl Iterator<Item = String>) {
+        let items: Vec<String> = items.collect();
+        if !items.is_empty() {
+            self.set(key, &items.join(","));
+        }
+    }
+
+    fn of_listener(&mut self, listener: &str, key: &str, value: &str) {
+        let listener = listener.to_lowercase();
+        self.set(&format!("listener.name.{listener}.{key}"), value);
+    }
+
+    fn keystore(&mut self, listener: &str, name: &str) {
+        self.of_listener(listener, "ssl.keystore.type", "PEM");
+        self.of_listener(listener, "ssl.keystore.location", &file::path(name));
+    }
+
+    fn truststore(&mut self, listener: &str, name: &str, client_auth: &str) {
+        self.of_listener(listener, "ssl.truststore.type", "PEM");
+        self.of_listener(listener, "ssl.truststore.location", &file::path(name));
+        self.of_listener(listener, "ssl.client.auth", client_auth);
+    }
+
+    fn client_tls(&mut self, security: &Security, listeners: &[Listener]) {
+        let takes_certificates = security.client_certificates.is_some();
+        for listener in listeners.iter().filter(|listener| listener.has_tls()) {
+            let certificate = file::certificate_name(listener.external.as_deref());
+            self.keystore(&listener.name, &file::keystore(&certificate));
+            if listener.access == Access::ClientCertificate {
+                self.truststore(&listener.name, file::CLIENTS_CA, "required");
+            } else if takes_certificates && listener.protocol != Protocol::Kafka {
+                self.truststore(&listener.name, file::CLIENTS_CA, "requested");
+            }
+        }
+        if takes_certificates {
+            self.set(MAPPING_RULES, COMMON_NAME);
+        }
+    }
+
+    fn logins(&mut self, security: &Security) {
+        let passwords = security.mechanisms.iter().map(|m| m.name());
+        let tokens = security.oauth.as_ref().map(|_| "OAUTHBEARER");
+        let mechanisms = passwords.chain(tokens).map(str::to_owned);
+        self.list("sasl.enabled.mechanisms", mechanisms);
+        if let Some(oauth) = &security.oauth {
+            self.set("sasl.oauthbearer.jwks.endpoint.url", &oauth.jwks_url);
+            self.set("sasl.oauthbearer.expected.issuer", &oauth.issuer);
+            self.set("sasl.oauthbearer.expected.audience", &oauth.audience);
+            if let Some(claim) = &oauth.username_claim {
+                self.set("sasl.oauthbearer.sub.claim.name", claim);
+            }
+            if oauth.ca_secret_name.is_some() {
+                let path = file::path(file::JWKS_CA);
+                self.set("millrace.oauthbearer.jwks.truststore.location", &path);
+            }
+        }
+        if security.delegation_tokens {
+            self.set(TOKEN_FILE, &file::path(file::TOKEN_KEY));
+        }
+    }
+
+    /// An external listener without TLS is never exempt: its clients are `User:ANONYMOUS`.
+    fn acls(&mut self, security: &Security, listeners: &[Listener]) {
+        let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+        self.set("authorizer.class.name", class);
+        if !security.super_users.is_empty() {
+            let names = security.super_users.iter();
+            let principals: Vec<String> = names.map(|name| format!("User:{name}")).collect();
+            self.set("super.users", &principals.join(";"));
+        }
+        let kept = (listeners.iter()).filter(|l| !l.has_tls() && l.external.is_none());
+        self.list(EXEMPT, kept.map(|listener| listener.name.clone()));
+    }
+}
