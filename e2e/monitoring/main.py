@@ -37,6 +37,8 @@ def main() -> None:
     del installed[queries.OPERATOR]
     read = {metric for alert in catalogue.alerts(catalogue.ROOT) for metric in catalogue.METRIC.findall(alert.expression)}
     read -= catalogue.operator_metrics(catalogue.ROOT)
+    # These brokers have no TLS. The scenario `secured` checks the metrics of certificates.
+    read = {metric for metric in read if not metric.startswith("millrace_certificate_")}
     binary = os.environ["MILLRACE"]
     with (
         tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder,

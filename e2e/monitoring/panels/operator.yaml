@@ -6,7 +6,7 @@ rows:
   - title: Resources
     stats:
       - title: Resources
-        description: Resources of all five kinds in the namespace.
+        description: Resources of all kinds in the namespace.
         query: count(max by (kind, name) (millrace_resource_ready{namespace="$namespace"}))
       - title: Not ready
         description: Resources whose Ready condition is not true for their current generation.
