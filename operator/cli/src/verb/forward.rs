@@ -1,0 +1,49 @@
+//! `millrace forward`: a cluster on Kubernetes at local ports.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+use operator::forward::{self, OFFSET_MAX, Options};
+use operator::migrate::{parse_cluster, parse_namespace};
+
+use crate::output;
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// The name of the BrokerCluster
+    #[arg(value_parser = parse_cluster)]
+    cluster: String,
+    /// The cluster's namespace [default: that of the context]
+    #[arg(short, long, value_parser = parse_namespace)]
+    namespace: Option<String>,
+    /// The context of the kubeconfig [default: the current one]
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+    /// Added to every local port
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u16).range(..=i64::from(OFFSET_MAX)))]
+    port_offset: u16,
+    /// PEM file with the CAs that verify the brokers [default: the Secret CLUSTER-ca-bundle]
+    #[arg(long, value_name = "FILE")]
+    ca_file: Option<PathBuf>,
+    /// PEM file with a client certificate for all Kafka and AMQP connections
+    #[arg(long, value_name = "FILE")]
+    cert_file: Option<PathBuf>,
+    /// PEM file with that certificate's key [default: the certificate's file]
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    key_file: Option<PathBuf>,
+}
+
+pub(crate) async fn run(args: Args) -> Result<()> {
+    // The forwarder reports kube's errors itself, with their context.
+    crate::log::install("warn,kube_client=off");
+    let options = Options {
+        cluster: args.cluster,
+        namespace: args.namespace,
+        context: args.context,
+        port_offset: args.port_offset,
+        ca_file: args.ca_file,
+        cert_file: args.cert_file,
+        key_file: args.key_file,
+    };
+    match Box::pin(forward::run(options, output::print)).await? {}
+}
