@@ -86,6 +86,16 @@ func init() {
 		remove.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1}}
 		p.Ask("delete", remove)
 	}
+	cases["cluster/logins without sasl"] = func(p *Probe) {
+		c := must(p.conn(0))
+		for _, req := range []kmsg.Request{
+			handshakeOf(1, "PLAIN"), &kmsg.SASLAuthenticateRequest{}, tokenFor(""), tokensOf(),
+			&kmsg.RenewDelegationTokenRequest{}, &kmsg.ExpireDelegationTokenRequest{},
+			scramOf(p.Name("user")), upsertionOf(p.Name("user"), "secret", scram256), scramRemovalOf(p.Name("user"), scram256.number),
+		} {
+			p.Codes(c, fmt.Sprint(kmsg.NameForKey(req.Key()), " ", len(p.seen)), req)
+		}
+	}
 	cases["cluster/find coordinator"] = func(p *Probe) {
 		group := p.Name("g")
 		p.Every("group", func(v int16) kmsg.Request {

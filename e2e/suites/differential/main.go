@@ -27,8 +27,19 @@ func main() {
 	millrace := flag.String("millrace", "", "addresses of Millrace, with commas")
 	knownFile := flag.String("known", "known", "list of known differences")
 	only := flag.String("only", "", "pattern of the cases to run; without it all of them")
+	credentials := flag.String("credentials", "", "folder of certificates and keys; selects the cases about access")
+	recorded := flag.String("recorded", "", "with -credentials: the file that -kafka writes and -millrace is compared with")
 	flag.Parse()
-	if err := run(strings.Split(*kafka, ","), strings.Split(*millrace, ","), *knownFile, *only); err != nil {
+	var err error
+	switch {
+	case *credentials == "":
+		err = run(strings.Split(*kafka, ","), strings.Split(*millrace, ","), *knownFile, *only)
+	case *kafka != "":
+		err = recordAccess(*kafka, *credentials, *recorded, *only)
+	default:
+		err = checkAccess(*millrace, *credentials, *recorded, *knownFile, *only)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "differential:", err)
 		os.Exit(1)
 	}
@@ -42,20 +53,33 @@ func run(kafka, millrace []string, knownFile, only string) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(cases)), pattern.MatchString) {
 		return fmt.Errorf("no case matches %q", only)
 	}
-	file, err := os.Open(knownFile)
+	known, err := loadKnown(knownFile)
 	if err != nil {
 		return err
-	}
-	defer file.Close()
-	known, err := readKnown(bufio.NewScanner(file))
-	if err != nil {
-		return fmt.Errorf("%s: %w", knownFile, err)
 	}
 	targets, err := connect(kafka, millrace)
 	if err != nil {
 		return err
 	}
 	found, steps, ran := runCases(targets, pattern)
+	return report(known, knownFile, found, steps, ran)
+}
+
+func loadKnown(path string) (KnownList, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	known, err := readKnown(bufio.NewScanner(file))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return known, nil
+}
+
+// report prints the differences that the list does not excuse, and fails if there is one.
+func report(known KnownList, knownFile string, found []Difference, steps int, ran []string) error {
 	unexplained, stale := known.judge(found, ran)
 	for _, d := range unexplained {
 		fmt.Println(d)

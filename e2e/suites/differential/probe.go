@@ -22,6 +22,8 @@ type Probe struct {
 	prefix string
 	conns  map[int]*Conn
 	seen   []sight
+	// Further connections, which end with the case.
+	opened []*Conn
 	// What brokers choose for themselves, and what it is called in what is compared.
 	aliases   map[string]string
 	topicIDs  map[[16]byte]string
@@ -49,6 +51,9 @@ func newProbe(target *Target, name, prefix string) *Probe {
 
 func (p *Probe) close() {
 	for _, c := range p.conns {
+		c.Close()
+	}
+	for _, c := range p.opened {
 		c.Close()
 	}
 }
@@ -93,7 +98,7 @@ func (p *Probe) conn(broker int) (*Conn, error) {
 	if c := p.conns[broker]; c != nil {
 		return c, nil
 	}
-	c, err := dial(p.target.at[p.target.brokers[broker]])
+	c, err := p.target.dial(p.target.at[p.target.brokers[broker]])
 	if err == nil {
 		p.conns[broker] = c
 	}

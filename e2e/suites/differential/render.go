@@ -38,13 +38,14 @@ var unordered = map[string]bool{
 	"OffsetDeleteResponseTopic": true, "DescribeGroupsResponseGroupMember": true, "MetadataResponseTopicPartition": true,
 	"ProduceResponseTopicPartition": true, "ProduceResponseTopic": true, "DescribeGroupsResponseGroup": true,
 	"ApiVersionsResponseFinalizedFeature": true, "ApiVersionsResponseSupportedFeature": true, "ApiVersionsResponseApiKey": true,
-	"DescribeProducersResponseTopicPartitionActiveProducer": true,
+	"DescribeProducersResponseTopicPartitionActiveProducer": true, "AlterUserSCRAMCredentialsResponseResult": true,
+	"DescribeUserSCRAMCredentialsResponseResult": true, "DescribeUserSCRAMCredentialsResponseResultCredentialInfo": true,
 }
 
 // What names an element of a list, in this order of preference.
 var keyFields = []string{
 	"Topic", "TopicID", "Partition", "Group", "MemberID", "Name", "ResourceName", "NodeID", "ApiKey", "Coordinator", "Key",
-	"ProducerID",
+	"ProducerID", "User", "Mechanism",
 }
 
 func (p *Probe) render(v reflect.Value, path string, out map[string]string) {

@@ -21,6 +21,16 @@ type Target struct {
 	offered map[int16][2]int16
 	// Highest version of each API that both clusters and this program speak.
 	shared map[int16][2]int16
+	// Set for a cluster with TLS, SASL and ACLs.
+	credentials *Credentials
+}
+
+// dial opens a connection on which every request is allowed.
+func (t *Target) dial(address string) (*Conn, error) {
+	if t.credentials == nil {
+		return dial(address)
+	}
+	return t.credentials.dialAsAdmin(address)
 }
 
 // connect learns of both clusters what the cases go by.
@@ -85,7 +95,7 @@ func (t *Target) clusterDefaults() (map[string]string, error) {
 
 // callFirst sends req in the highest shared version to the first broker.
 func (t *Target) callFirst(req kmsg.Request) (kmsg.Response, error) {
-	c, err := dial(t.at[t.brokers[0]])
+	c, err := t.dial(t.at[t.brokers[0]])
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +105,7 @@ func (t *Target) callFirst(req kmsg.Request) (kmsg.Response, error) {
 }
 
 func (t *Target) learn() error {
-	c, err := dial(t.addresses[0])
+	c, err := t.dial(t.addresses[0])
 	if err != nil {
 		return err
 	}
