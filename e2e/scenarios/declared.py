@@ -9,7 +9,7 @@ from collections.abc import Callable
 import confluent_kafka as kafka
 import pika
 from confluent_kafka.admin import AdminClient
-from load import BOOTSTRAP, CLUSTER, channel
+from load import CLUSTER, bootstrap, channel
 
 ADMIN = f"http://{CLUSTER}-0.{CLUSTER}-brokers:9644"
 
@@ -24,7 +24,7 @@ def hold(step: Callable[[], object]) -> None:
 
 
 def produce(*topics: str) -> None:
-    producer = kafka.Producer({**BOOTSTRAP, "acks": "all"})
+    producer = kafka.Producer({**bootstrap(), "acks": "all"})
     errors: list[kafka.KafkaError | None] = []
     for topic in topics:
         producer.produce(topic, b"record", on_delivery=lambda error, _: errors.append(error))
@@ -33,13 +33,13 @@ def produce(*topics: str) -> None:
 
 
 def truncate(topic: str) -> None:
-    admin = AdminClient({**BOOTSTRAP})
+    admin = AdminClient({**bootstrap()})
     for deleted in admin.delete_records([kafka.TopicPartition(topic, 0, kafka.OFFSET_END)]).values():
         deleted.result()
 
 
 def read(topic: str) -> None:
-    consumer = kafka.Consumer({**BOOTSTRAP, "group.id": topic})
+    consumer = kafka.Consumer({**bootstrap(), "group.id": topic})
     consumer.subscribe([topic])
     while not consumer.assignment():
         consumer.poll(0.2)
@@ -49,7 +49,7 @@ def read(topic: str) -> None:
 
 def commit(groups: str) -> None:
     """Has each group gN commit an offset on the topic tN."""
-    admin = AdminClient({**BOOTSTRAP})
+    admin = AdminClient({**bootstrap()})
     for number in range(int(groups)):
         offsets = kafka.ConsumerGroupTopicPartitions(f"g{number}", [kafka.TopicPartition(f"t{number}", 0, 0)])
         for altered in admin.alter_consumer_group_offsets([offsets]).values():

@@ -29,7 +29,7 @@ configure_operator() { # NAME=VALUE or NAME-: restarts the operator with that en
 }
 
 start_client() { # a pod in which `client` runs the functions of declared.py
-  k create configmap client --from-file="$here/load.py" --from-file="$here/declared.py" >/dev/null
+  k create configmap client --from-file="$here/load.py" --from-file="$here/credentials.py" --from-file="$here/declared.py" >/dev/null
   k create -f - >/dev/null <<'M'
 apiVersion: v1
 kind: Pod

@@ -3,6 +3,8 @@
 `run` produces to the topic `load` with acks=all, and publishes to the quorum queue `load` with confirms. After SIGTERM it
 reads both back, and fails if an acknowledged number is missing. `fill-classic BROKER` and `check-classic BROKER` do the
 same for a durable classic queue that is declared on that broker.
+
+With a User's Secret in /app the clients use TLS. They then connect anew every few seconds, with the Secret as it is then.
 """
 
 import os
@@ -13,15 +15,19 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from itertools import count
+from itertools import count, islice
+from pathlib import Path
 
 import confluent_kafka as kafka
+import credentials
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
 NAME = "load"
 CLUSTER = os.environ["CLUSTER"]
-BOOTSTRAP = {"bootstrap.servers": f"{CLUSTER}:9092"}
+SECRET = Path("/app")
+IS_SECURED = (SECRET / "uri").exists()
+WRITES_PER_CONNECTION = 40 if IS_SECURED else None
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 PACE_SECONDS = 0.05
 # A request to a stopped node gets no answer.
@@ -29,6 +35,18 @@ SILENCE_SECONDS = 10
 READ_SECONDS = 180
 CLASSIC_MESSAGES = 200
 AMQP_FAILURES = (pika.exceptions.AMQPError, pika.adapters.utils.connection_workflow.AMQPConnectorException, OSError)
+LOGIN_FAILURES = (kafka.KafkaError._AUTHENTICATION, kafka.KafkaError._SSL)
+# Each entry has one writing thread.
+failures = {"records": 0, "messages": 0, "logins": 0}
+
+
+def fail(kind: str, cause: object) -> None:
+    failures[kind] += 1
+    print(f"{kind}: {cause!r}", file=sys.stderr)
+
+
+def bootstrap() -> dict[str, str]:
+    return credentials.kafka_settings(SECRET) if IS_SECURED else {"bootstrap.servers": f"{CLUSTER}:9092"}
 
 
 def body(number: int) -> bytes:
@@ -37,8 +55,11 @@ def body(number: int) -> bytes:
 
 @contextmanager
 def channel(host: str = CLUSTER) -> Iterator[BlockingChannel]:
-    credentials = pika.PlainCredentials(CLUSTER, os.environ["AMQP_PASSWORD"])
-    parameters = pika.ConnectionParameters(host, credentials=credentials, heartbeat=SILENCE_SECONDS, socket_timeout=SILENCE_SECONDS)
+    if IS_SECURED:
+        parameters = credentials.amqp_parameters(SECRET)
+    else:
+        parameters = pika.URLParameters(f"amqp://{CLUSTER}:{os.environ['AMQP_PASSWORD']}@{host}")
+    parameters.heartbeat = parameters.socket_timeout = SILENCE_SECONDS
     connection = pika.BlockingConnection(parameters)
     try:
         opened = connection.channel()
@@ -53,29 +74,42 @@ def produce(stop: threading.Event, acknowledged: set[int]) -> None:
     def delivered(error: kafka.KafkaError | None, record: kafka.Message) -> None:
         if error is None:
             acknowledged.add(int(record.value() or b""))
+        else:
+            fail("records", error)
+
+    def disturbed(error: kafka.KafkaError) -> None:
+        if error.code() in LOGIN_FAILURES:
+            fail("logins", error)
 
     settings = {"acks": "all", "enable.idempotence": True, "request.timeout.ms": SILENCE_SECONDS * 1000, "log_level": 0}
-    producer = kafka.Producer({**BOOTSTRAP, **settings})
     numbers = count()
-    while not stop.wait(PACE_SECONDS):
-        number = next(numbers)
-        producer.produce(NAME, body(number), key=str(number), on_delivery=delivered)
-        producer.poll(0)
-    producer.flush(READ_SECONDS)
+    while not stop.is_set():
+        producer = kafka.Producer({**bootstrap(), **settings, "error_cb": disturbed})
+        for number in islice(numbers, WRITES_PER_CONNECTION):
+            if stop.wait(PACE_SECONDS):
+                break
+            producer.produce(NAME, body(number), key=str(number), on_delivery=delivered)
+            producer.poll(0)
+        if producer.flush(READ_SECONDS):
+            fail("records", "no answer")
 
 
 def publish(stop: threading.Event, acknowledged: set[int]) -> None:
     numbers = count()
     while not stop.wait(PACE_SECONDS):
-        with suppress(*AMQP_FAILURES), channel() as opened:
-            while not stop.wait(PACE_SECONDS):
-                number = next(numbers)
-                opened.basic_publish("", NAME, body(number), PERSISTENT, mandatory=True)
-                acknowledged.add(number)
+        try:
+            with channel() as opened:
+                for number in islice(numbers, WRITES_PER_CONNECTION):
+                    if stop.wait(PACE_SECONDS):
+                        break
+                    opened.basic_publish("", NAME, body(number), PERSISTENT, mandatory=True)
+                    acknowledged.add(number)
+        except AMQP_FAILURES as error:
+            fail("messages", error)
 
 
 def read_topic(missing: set[int]) -> None:
-    consumer = kafka.Consumer({**BOOTSTRAP, "group.id": NAME, "enable.auto.commit": False})
+    consumer = kafka.Consumer({**bootstrap(), "group.id": NAME, "enable.auto.commit": False})
     partitions = consumer.list_topics(NAME, READ_SECONDS).topics[NAME].partitions
     consumer.assign([kafka.TopicPartition(NAME, number, kafka.OFFSET_BEGINNING) for number in partitions])
     deadline = time.monotonic() + READ_SECONDS
@@ -114,6 +148,7 @@ def run() -> None:
         stop.set()
         for writer in writers:
             writer.result()
+    print("failed:", ", ".join(f"{number} {kind}" for kind, number in failures.items()))
     verify("records", records, read_topic)
     verify("messages", messages, read_queue)
 

@@ -4,6 +4,8 @@
 # shellcheck source=e2e/scenarios/wait.sh
 . "$(dirname "${BASH_SOURCE[0]}")/wait.sh"
 
+credentials=none # A User's Secret, with which the load uses TLS.
+
 fail() { say "$*"; exit 1; }
 field() { k get brokercluster flights -o jsonpath="{$1}"; }
 condition() { field ".status.conditions[?(@.type==\"$1\")].$2"; }
@@ -48,7 +50,7 @@ metadata: {name: load}
 spec: {clusterRef: {name: flights}, type: Quorum}
 M
   ready topic.millrace.dev/load queue.millrace.dev/load
-  k create configmap load --from-file="$here/load.py" >/dev/null
+  k create configmap load --from-file="$here/load.py" --from-file="$here/credentials.py" >/dev/null
   k create -f - >/dev/null <<M
 apiVersion: v1
 kind: Pod
@@ -70,13 +72,13 @@ spec:
     - {name: CLUSTER, value: flights}
     - {name: AMQP_PASSWORD, valueFrom: {secretKeyRef: {name: flights-client, key: password}}}
     securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}, readOnlyRootFilesystem: true}
-    volumeMounts: [{name: load, mountPath: /load}]
-  volumes: [{name: load, configMap: {name: load}}]
+    volumeMounts: [{name: load, mountPath: /load}, {name: app, mountPath: /app}]
+  volumes: [{name: load, configMap: {name: load}}, {name: app, secret: {secretName: $credentials, optional: true}}]
 M
   ready pod/load
   load_flows
 }
-acknowledged() { k logs load --tail=1 | awk '$1 == "acknowledged" { print $2, $3; found = 1 } END { if (!found) print 0, 0 }'; }
+acknowledged() { k logs load --tail=50 | awk '$1 == "acknowledged" { records = $2; messages = $3 } END { print records + 0, messages + 0 }'; }
 has_passed() { local records messages; read -r records messages < <(acknowledged); [ "$records" -gt "$1" ] && [ "$messages" -gt "$2" ]; }
 load_flows() { # waits until both clients have had 40 more writes acknowledged
   local records messages; read -r records messages < <(acknowledged)
