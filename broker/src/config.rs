@@ -19,6 +19,7 @@ pub struct Config {
     pub peer: broker_peer::Config,
     pub raft: broker_raft::Config,
     pub queue: broker_queue::Config,
+    pub security: broker_auth::Settings,
 }
 
 impl Config {
@@ -60,6 +61,7 @@ impl Config {
         let given = Settings(&base.settings);
         let queue = broker_queue::Config::default();
         let config = Self {
+            security: broker_auth::Settings::read(&base, problems),
             peer: broker_peer::Config {
                 heartbeat: given.millis("millrace.peer.heartbeat.ms", 50)?,
                 suspect_after: given.millis("millrace.peer.suspect.ms", 600)?,
@@ -67,6 +69,8 @@ impl Config {
                 queue_bytes_max: given.bytes("millrace.peer.queue.bytes", 64 << 20)?,
                 frame_bytes_max: given.bytes("millrace.peer.frame.bytes", 128 << 20)?,
                 calls_max: given.bytes("millrace.peer.calls", 8192)?,
+                // The node sets it once the certificates are loaded.
+                security: broker_peer::Security::default(),
             },
             raft: broker_raft::Config {
                 wal_file_bytes: given.bytes("millrace.wal.file.bytes", 64 << 20)?,

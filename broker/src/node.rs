@@ -1,7 +1,7 @@
 //! Composition root: builds every part in dependency order, runs them, drains them.
 //!
 //! ```text
-//! sockets -> admin probes -> data directory -> mesh -> raft groups -> metadata: registers
+//! sockets -> certificates -> admin probes -> data directory -> mesh -> raft groups -> metadata: registers
 //!         -> partitions -> coordinators -> queues -> fronts: is let in once it has caught up
 //! ```
 
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use broker_admin as admin;
+use broker_auth::Listeners;
 use broker_metadata::{self as metadata, Registration};
 use broker_peer::{self as peer, Mesh};
 use broker_raft::Groups;
@@ -24,13 +25,16 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::Config;
+use advertising::Advertising;
 use identity::Identity;
 use serving::Serving;
 pub use sockets::Sockets;
 
+mod advertising;
 mod identity;
 mod life;
 mod metrics;
+mod peer_tls;
 mod reconfigure;
 mod serving;
 mod sockets;
@@ -109,27 +113,41 @@ impl Node {
         let telemetry = Telemetry::default();
         let endpoints = sockets.advertised(&config);
         let mut sockets = sockets;
-        let opening = admin::Opening::default();
+
         let stop = CancellationToken::new();
         let stop_admin = CancellationToken::new();
         let unless_started = (stop.clone().drop_guard(), stop_admin.clone().drop_guard());
+        let listeners = Listeners::start(&config.security, &config.cluster_id, &stop_admin)
+            .map_err(|(name, error)| {
+                anyhow::anyhow!("the listener {name} cannot start: {error}")
+            })?;
+        let opening = admin::Opening::new(listeners.clone(), &config.security);
         let admin = tokio::spawn(admin::serve(
-            sockets.take(Listener::Admin),
+            sockets.take(Listener::Admin, &listeners),
             opening.clone(),
             stop_admin,
         ));
         let data_dir = Arc::new(DataDir::lock(&config.log_dir)?);
         let identity = Identity::open(data_dir.path(), &config)?;
 
+        let security = peer::Security::new(
+            listeners.peer_tls().cloned(),
+            config.security.requires_peer_tls,
+        );
+        let peer_sockets = sockets.take(Listener::Peer, &listeners).into_iter();
         let mesh = Mesh::start(
             peer::Identity {
                 broker: config.node_id,
                 cluster_id: config.cluster_id.clone(),
                 incarnation: identity.incarnation,
             },
-            config.peer.clone(),
-            sockets.take(Listener::Peer),
+            peer::Config {
+                security: security.clone(),
+                ..config.peer.clone()
+            },
+            peer_sockets.map(|(socket, _)| socket).collect(),
         );
+        opening.connect(mesh.clone());
         let groups = open_groups(&config, &mesh, &data_dir)
             .await
             .context("cannot open the write-ahead log")?;
@@ -144,6 +162,13 @@ impl Node {
         opening.join(metadata.clone(), mesh.alive());
 
         metrics::register(&telemetry, &metadata);
+        if listeners.peer_tls().is_some() && !security.requires_tls() {
+            tokio::spawn(peer_tls::require_when_told(
+                security,
+                config.node_id,
+                metadata.watch(),
+            ));
+        }
 
         let (joined, registration) = watch::channel(None);
         let serving = Arc::new(Mutex::new(None));
@@ -156,6 +181,7 @@ impl Node {
                 groups: groups.clone(),
                 metadata: metadata.clone(),
                 opening,
+                listeners,
                 stop: stop.clone(),
             };
             let serving = Arc::clone(&serving);
@@ -164,19 +190,29 @@ impl Node {
                 identity.incarnation,
                 life::ended_in_order(&data_dir),
                 config.rack.clone(),
-                endpoints,
+                sockets::registered(&endpoints),
             );
             tokio::spawn(async move {
                 let registration = registering.await;
                 tracing::info!(epoch = registration.epoch(), "broker registered");
                 life::note(parts.data_dir.path(), registration.epoch());
                 registration.await_first_level().await;
+                let advertising = Advertising {
+                    config: parts.config.clone(),
+                    metadata: parts.metadata.clone(),
+                    endpoints,
+                    epoch: registration.epoch(),
+                };
+                advertising.begin().await;
                 match Serving::start(parts, sockets) {
                     Ok(started) => *serving.lock().await = Some(started),
                     Err(error) => return error,
                 }
                 joined.send_replace(Some(registration.clone()));
-                registration.keep().await.into()
+                tokio::select! {
+                    superseded = registration.keep() => superseded.into(),
+                    never = advertising.follow() => never,
+                }
             })
         };
         let (stop, stop_admin) = unless_started;

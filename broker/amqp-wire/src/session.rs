@@ -42,6 +42,8 @@ pub use sasl::Credentials;
 pub enum Event {
     /// Answer with [`Session::accept_login`] or [`Session::refuse_login`].
     Login(Credentials),
+    /// As [`Event::Login`], by the client's certificate.
+    ExternalLogin,
     /// Answer with [`Session::accept_open`] or [`Session::fail`].
     Open { vhost: ShortStr },
     /// Answer with `channel.open-ok` by [`Session::send`], or with [`Session::fail`].
@@ -69,7 +71,7 @@ pub enum Event {
     /// The client closes the connection and says nothing more: give up what it holds, then answer with
     /// [`Session::close_ok`].
     Close { code: u16, text: String },
-    /// `connection.update-secret`; the answer is sent already.
+    /// Answer with `connection.update-secret-ok` by [`Session::send`], or with [`Session::fail`].
     SecretUpdated { secret: Bytes },
     /// Nothing more will come: write what is in the output and close the socket, at once or, if
     /// `linger_ms` is not 0, after that time (a wrong login is answered late, to slow guessing).

@@ -47,6 +47,12 @@
 //! | `GET /v1/rebalance` | | [`Rebalance`] |
 //! | `POST /v1/rebalance` | [`RebalanceRequest`] | [`RebalancePlan`] |
 //! | `DELETE /v1/rebalance` | | 204; idempotent |
+//! | `GET /v1/security` | | [`Security`] of the broker that answers |
+//! | `GET /v1/listeners` | | `[`[`Advertised`]`]` of brokers with TLS, SASL or several Kafka listeners |
+//! | `GET /v1/users` | | `[`[`User`]`]` |
+//! | `GET /v1/users/{name}` | | [`User`] |
+//! | `PUT /v1/users/{name}` | [`UserSpec`] | [`Put`]`<`[`User`]`>` |
+//! | `DELETE /v1/users/{name}` | | 204; removes its ACLs, permissions, quotas and delegation tokens too |
 //! | `GET /v1/owners` | | `[`[`Ownership`]`]` |
 //! | `POST /v1/owners` | [`OwnerSwap`] | [`Owner`] or `null` |
 //! | `GET /v1/restart-permit` | | [`Permit`] or `null` |
@@ -68,8 +74,10 @@ mod owner;
 mod rebalance;
 mod restart;
 mod salvage;
+mod security;
 mod shard;
 mod topic;
+mod user;
 mod vhost;
 
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
@@ -88,8 +96,13 @@ pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};
+pub use security::{Advertised, ListenerCertificate, Security};
 pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, ReplicationFactor, Topic, TopicPlacement, TopicSpec};
+pub use user::{
+    Acl, AclOperation, AclResource, Grants, Permission, TopicPermission, USER_RULES_MAX, User,
+    UserSpec,
+};
 pub use vhost::{
     Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec,
     OVERRIDABLE_ARGUMENTS, Parked, ParkedKey, Queue, QueueKind, QueueOverrides, QueueSpec, Replay,

@@ -18,13 +18,18 @@ use crate::admin::{
     PermitRelease, PermitRequest, Put, Queue, QueueOverrides, QueueSpec, Replay, Replayed, Resolve,
     Resolved, Rewind, Salvaged, Topic, TopicSpec, Verdict,
 };
+use crate::http::{self, InvalidTls, Trust};
 
+mod access;
 mod cluster;
 mod owner;
 mod rebalance;
+mod security;
 mod shard;
 #[cfg(test)]
 mod tests;
+
+pub use access::{Access, Login};
 
 /// Time for one request other than the long poll, connecting included.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,6 +50,7 @@ pub struct Admin {
 #[derive(Debug)]
 struct Inner {
     http: reqwest::Client,
+    login: Option<Login>,
     brokers: Vec<Url>,
     /// Index into `brokers` of the one that answered last.
     preferred: AtomicUsize,
@@ -54,6 +60,8 @@ struct Inner {
 pub enum Error {
     #[error("'{0}' is not an http address")]
     Address(String),
+    #[error(transparent)]
+    Tls(#[from] InvalidTls),
     #[error("no admin address given")]
     NoAddress,
     /// None of the brokers answered; the cause is the last one's.
@@ -102,14 +110,34 @@ impl Admin {
     /// # Errors
     /// An address that cannot be parsed, or none at all.
     pub fn new<A: AsRef<str>>(addresses: impl IntoIterator<Item = A>) -> Result<Self, Error> {
+        Self::with_access(addresses, Access::default())
+    }
+
+    /// As [`Self::new`]. If `access` has TLS settings, an address without a scheme means `https://`. Without CAs in `access`,
+    /// the public CAs verify the broker.
+    ///
+    /// # Errors
+    /// Also PEM text that cannot be used.
+    pub fn with_access<A: AsRef<str>>(
+        addresses: impl IntoIterator<Item = A>,
+        mut access: Access,
+    ) -> Result<Self, Error> {
+        let scheme = if access.tls == http::Tls::default() {
+            "http"
+        } else {
+            "https"
+        };
         let brokers: Vec<Url> = addresses
             .into_iter()
-            .map(|a| parse_address(a.as_ref()))
+            .map(|a| parse_address(a.as_ref(), scheme))
             .collect::<Result<_, _>>()?;
         if brokers.is_empty() {
             return Err(Error::NoAddress);
         }
-        let http = reqwest::Client::builder()
+        if access.tls.trust == Trust::None && brokers.iter().any(|url| url.scheme() == "https") {
+            access.tls.trust = Trust::Public;
+        }
+        let http = http::builder(&access.tls)?
             .connect_timeout(CONNECT_TIMEOUT)
             .no_proxy()
             .build()
@@ -120,6 +148,7 @@ impl Admin {
         Ok(Self {
             inner: Arc::new(Inner {
                 http,
+                login: access.login,
                 brokers,
                 preferred: AtomicUsize::new(0),
             }),
@@ -495,6 +524,9 @@ impl Admin {
                 .request(method.clone(), url.clone())
                 .query(query)
                 .timeout(timeout);
+            if let Some(login) = &inner.login {
+                request = login.add_to(request);
+            }
             if method != Method::GET {
                 request = request.json(body);
             }
@@ -558,14 +590,14 @@ async fn checked(response: reqwest::Response) -> Result<reqwest::Response, Error
     })
 }
 
-fn parse_address(address: &str) -> Result<Url, Error> {
+fn parse_address(address: &str, scheme: &str) -> Result<Url, Error> {
     let with_scheme = if address.contains("://") {
         address.to_owned()
     } else {
-        format!("http://{address}")
+        format!("{scheme}://{address}")
     };
     match Url::parse(&with_scheme) {
-        Ok(url) if url.scheme() == "http" && url.has_host() => Ok(url),
+        Ok(url) if matches!(url.scheme(), "http" | "https") && url.has_host() => Ok(url),
         _ => Err(Error::Address(address.to_owned())),
     }
 }

@@ -9,7 +9,7 @@ mod docs;
 mod effect;
 mod effective;
 mod given;
-mod protection;
+pub mod protection;
 mod rule;
 mod throttled;
 pub mod topic;
@@ -42,9 +42,15 @@ pub enum Refused {
     Misnamed { name: String, advice: String },
     /// A key that asks for a protection that brokers do not provide. Its value may be a secret and is left out.
     #[error(
-        "{name} asks for {protection}, which this version does not provide: remove the key and restrict access in the network instead"
+        "{name} asks for {protection}, which the broker does not provide: remove the key, and use TLS with PEM files, PLAIN, SCRAM, OAUTHBEARER or ACLs"
     )]
     Unprotected {
+        name: String,
+        protection: &'static str,
+    },
+    /// A key that asks for a protection, in a place other than the broker's file.
+    #[error("{name} asks for {protection}, which a broker takes from its configuration file only")]
+    NotInFile {
         name: String,
         protection: &'static str,
     },

@@ -8,5 +8,8 @@ pub mod admin;
 pub mod client;
 pub mod config;
 pub mod escape;
+pub mod http;
+pub mod identity;
 pub mod metric;
 pub mod port;
+pub mod secret;

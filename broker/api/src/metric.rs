@@ -85,3 +85,14 @@ pub const QUEUE_SOURCE_LAG: &str = "millrace_queue_source_lag";
 pub const DISK_TOTAL_BYTES: &str = "millrace_disk_total_bytes";
 /// Gauge, bytes.
 pub const DISK_FREE_BYTES: &str = "millrace_disk_free_bytes";
+
+/// Gauge by `listener`, seconds since 1970.
+pub const CERTIFICATE_EXPIRY_TIMESTAMP: &str = "millrace_certificate_expiry_timestamp_seconds";
+/// Gauge by `listener`: 1 while the certificate files cannot be used, or the certificate has expired.
+pub const CERTIFICATE_UNUSABLE: &str = "millrace_certificate_unusable";
+/// Counter by `listener`.
+pub const LOGINS_FAILED: &str = "millrace_logins_failed";
+/// Counter.
+pub const ACCESS_DENIED: &str = "millrace_access_denied";
+/// Counter.
+pub const AUDIT_EVENTS_DROPPED: &str = "millrace_audit_events_dropped";

@@ -1,12 +1,40 @@
-//! Users and logins: the users file, password hashes and counts of login attempts. No protocol is known here.
+//! Authentication and authorization for every front: one user store, passwords, SASL, tokens, certificate names, ACLs and
+//! the audit log. Knows no wire protocol.
+//!
+//! [`Settings`] are read with the configuration. [`Listeners`] load their certificates before anything else starts.
+//! [`Security`] joins them with the metadata, and is what the fronts call.
 #![deny(unsafe_code)]
+#![cfg_attr(
+    not(test),
+    deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
+)]
 
 mod attempts;
+pub mod audit;
+pub mod delegation;
+mod jwks;
+pub mod jwt;
+mod listener;
 mod login;
 mod logins;
+mod metrics;
+pub mod password;
+mod permissions;
+pub mod principal;
+pub mod sasl;
+pub mod scram;
+mod security;
+mod settings;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+mod throttle;
 mod users;
 
 pub use attempts::{Attempts, Outcomes};
-pub use login::{Login, identify};
+pub use listener::{Bound, Listener, Listeners, Origin};
+pub use login::{Login, Proof};
 pub use logins::{Logins, UsersError};
+pub use permissions::{Permissions, java_address};
+pub use security::{Security, StartError};
+pub use settings::{AdminPlaintext, Limits, Settings};
 pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, users_file_line};

@@ -1,32 +1,103 @@
-//! Checks a password against the users of the metadata and of the users file.
+//! A client that has proved its name, and whether that still holds.
 
-use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
+use broker_runtime::clock::wall_ms;
+use machine::metadata::credential::DelegationToken;
 use machine::metadata::image::Image;
-
-use super::users::{Users, is_password};
+use tokio::time::Instant;
 
 /// Tag of users who may do everything in the management API.
 const ADMINISTRATOR: &str = "administrator";
+/// A longer life than this counts as this long, so that it fits every clock.
+const LIFETIME_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 
-/// A user whose password was right.
 #[derive(Clone, Debug)]
 pub struct Login {
     pub name: String,
     pub tags: Vec<Arc<str>>,
+    pub proof: Proof,
+    /// When its token expires.
+    pub ends: Option<Instant>,
+    /// The metadata had a user of that name at the login.
+    is_stored: bool,
     /// Without a permission it may do everything.
     trusted: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Proof {
+    None,
+    Password,
+    Certificate,
+    Token,
+    DelegationToken { id: Arc<str> },
 }
 
 impl Login {
     /// Somebody who may do everything.
     pub fn trusted(name: &str) -> Self {
         Self {
-            name: name.to_owned(),
             tags: vec![ADMINISTRATOR.into()],
             trusted: true,
+            ..Self::unstored(name, Proof::Password)
         }
+    }
+
+    /// A Kafka client on a listener that asks for no name.
+    pub fn anonymous() -> Self {
+        Self::unstored("ANONYMOUS", Proof::None)
+    }
+
+    pub(crate) fn unstored(name: &str, proof: Proof) -> Self {
+        Self {
+            name: name.to_owned(),
+            tags: Vec::new(),
+            proof,
+            ends: None,
+            is_stored: false,
+            trusted: false,
+        }
+    }
+
+    /// With the tags of the stored user of that name, if there is one.
+    pub(crate) fn of(image: &Image, name: &str, proof: Proof) -> Self {
+        let stored = image.users.get(name).filter(|user| !user.is_deleted());
+        Self {
+            tags: stored.map(|user| user.tags.clone()).unwrap_or_default(),
+            is_stored: stored.is_some(),
+            ..Self::unstored(name, proof)
+        }
+    }
+
+    pub(crate) fn of_token(image: &Image, token: &DelegationToken) -> Self {
+        let owner = token
+            .owner
+            .split_once(':')
+            .map_or(&*token.owner, |(_, name)| name);
+        Self::of(
+            image,
+            owner,
+            Proof::DelegationToken {
+                id: token.id.clone(),
+            },
+        )
+        .until(token.expiry_ms)
+    }
+
+    pub(crate) fn until(self, wall_time_ms: i64) -> Self {
+        let left = Duration::from_millis(
+            u64::try_from(wall_time_ms.saturating_sub(wall_ms())).unwrap_or_default(),
+        );
+        Self {
+            ends: Some(Instant::now() + left.min(LIFETIME_MAX)),
+            ..self
+        }
+    }
+
+    pub fn is_stored(&self) -> bool {
+        self.is_stored
     }
 
     /// Whether the user may do everything in a virtual host in which it has no permission.
@@ -34,29 +105,41 @@ impl Login {
         self.trusted
     }
 
+    pub fn has_tag(&self, tag: &str) -> bool {
+        self.tags.iter().any(|own| **own == *tag)
+    }
+
     /// May it use that virtual host at all?
     pub fn enters(&self, image: &Image, vhost: &str) -> bool {
         let vhost = image.vhosts.get(vhost);
         vhost.is_some_and(|vhost| self.trusted || vhost.permissions.contains_key(&*self.name))
     }
-}
 
-/// `None` when the login is refused. A user of the metadata hides the user of the file that has its name.
-pub fn identify(
-    users: &Users,
-    image: &Image,
-    user: &str,
-    password: &[u8],
-    from: IpAddr,
-) -> Option<Login> {
-    if let Some(known) = image.users.get(user) {
-        let is_right = is_password(&known.password_hash, &known.hashing_algorithm, password);
-        return (is_right && users.may_come(user, from)).then(|| Login {
-            name: user.to_owned(),
-            tags: known.tags.clone(),
-            trusted: false,
-        });
+    /// Whether the user or its delegation token has been deleted since the login. A new password revokes nothing.
+    pub fn is_revoked(&self, image: &Image) -> bool {
+        if let Proof::DelegationToken { id } = &self.proof
+            && image
+                .security
+                .tokens
+                .get(id)
+                .is_none_or(|token| token.expiry_ms < wall_ms())
+        {
+            return true;
+        }
+        match image.users.get(&*self.name) {
+            Some(user) => user.is_deleted() && (self.is_stored || self.trusted),
+            None => self.is_stored,
+        }
     }
-    let allowed = users.allow(user, password, from);
-    allowed.then(|| Login::trusted(user))
+
+    /// Whether the user logged in by password and has none left. That is how Kafka's tools delete a user.
+    pub fn has_lost_password(&self, image: &Image) -> bool {
+        self.proof == Proof::Password
+            && self.is_stored
+            && !image.security.credentials.contains_key(&*self.name)
+            && image
+                .users
+                .get(&*self.name)
+                .is_none_or(|user| user.password_hash.is_empty())
+    }
 }

@@ -31,7 +31,7 @@ pub enum UsersError {
 pub struct Logins(Arc<Inner>);
 
 struct Inner {
-    /// `None`: the users are fixed.
+    /// `None`: there is no users file.
     file: Option<PathBuf>,
     guest_from_loopback: bool,
     known: Mutex<Known>,
@@ -73,19 +73,6 @@ impl Logins {
                 seen,
             }),
         })))
-    }
-
-    /// Always these users.
-    pub fn fixed(users: Users) -> Self {
-        let known = Known {
-            users: Arc::new(users),
-            seen: None,
-        };
-        Self(Arc::new(Inner {
-            file: None,
-            guest_from_loopback: false,
-            known: Mutex::new(known),
-        }))
     }
 
     /// The users as they are now.

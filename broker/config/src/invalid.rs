@@ -53,6 +53,9 @@ pub enum Problem {
     /// protection that brokers do not provide.
     #[error(transparent)]
     Refused(#[from] Refused),
+    /// A security setting. Its value may be a secret and is left out.
+    #[error("{key} cannot be obeyed: {reason}")]
+    Security { key: String, reason: String },
     #[error("{key}={value} is not valid: {reason}")]
     Value {
         key: String,
@@ -78,11 +81,6 @@ impl Invalid {
         let mut seen = HashSet::new();
         problems.retain(|problem| problem.key().is_none_or(|key| seen.insert(key.to_owned())));
         Self(problems)
-    }
-
-    pub(super) fn asks_for_protection(&self) -> bool {
-        let mut problems = self.0.iter();
-        problems.any(|problem| matches!(problem, Problem::Refused(Refused::Unprotected { .. })))
     }
 }
 
@@ -114,7 +112,7 @@ impl Problem {
     fn key(&self) -> Option<&str> {
         match self {
             Self::Missing { key, .. } => Some(key),
-            Self::Value { key, .. } => Some(key),
+            Self::Value { key, .. } | Self::Security { key, .. } => Some(key),
             Self::Refused(
                 Refused::Unknown { name, .. }
                 | Refused::Misnamed { name, .. }

@@ -9,17 +9,19 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use api::config::{Scope, Unknown, catalogue};
-use machine::metadata::image::{Endpoint, Listener};
+use api::config::{Scope, Unknown, catalogue, protection};
+use machine::metadata::image::Listener;
 use model::BrokerId;
 
 pub mod available;
 pub mod effective;
 pub mod file;
 mod invalid;
+pub mod listener;
 mod properties;
 
 pub use invalid::{Invalid, Problem};
+use listener::NamedEndpoint;
 pub use properties::Settings;
 
 /// Several times the size of the catalogue. Each unknown key costs a search for a similar one.
@@ -35,9 +37,9 @@ pub struct Config {
     /// `broker.rack`: the failure domain of this broker.
     pub rack: Option<String>,
     /// `listeners`: where to listen. Port 0 lets the system choose.
-    pub listeners: Vec<Endpoint>,
+    pub listeners: Vec<NamedEndpoint>,
     /// `advertised.listeners`: what clients and brokers are told; port 0 stands for the bound one.
-    pub advertised: Vec<Endpoint>,
+    pub advertised: Vec<NamedEndpoint>,
     /// `log.dirs`, one directory.
     pub log_dir: PathBuf,
     /// `controller.quorum.voters`: who carries the metadata group, with the address of their PEER listener.
@@ -85,19 +87,29 @@ impl Config {
             }
             Self::from_settings(settings, problems, extend)
         };
-        let java = complete(file::parse_java(text));
-        // The plain reading would take `sasl.jaas.config: Module user=x` for an unknown key.
-        if java.as_ref().is_err_and(Invalid::asks_for_protection) {
-            return java;
+        let (java, plain) = (file::parse_java(text), file::parse_plain(text));
+        // The plain reading would take `sasl.jaas.config: Module user=x` for an unknown key, and cut a continued line.
+        let mut asking = java
+            .0
+            .iter()
+            .filter(|(key, value)| protection::asked_for(key, value).is_some());
+        if asking.any(|(key, _)| plain.0.get(key).is_none_or(|value| value.ends_with('\\'))) {
+            return complete(java);
         }
-        complete(file::parse_plain(text)).or(java)
+        complete(plain).or_else(|_| complete(java))
     }
 
     /// Logs one warning for each key that does not do what its author may expect.
     pub fn log_warnings(&self) {
         self.unknown.iter().for_each(warn_of_ignored);
         for (key, value) in &self.settings {
-            if value.contains('\\') && !self.unknown.iter().any(|unknown| unknown.key == *key) {
+            // Inline PEM may have `\n`.
+            let is_expected = protection::unprefixed(key)
+                .is_some_and(|key| key.starts_with("ssl.") && key.contains("store."));
+            if value.contains('\\')
+                && !is_expected
+                && !self.unknown.iter().any(|unknown| unknown.key == *key)
+            {
                 tracing::warn!(
                     key,
                     "configuration value has a backslash, which is kept as text"
@@ -130,8 +142,11 @@ impl Config {
         let given = Settings(settings);
         let node_id = noting(problems, given.node_id()).unwrap_or(BrokerId(0));
         let listeners = noting(problems, given.listeners()).unwrap_or_default();
-        let advertised = noting(problems, given.advertised()).unwrap_or_default();
-        let advertised = complete(&listeners, advertised);
+        let advertised = if listeners.is_empty() {
+            Vec::new()
+        } else {
+            noting(problems, given.advertised(&listeners)).unwrap_or_default()
+        };
         let voters = given.voters(&sole_voter(node_id, &advertised));
         Self {
             node_id,
@@ -147,8 +162,8 @@ impl Config {
         }
     }
 
-    /// Where this broker listens for `listener`.
-    pub fn listener(&self, listener: Listener) -> Option<&Endpoint> {
+    /// The first listener of that kind.
+    pub fn listener(&self, listener: Listener) -> Option<&NamedEndpoint> {
         self.listeners.iter().find(|e| e.listener == listener)
     }
 
@@ -205,21 +220,11 @@ fn noting<T>(problems: &mut Vec<Problem>, read: Result<T, Problem>) -> Option<T>
 }
 
 /// `controller.quorum.voters` of a cluster of this broker alone, as an example.
-fn sole_voter(id: BrokerId, advertised: &[Endpoint]) -> String {
+fn sole_voter(id: BrokerId, advertised: &[NamedEndpoint]) -> String {
     let peer = advertised.iter().find(|e| e.listener == Listener::Peer);
     let host = peer
         .map(|e| e.host.as_str())
         .filter(|host| !host.is_empty());
     let port = peer.map_or(api::port::PEER, |e| e.port);
     format!("{id}@{}:{port}", host.unwrap_or("localhost"))
-}
-
-/// A listener that is bound but not advertised is advertised as bound.
-fn complete(listeners: &[Endpoint], mut advertised: Vec<Endpoint>) -> Vec<Endpoint> {
-    for bound in listeners {
-        if !advertised.iter().any(|e| e.listener == bound.listener) {
-            advertised.push(bound.clone());
-        }
-    }
-    advertised
 }

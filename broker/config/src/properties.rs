@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use machine::metadata::image::{Endpoint, Listener};
 use model::BrokerId;
 
 use super::{Problem, Voter};
@@ -20,7 +19,7 @@ impl Settings<'_> {
             .filter(|v| !v.is_empty())
     }
 
-    fn required(&self, key: &'static str, example: &str) -> Result<&str, Problem> {
+    pub(super) fn required(&self, key: &'static str, example: &str) -> Result<&str, Problem> {
         self.optional(key).ok_or_else(|| Problem::Missing {
             key,
             example: example.to_owned(),
@@ -83,84 +82,6 @@ impl Settings<'_> {
         }
     }
 
-    pub(super) fn listeners(&self) -> Result<Vec<Endpoint>, Problem> {
-        let example =
-            "KAFKA://0.0.0.0:9092,AMQP://0.0.0.0:5672,ADMIN://0.0.0.0:9644,PEER://0.0.0.0:7644";
-        let value = self.required("listeners", example)?;
-        let listeners = self.endpoints("listeners", value)?;
-        if !listeners.iter().any(|e| e.listener == Listener::Peer) {
-            let reason = "it has no PEER listener (Kafka's CONTROLLER); add PEER://host:7644";
-            return Err(invalid("listeners", value, reason.into()));
-        }
-        Ok(listeners)
-    }
-
-    /// Empty when the key is not given.
-    pub(super) fn advertised(&self) -> Result<Vec<Endpoint>, Problem> {
-        let key = "advertised.listeners";
-        self.optional(key)
-            .map_or_else(|| Ok(Vec::new()), |value| self.endpoints(key, value))
-    }
-
-    fn endpoints(&self, key: &str, value: &str) -> Result<Vec<Endpoint>, Problem> {
-        let mut endpoints: Vec<Endpoint> = Vec::new();
-        for item in value.split(',') {
-            let endpoint = self.endpoint(item.trim()).ok_or_else(|| {
-                invalid(
-                    key,
-                    value,
-                    format!(
-                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), AMQP, ADMIN, PEER (or CONTROLLER), MANAGEMENT"
-                    ),
-                )
-            })?;
-            if endpoints.iter().any(|e| e.listener == endpoint.listener) {
-                return Err(invalid(
-                    key,
-                    value,
-                    format!(
-                        "'{item}' names a listener twice; a broker has one of each kind, and one for all Kafka clients"
-                    ),
-                ));
-            }
-            endpoints.push(endpoint);
-        }
-        Ok(endpoints)
-    }
-
-    fn endpoint(&self, text: &str) -> Option<Endpoint> {
-        let (name, address) = text.split_once("://")?;
-        let (host, port) = host_and_port(address)?;
-        Some(Endpoint {
-            listener: self.listener_named(name)?,
-            host,
-            port,
-        })
-    }
-
-    /// Millrace's names come first. Kafka's controller listener is the peer listener, and any other listener that
-    /// Kafka would serve in plain text is the Kafka listener.
-    fn listener_named(&self, name: &str) -> Option<Listener> {
-        let lists = |key: &str| {
-            let items = self.optional(key).unwrap_or_default().split(',');
-            let mut names = items.filter_map(|item| item.split(':').next());
-            names.any(|listed| listed.trim().eq_ignore_ascii_case(name))
-        };
-        Some(match name.to_ascii_uppercase().as_str() {
-            "" => return None,
-            "KAFKA" => Listener::Kafka,
-            "AMQP" => Listener::Amqp,
-            "ADMIN" => Listener::Admin,
-            "PEER" | "CONTROLLER" => Listener::Peer,
-            "MANAGEMENT" => Listener::Management,
-            _ if lists("controller.listener.names") => Listener::Peer,
-            "PLAINTEXT" => Listener::Kafka,
-            // The catalogue refuses every mapping to another protocol than plain text.
-            _ if lists("listener.security.protocol.map") => Listener::Kafka,
-            _ => return None,
-        })
-    }
-
     /// `example` is shown when the key is missing.
     pub(super) fn voters(&self, example: &str) -> Result<Vec<Voter>, Problem> {
         let key = "controller.quorum.voters";
@@ -210,7 +131,7 @@ pub(super) fn resolve_aliases(settings: &mut BTreeMap<String, String>) {
     }
 }
 
-fn invalid(key: &str, value: &str, reason: String) -> Problem {
+pub(super) fn invalid(key: &str, value: &str, reason: String) -> Problem {
     Problem::Value {
         key: key.to_owned(),
         value: value.to_owned(),
@@ -230,7 +151,7 @@ fn voter(text: &str) -> Option<Voter> {
 }
 
 /// `host:port` or `[v6]:port`; an empty host stands for every address.
-fn host_and_port(address: &str) -> Option<(String, u16)> {
+pub(super) fn host_and_port(address: &str) -> Option<(String, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let host = host
         .strip_prefix('[')

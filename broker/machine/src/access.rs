@@ -4,6 +4,7 @@
 //! Answers are remembered, so that whoever publishes to the same exchange again and again costs no regular
 //! expression.
 
+pub mod acl;
 #[cfg(test)]
 mod tests;
 

@@ -12,6 +12,7 @@ pub mod bindings;
 mod broker;
 pub mod command;
 mod config;
+pub mod credential;
 mod depth;
 mod eligible;
 pub mod feature;
@@ -28,6 +29,7 @@ pub mod quota;
 mod reassignment;
 pub mod rebalance;
 mod restart;
+pub mod security;
 pub mod shard;
 pub mod submission;
 mod topic;
@@ -214,6 +216,7 @@ impl Image {
                 name,
                 value,
             } => parameter::set(self, vhost.as_deref(), &component, &name, value),
+            Command::Security(request) => security::carry_out(self, request, now_ms),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SwapOwner {
                 object,

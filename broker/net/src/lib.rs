@@ -1,13 +1,25 @@
-//! Sockets of the fronts: binding, accepting within limits, draining at the end, and the memory that
+//! Sockets of the fronts and of the mesh: binding, accepting within limits, TLS, the HTTP server, and the memory that
 //! connections share.
 //!
-//! Knows addresses and connections; never what is said on them.
+//! Knows addresses, connections and certificates. Knows no user and no message protocol.
 #![deny(unsafe_code)]
 
+mod certificate;
 mod connections;
+pub mod http;
 mod listener;
+mod pending;
 mod room;
+mod stream;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+pub mod tls;
+mod transport;
 
+pub use certificate::Certificate;
 pub use connections::{Bounds, Connections, Permit};
 pub use listener::{BindError, accept, bind};
+pub use pending::{PendingLogin, PendingLogins};
 pub use room::{Claim, Progress, Room};
+pub use stream::{Reader, Stream, Writer};
+pub use transport::Transport;

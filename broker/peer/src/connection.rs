@@ -5,10 +5,10 @@ use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_net::{Reader, Stream, Writer};
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::frame::{self, GREETING_BYTES_MAX, Greeting, HEADER_BYTES, Header, Kind};
@@ -19,8 +19,8 @@ const FRAMES_PER_WRITE: usize = 256;
 const READ_BYTES: usize = 256 << 10;
 /// Unit of the queue's byte budget: semaphores count in 32 bits.
 const BUDGET_UNIT_BYTES: usize = 1024;
-/// How long either side may take to greet.
-const GREETING_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long either side may take for the TLS handshake, and again to greet.
+pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Frame {
     header: [u8; HEADER_BYTES],
@@ -44,7 +44,7 @@ pub(super) struct Rejected {
 
 impl Outbox {
     /// Starts the writer of a connection; it ends with the socket or when all outboxes are gone.
-    pub(super) fn start(writer: OwnedWriteHalf, queue_bytes_max: usize) -> Self {
+    pub(super) fn start(writer: Writer, queue_bytes_max: usize) -> Self {
         let units = u32::try_from(queue_bytes_max / BUDGET_UNIT_BYTES)
             .unwrap_or(u32::MAX >> 4)
             .max(1);
@@ -122,7 +122,7 @@ impl Outbox {
     }
 }
 
-async fn write_all(mut writer: OwnedWriteHalf, mut waiting: mpsc::UnboundedReceiver<Frame>) {
+async fn write_all(mut writer: Writer, mut waiting: mpsc::UnboundedReceiver<Frame>) {
     let mut frames = Vec::with_capacity(FRAMES_PER_WRITE);
     while waiting.recv_many(&mut frames, FRAMES_PER_WRITE).await > 0 {
         if write_frames(&mut writer, &frames).await.is_err() {
@@ -132,7 +132,7 @@ async fn write_all(mut writer: OwnedWriteHalf, mut waiting: mpsc::UnboundedRecei
     }
 }
 
-async fn write_frames(writer: &mut OwnedWriteHalf, frames: &[Frame]) -> io::Result<()> {
+async fn write_frames(writer: &mut Writer, frames: &[Frame]) -> io::Result<()> {
     let mut parts = Vec::with_capacity(frames.len() * 2);
     for frame in frames {
         parts.push(IoSlice::new(&frame.header));
@@ -148,18 +148,18 @@ async fn write_frames(writer: &mut OwnedWriteHalf, frames: &[Frame]) -> io::Resu
         }
         IoSlice::advance_slices(&mut rest, written);
     }
-    Ok(())
+    writer.flush().await
 }
 
 /// The reading half: yields frames whose payloads share the read buffer.
 pub(super) struct Inbox {
-    reader: OwnedReadHalf,
+    reader: Reader,
     buffer: BytesMut,
     frame_bytes_max: usize,
 }
 
 impl Inbox {
-    pub(super) fn new(reader: OwnedReadHalf, frame_bytes_max: usize) -> Self {
+    pub(super) fn new(reader: Reader, frame_bytes_max: usize) -> Self {
         Self {
             reader,
             buffer: BytesMut::new(),
@@ -193,10 +193,9 @@ impl Inbox {
 }
 
 /// Sends `ours` and reads theirs, within [`GREETING_TIMEOUT`].
-pub(super) async fn greet(stream: &mut TcpStream, ours: &Greeting) -> io::Result<Greeting> {
+pub(super) async fn greet(stream: &mut Stream, ours: &Greeting) -> io::Result<Greeting> {
     let exchange = async {
-        stream.set_nodelay(true)?;
-        stream.write_all(&ours.encode()).await?;
+        send_greeting(stream, ours).await?;
         read_greeting(stream).await
     };
     tokio::time::timeout(GREETING_TIMEOUT, exchange)
@@ -205,15 +204,19 @@ pub(super) async fn greet(stream: &mut TcpStream, ours: &Greeting) -> io::Result
 }
 
 /// The accepting side listens first, so that it says nothing to a stranger.
-pub(super) async fn await_greeting(stream: &mut TcpStream) -> io::Result<Greeting> {
-    stream.set_nodelay(true)?;
+pub(super) async fn await_greeting(stream: &mut Stream) -> io::Result<Greeting> {
     tokio::time::timeout(GREETING_TIMEOUT, read_greeting(stream))
         .await
         .map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
-async fn read_greeting(stream: &mut TcpStream) -> io::Result<Greeting> {
-    let len = usize::from(stream.read_u16().await?);
+pub(super) async fn send_greeting(stream: &mut Stream, ours: &Greeting) -> io::Result<()> {
+    stream.writer.write_all(&ours.encode()).await?;
+    stream.writer.flush().await
+}
+
+async fn read_greeting(stream: &mut Stream) -> io::Result<Greeting> {
+    let len = usize::from(stream.reader.read_u16().await?);
     if len > GREETING_BYTES_MAX {
         return Err(io::Error::new(
             io::ErrorKind::InvalidData,
@@ -221,6 +224,6 @@ async fn read_greeting(stream: &mut TcpStream) -> io::Result<Greeting> {
         ));
     }
     let mut body = vec![0; len];
-    stream.read_exact(&mut body).await?;
+    stream.reader.read_exact(&mut body).await?;
     Greeting::decode(&body).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
 }

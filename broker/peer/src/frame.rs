@@ -75,6 +75,7 @@ impl Service {
             12 => Self::Applied,
             13 => Self::Bootstrap,
             20 => Self::Rebalancer,
+            21 => Self::Forward,
             32 => Self::Locate,
             _ => return None,
         })

@@ -20,12 +20,14 @@ use uuid::Uuid;
 
 use link::Link;
 use locator::{Locator, Resolver};
+pub use security::Security;
 
 mod connection;
 mod frame;
 mod link;
 mod listener;
 mod locator;
+mod security;
 #[cfg(any(test, feature = "testing"))]
 pub mod simulated;
 #[cfg(test)]
@@ -48,6 +50,7 @@ pub struct Config {
     pub frame_bytes_max: usize,
     /// `millrace.peer.calls`: calls of one peer that may be under way here; more wait unread.
     pub calls_max: usize,
+    pub security: Security,
 }
 
 impl Config {
@@ -67,6 +70,7 @@ impl Default for Config {
             queue_bytes_max: 64 << 20,
             frame_bytes_max: 128 << 20,
             calls_max: 8192,
+            security: Security::default(),
         }
     }
 }
@@ -98,6 +102,8 @@ pub enum Service {
     Bootstrap = 13,
     /// Sizes of a broker's replicas, and the controller's progress with its moves.
     Rebalancer = 20,
+    /// Announces a client's connection that one broker forwards to another by SNI.
+    Forward = 21,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }
@@ -376,6 +382,22 @@ impl Mesh {
     pub fn address(&self, of: BrokerId) -> Option<Address> {
         let peers = self.0.peers.read();
         Some(peers.get(&of)?.address.borrow().clone())
+    }
+
+    /// The IP address at which a peer is connected now.
+    pub fn remote_ip(&self, of: BrokerId) -> Option<std::net::IpAddr> {
+        self.link(of).ok()?.remote_ip()
+    }
+
+    /// Peers that this broker reaches without TLS now.
+    pub fn plain_peers(&self) -> Vec<BrokerId> {
+        let peers = self.0.peers.read();
+        let plain = peers.iter().filter(|(_, peer)| peer.link.is_plain());
+        plain.map(|(id, _)| *id).collect()
+    }
+
+    pub fn security(&self) -> &Security {
+        &self.0.config.security
     }
 
     /// Reaches out to one more peer, until [`Mesh::set_peers`] leaves it out. One that is known stays as it is.

@@ -47,6 +47,7 @@ type Calls = Option<HashMap<u64, oneshot::Sender<Result<Bytes, Error>>>>;
 #[derive(Clone)]
 struct Connection {
     remote: SocketAddr,
+    is_tls: bool,
     outbox: Outbox,
     calls: Arc<Mutex<Calls>>,
 }
@@ -115,6 +116,13 @@ impl Link {
         Some(self.connection.lock().as_ref()?.remote.ip())
     }
 
+    pub(super) fn is_plain(&self) -> bool {
+        self.connection
+            .lock()
+            .as_ref()
+            .is_some_and(|connection| !connection.is_tls)
+    }
+
     fn current(&self) -> Result<Connection, Error> {
         self.connection
             .lock()
@@ -131,12 +139,14 @@ impl Link {
         report: Report,
     ) {
         let mut pause = RECONNECT_AFTER.0;
+        let mut has_warned = false;
         loop {
             let target = address.borrow_and_update().clone();
             locator.follow(&target);
             match self.open(&identity, &mut locator).await {
                 Ok((inbox, connection)) => {
                     tracing::debug!(peer = %self.to, "connected");
+                    has_warned = false;
                     pause = RECONNECT_AFTER.0;
                     *self.connection.lock() = Some(connection.clone());
                     let closing = Closing {
@@ -153,6 +163,7 @@ impl Link {
                     let ended = tokio::select! {
                         ended = self.receive(inbox, &connection) => ended,
                         () = moved => Ok(()),
+                        () = self.config.security.forbids(connection.is_tls) => Ok(()),
                     };
                     drop(closing);
                     report(false);
@@ -161,6 +172,11 @@ impl Link {
                     }
                 }
                 Err(error) => {
+                    if error.kind() == io::ErrorKind::InvalidData
+                        && !std::mem::replace(&mut has_warned, true)
+                    {
+                        tracing::warn!(peer = %self.to, %error, "handshake with a broker failed; check the certificates of both PEER listeners");
+                    }
                     tracing::debug!(peer = %self.to, host = %target.host, port = target.port, %error, "cannot connect");
                     report(false);
                 }
@@ -204,9 +220,11 @@ impl Link {
     async fn greet(
         &self,
         identity: &Identity,
-        mut stream: TcpStream,
+        socket: TcpStream,
         remote: SocketAddr,
     ) -> io::Result<(Inbox, Connection)> {
+        let securing = self.config.security.dial(socket, remote);
+        let mut stream = timeout(connection::GREETING_TIMEOUT, securing).await??;
         let theirs = connection::greet(
             &mut stream,
             &Greeting {
@@ -225,13 +243,16 @@ impl Link {
             )));
         }
         *self.incarnation.lock() = Some(theirs.incarnation);
-        let (reader, writer) = stream.into_split();
         let connection = Connection {
             remote,
-            outbox: Outbox::start(writer, self.config.queue_bytes_max),
+            is_tls: stream.is_tls(),
+            outbox: Outbox::start(stream.writer, self.config.queue_bytes_max),
             calls: Arc::new(Mutex::new(Some(HashMap::new()))),
         };
-        Ok((Inbox::new(reader, self.config.frame_bytes_max), connection))
+        Ok((
+            Inbox::new(stream.reader, self.config.frame_bytes_max),
+            connection,
+        ))
     }
 
     /// Matches replies and beats until the connection ends or the peer is silent for too long.
@@ -327,7 +348,11 @@ mod tests {
         let stream = TcpStream::connect(listener.local_addr().unwrap()).await;
         let connection = Connection {
             remote: listener.local_addr().unwrap(),
-            outbox: Outbox::start(stream.unwrap().into_split().1, 1024),
+            is_tls: false,
+            outbox: Outbox::start(
+                broker_net::Stream::plain(stream.unwrap()).unwrap().writer,
+                1024,
+            ),
             calls: Arc::new(Mutex::new(Some(HashMap::new()))),
         };
         let link = Link::new(BrokerId(2), Arc::new(Config::default()));

@@ -2,21 +2,26 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use broker_net::{PendingLogin, PendingLogins};
 use bytes::Bytes;
 use futures::FutureExt;
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Header, Kind, VERSION};
 use super::{Config, Handlers, Identity, Service};
+
+/// Connections that have not greeted yet: more than a cluster has brokers.
+const PENDING_MAX: usize = 256;
 
 /// Told which peer has connected, and from where.
 pub(super) type Knock = Arc<dyn Fn(BrokerId, IpAddr) + Send + Sync>;
@@ -46,11 +51,12 @@ pub(super) async fn accept(
     knock: Knock,
     newest: Arc<Newest>,
 ) {
+    let pending = PendingLogins::new(PENDING_MAX);
     loop {
         match listener.accept().await {
             Ok((stream, remote)) => {
                 let serving = serve(
-                    stream,
+                    (stream, remote, pending.enter(remote.ip())),
                     Arc::clone(&identity),
                     Arc::clone(&config),
                     Arc::clone(&handlers),
@@ -73,14 +79,23 @@ pub(super) async fn accept(
 }
 
 async fn serve(
-    mut stream: TcpStream,
+    (socket, remote, pending): (TcpStream, SocketAddr, PendingLogin),
     identity: Arc<Identity>,
     config: Arc<Config>,
     handlers: Arc<Handlers>,
     knock: Knock,
     newest: Arc<Newest>,
 ) -> io::Result<()> {
-    let theirs = connection::await_greeting(&mut stream).await?;
+    let greeting = async {
+        let securing = config.security.accept(socket);
+        let mut stream = timeout(connection::GREETING_TIMEOUT, securing).await??;
+        let theirs = connection::await_greeting(&mut stream).await?;
+        io::Result::Ok((stream, theirs))
+    };
+    let Some((mut stream, theirs)) = pending.unless_evicted(greeting).await.transpose()? else {
+        return Ok(());
+    };
+    drop(pending);
     let refusal = if theirs.cluster_id != identity.cluster_id {
         Some("it belongs to another cluster")
     } else if theirs.to != identity.broker {
@@ -98,16 +113,17 @@ async fn serve(
         incarnation: identity.incarnation,
         cluster_id: identity.cluster_id.clone(),
     };
-    tokio::io::AsyncWriteExt::write_all(&mut stream, &ours.encode()).await?;
+    connection::send_greeting(&mut stream, &ours).await?;
     if let Some(reason) = refusal {
         tracing::warn!(peer = %theirs.from, cluster = %theirs.cluster_id, reason, "peer refused");
         return Ok(());
     }
     let replaced = newest.begin(theirs.from);
-    knock(theirs.from, stream.peer_addr()?.ip().to_canonical());
-    let (reader, writer) = stream.into_split();
-    let outbox = Outbox::start(writer, config.queue_bytes_max);
-    let mut inbox = Inbox::new(reader, config.frame_bytes_max);
+    knock(theirs.from, remote.ip().to_canonical());
+    let forbidden = config.security.forbids(stream.is_tls());
+    tokio::pin!(forbidden);
+    let outbox = Outbox::start(stream.writer, config.queue_bytes_max);
+    let mut inbox = Inbox::new(stream.reader, config.frame_bytes_max);
     let calls = Arc::new(Semaphore::new(config.calls_max));
     loop {
         while let Some((header, payload)) = inbox.buffered()? {
@@ -137,6 +153,7 @@ async fn serve(
         tokio::select! {
             filled = inbox.fill() => filled?,
             () = replaced.cancelled() => return Ok(()),
+            () = &mut forbidden => return Ok(()),
         }
     }
 }

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_net::Stream;
 use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -14,6 +15,8 @@ use uuid::Uuid;
 
 use super::frame::{self, Greeting, Header, Kind, Malformed};
 use super::{Address, Config, Error, Handler, Identity, Mesh, Service};
+
+mod secured;
 
 const A: BrokerId = BrokerId(0);
 const B: BrokerId = BrokerId(1);
@@ -142,7 +145,8 @@ async fn mute() -> (Address, tokio::task::JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind");
     let port = listener.local_addr().expect("bound").port();
     let running = tokio::spawn(async move {
-        let (mut stream, _) = listener.accept().await.expect("a comes");
+        let (stream, _) = listener.accept().await.expect("a comes");
+        let mut stream = Stream::plain(stream).expect("open");
         super::connection::await_greeting(&mut stream)
             .await
             .expect("greeting");
@@ -153,7 +157,11 @@ async fn mute() -> (Address, tokio::task::JoinHandle<()>) {
             incarnation: Uuid::nil(),
             cluster_id: "c".to_owned(),
         };
-        stream.write_all(&ours.encode()).await.expect("greet");
+        stream
+            .writer
+            .write_all(&ours.encode())
+            .await
+            .expect("greet");
         std::future::pending::<()>().await;
     });
     let host = "127.0.0.1".to_owned();
@@ -203,10 +211,10 @@ async fn what_a_peer_sent_on_a_former_connection_is_heard_no_more() {
     };
     let connect = async || {
         let stream = TcpStream::connect((address.host.as_str(), address.port));
-        let mut stream = stream.await.expect("b listens");
+        let mut stream = Stream::plain(stream.await.expect("b listens")).expect("open");
         let greeted = super::connection::greet(&mut stream, &ours).await;
         greeted.expect("greeting");
-        stream
+        tokio::io::join(stream.reader, stream.writer)
     };
     let message = |body: &'static [u8]| {
         let header = Header {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use broker_admin as admin;
 use broker_amqp as amqp;
+use broker_auth::{Listeners, Security};
 use broker_coordinator::{self as coordinator, Coordinators};
 use broker_kafka as kafka;
 use broker_management as management;
@@ -40,6 +41,7 @@ pub(super) struct Parts {
     pub(super) groups: Groups,
     pub(super) metadata: metadata::Handle,
     pub(super) opening: admin::Opening,
+    pub(super) listeners: Listeners,
     pub(super) stop: CancellationToken,
 }
 
@@ -60,8 +62,16 @@ impl Serving {
             groups,
             metadata,
             opening,
+            listeners,
             stop,
         } = parts;
+        let security = Security::start(
+            &config,
+            &config.security,
+            listeners.clone(),
+            metadata.clone(),
+        )?;
+        security.register(&telemetry);
         let base = Arc::new(config.base.clone());
         let stream_defaults = config.stream_defaults();
         let partitions = partition::start(partition::Parts {
@@ -110,10 +120,12 @@ impl Serving {
             metadata.clone(),
             partitions.roster(),
             coordinators.clone(),
+            security.clone(),
+            mesh.clone(),
             stop.clone(),
         );
         kafka.register(&telemetry);
-        for listener in sockets.take(Listener::Kafka) {
+        for listener in sockets.take(Listener::Kafka, &listeners) {
             fronts.spawn(kafka::serve(listener, Arc::clone(&kafka)));
         }
         let changes = reconfigure::Reconfigured {
@@ -125,11 +137,19 @@ impl Serving {
         let amqp = telemetry.register_named(|registry| {
             let (metadata, queues) = (metadata.clone(), queues.clone());
             let own = amqp::Config::from_broker(&config, stream_defaults);
-            amqp::Front::new(&config, own, metadata, queues, mesh.clone(), registry)
-        })?;
+            amqp::Front::new(
+                &config,
+                own,
+                metadata,
+                queues,
+                mesh.clone(),
+                security.clone(),
+                registry,
+            )
+        });
         let amqp = Arc::new(amqp);
         fronts.spawn(amqp::serve(
-            sockets.take(Listener::Amqp),
+            sockets.take(Listener::Amqp, &listeners),
             Arc::clone(&amqp),
             stop.clone(),
         ));
@@ -147,7 +167,7 @@ impl Serving {
             tokio::spawn(async move { management::definition::load(api, &file).await });
         }
         fronts.spawn(management::serve(
-            sockets.take(Listener::Management),
+            sockets.take(Listener::Management, &listeners),
             management,
             management::Config::of(&config),
             stop.clone(),
@@ -160,6 +180,7 @@ impl Serving {
             queues: queues.clone(),
             coordinators,
             rebalancer,
+            security,
             telemetry,
             started,
             stopping: stop,

@@ -1,17 +1,17 @@
 //! The listening sockets of a broker, bound before anything else starts, so that a port in use is
 //! found while nothing is changed yet.
 
-use std::collections::BTreeMap;
-
+use broker_auth::{Bound, Listeners};
+use broker_config::listener::NamedEndpoint;
 use broker_net::{self as net, BindError};
 use machine::metadata::image::{Endpoint, Listener};
 use tokio::net::TcpListener;
 
 use crate::Config;
 
-/// Bound and not yet accepting.
+/// Bound and not yet accepting, in the order of the configuration.
 #[derive(Debug, Default)]
-pub struct Sockets(BTreeMap<Listener, Vec<TcpListener>>);
+pub struct Sockets(Vec<(NamedEndpoint, Vec<TcpListener>)>);
 
 impl Sockets {
     /// Binds every listener of the configuration.
@@ -22,42 +22,70 @@ impl Sockets {
         let mut sockets = Self::default();
         for endpoint in &config.listeners {
             let bound = net::bind(&endpoint.host, endpoint.port).await?;
-            sockets.0.insert(endpoint.listener, bound);
+            sockets.0.push((endpoint.clone(), bound));
         }
         Ok(sockets)
     }
 
-    /// The port that a listener got.
-    pub fn port(&self, listener: Listener) -> Option<u16> {
-        let bound = self.0.get(&listener)?.first()?;
-        Some(bound.local_addr().ok()?.port())
+    /// The port that the listener with this name got.
+    fn port(&self, name: &str) -> Option<u16> {
+        let (_, bound) = self.0.iter().find(|(endpoint, _)| endpoint.name == name)?;
+        Some(bound.first()?.local_addr().ok()?.port())
     }
 
-    /// The sockets of a listener; empty if it is not configured.
-    pub(super) fn take(&mut self, listener: Listener) -> Vec<TcpListener> {
-        self.0.remove(&listener).unwrap_or_default()
+    /// The sockets of every listener of one kind.
+    pub(super) fn take(&mut self, kind: Listener, listeners: &Listeners) -> Vec<Bound> {
+        let mut taken = Vec::new();
+        for (endpoint, sockets) in self
+            .0
+            .extract_if(.., |(endpoint, _)| endpoint.listener == kind)
+        {
+            let listener = listeners.named(&endpoint.name);
+            taken.extend(
+                sockets
+                    .into_iter()
+                    .filter_map(|socket| Some((socket, listener?.clone()))),
+            );
+        }
+        taken
     }
 
     /// What clients are told: the advertised endpoints, with the bound port for port 0 and this
-    /// machine's name for an address that stands for all. Nobody is sent to the management listener.
-    pub(super) fn advertised(&self, config: &Config) -> Vec<Endpoint> {
-        config
-            .advertised
-            .iter()
-            .filter(|endpoint| endpoint.listener != Listener::Management)
-            .map(|endpoint| {
-                let mut endpoint = endpoint.clone();
-                if endpoint.port == 0 {
-                    endpoint.port = self.port(endpoint.listener).unwrap_or(0);
-                }
-                if matches!(endpoint.host.as_str(), "" | "0.0.0.0" | "::") {
-                    endpoint.host = rustix::system::uname()
-                        .nodename()
-                        .to_string_lossy()
-                        .into_owned();
-                }
-                endpoint
-            })
-            .collect()
+    /// machine's name for an address that stands for all.
+    pub(super) fn advertised(&self, config: &Config) -> Vec<NamedEndpoint> {
+        let mut advertised = config.advertised.clone();
+        for endpoint in &mut advertised {
+            if endpoint.port == 0 {
+                endpoint.port = self.port(&endpoint.name).unwrap_or(0);
+            }
+            if matches!(endpoint.host.as_str(), "" | "0.0.0.0" | "::") {
+                endpoint.host = rustix::system::uname()
+                    .nodename()
+                    .to_string_lossy()
+                    .into_owned();
+            }
+        }
+        advertised
     }
+}
+
+/// A registration has the first endpoint of each kind. Nobody is sent to the management listener.
+pub(super) fn registered(advertised: &[NamedEndpoint]) -> Vec<Endpoint> {
+    let mut endpoints: Vec<Endpoint> = Vec::new();
+    for named in advertised
+        .iter()
+        .filter(|named| named.listener != Listener::Management)
+    {
+        if endpoints
+            .iter()
+            .all(|known| known.listener != named.listener)
+        {
+            endpoints.push(Endpoint {
+                listener: named.listener,
+                host: named.host.clone(),
+                port: named.port,
+            });
+        }
+    }
+    endpoints
 }

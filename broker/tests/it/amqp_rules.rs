@@ -17,7 +17,11 @@ const GUEST: &str = "millrace.amqp.guest.loopback=true";
 async fn call(cluster: &Cluster, broker: usize, request: &str, body: Value) -> Value {
     let (method, path) = request.split_once(' ').unwrap();
     let url = format!("http://{}/api{path}", cluster.management(broker));
-    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let http = api::http::builder(&Default::default())
+        .unwrap()
+        .no_proxy()
+        .build()
+        .unwrap();
     let request = http.request(method.parse::<Method>().unwrap(), url);
     let request = request.basic_auth("guest", Some("guest")).json(&body);
     let response = timeout(LONG, request.send()).await.unwrap().unwrap();

@@ -4,7 +4,7 @@ pub(crate) mod client;
 mod delayed;
 mod delete_records;
 mod describe_producers;
-mod fetch;
+pub(crate) mod fetch;
 mod moving;
 mod produce;
 

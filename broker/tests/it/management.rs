@@ -20,7 +20,11 @@ const GUEST: &str = "millrace.amqp.guest.loopback=true";
 async fn ask(cluster: &Cluster, broker: usize, request: &str, body: Value) -> Value {
     let (method, path) = request.split_once(' ').unwrap();
     let url = format!("http://{}/api{path}", cluster.management(broker));
-    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let http = api::http::builder(&Default::default())
+        .unwrap()
+        .no_proxy()
+        .build()
+        .unwrap();
     let method: Method = method.parse().unwrap();
     let request = http
         .request(method, url)

@@ -96,12 +96,9 @@ impl Session {
                 Ok(Some(self.closed(reason, 0)))
             }
             (Phase::Closing(_), _) => Ok(None),
-            (Phase::Running, M::UpdateSecret(update)) => {
-                method::write(&mut self.output, 0, &connection::UpdateSecretOk {});
-                Ok(Some(Event::SecretUpdated {
-                    secret: update.new_secret,
-                }))
-            }
+            (Phase::Running, M::UpdateSecret(update)) => Ok(Some(Event::SecretUpdated {
+                secret: update.new_secret,
+            })),
             _ => Err(self.unexpected_method()),
         }
     }

@@ -20,6 +20,8 @@ pub struct Config {
     pub about: Vec<(String, String)>,
     /// The login that the mechanism ANONYMOUS stands for. Without one the mechanism is not offered.
     pub anonymous: Option<Credentials>,
+    /// The client has shown a certificate, and may log in by it.
+    pub offers_external: bool,
 }
 
 /// A client may not ask for smaller frames than this (section 4.2.3).
@@ -39,6 +41,7 @@ impl Default for Config {
             version: "4.3.0".into(),
             about: Vec::new(),
             anonymous: None,
+            offers_external: false,
         }
     }
 }

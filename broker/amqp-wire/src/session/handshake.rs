@@ -34,7 +34,7 @@ impl Session {
             version_major: 0,
             version_minor: 9,
             server_properties: self.server_properties(),
-            mechanisms: Bytes::from_static(sasl::mechanisms(self.config.anonymous.as_ref())),
+            mechanisms: sasl::mechanisms(&self.config),
             locales: Bytes::from_static(b"en_US"),
         };
         method::write(&mut self.output, 0, &start);
@@ -72,6 +72,10 @@ impl Session {
     pub(super) fn start_ok(&mut self, start_ok: connection::StartOk) -> Result<Event, Exception> {
         self.client_properties = start_ok.client_properties;
         self.mechanism = start_ok.mechanism.clone();
+        if self.config.offers_external && start_ok.mechanism.as_str() == "EXTERNAL" {
+            self.phase = Phase::Login;
+            return Ok(Event::ExternalLogin);
+        }
         let anonymous = self.config.anonymous.as_ref();
         match Credentials::parse(&start_ok.mechanism, start_ok.response, anonymous) {
             Ok(credentials) => {

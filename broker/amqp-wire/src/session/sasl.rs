@@ -1,4 +1,4 @@
-//! The mechanisms PLAIN (RFC 4616), AMQPLAIN (RabbitMQ's, a table) and ANONYMOUS (RFC 4505).
+//! The mechanisms PLAIN (RFC 4616), AMQPLAIN (RabbitMQ's, a table), EXTERNAL (RFC 4422) and ANONYMOUS (RFC 4505).
 
 use bytes::Bytes;
 
@@ -6,11 +6,18 @@ use crate::field;
 use crate::table::{self, Value};
 
 /// The mechanisms on offer. ANONYMOUS is last, so that a client that takes the first one it knows keeps its login.
-pub(super) fn mechanisms(anonymous: Option<&Credentials>) -> &'static [u8] {
-    match anonymous {
-        Some(_) => b"PLAIN AMQPLAIN ANONYMOUS",
-        None => b"PLAIN AMQPLAIN",
-    }
+pub(super) fn mechanisms(config: &super::Config) -> Bytes {
+    let external = if config.offers_external {
+        " EXTERNAL"
+    } else {
+        ""
+    };
+    let anonymous = if config.anonymous.is_some() {
+        " ANONYMOUS"
+    } else {
+        ""
+    };
+    format!("PLAIN AMQPLAIN{external}{anonymous}").into()
 }
 
 /// Who wants in. Never printed whole: the password is left out of `Debug`.

@@ -23,6 +23,10 @@ pub enum ErrorCode {
     NotFound,
     /// 400: the request can never succeed as it is.
     Invalid,
+    /// 401: the request has no login, or a wrong one.
+    Unauthenticated,
+    /// 403: the user lacks the role.
+    Forbidden,
     /// 409: an object of that name exists with properties that cannot be changed to those asked for.
     Conflict,
     /// 409: the object is used, has messages or has members.
@@ -46,6 +50,8 @@ impl ErrorCode {
         match self {
             Self::NotFound => 404,
             Self::Invalid => 400,
+            Self::Unauthenticated => 401,
+            Self::Forbidden => 403,
             Self::Conflict | Self::InUse | Self::PermitHeld | Self::UnsafeToStop => 409,
             Self::Unavailable => 503,
             Self::Internal | Self::Unknown => 500,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields)]
 pub struct Owned {
     pub kind: OwnedKind,
-    /// Empty for a topic or a group.
+    /// Empty for a topic, a group or a user.
     #[serde(default)]
     pub vhost: String,
     pub name: String,
@@ -22,6 +22,7 @@ pub enum OwnedKind {
     Queue,
     Exchange,
     Group,
+    User,
 }
 
 /// A Kubernetes resource. Each text has at most 255 bytes.

@@ -25,8 +25,13 @@ impl Catalogue {
     /// A value that the key cannot have; a key of our own that there is not; a request for a protection that
     /// brokers do not provide.
     pub fn check_given(&self, key: &str, value: &str) -> Result<Option<Unknown>, Refused> {
-        self.check_protection(key, value)?;
-        if let Some(definition) = self.get(key) {
+        let is_broker = self.scope == Scope::Broker;
+        if let Some(protection) = protection::unsupported(key, value).filter(|_| is_broker) {
+            let name = key.to_owned();
+            return Err(Refused::Unprotected { name, protection });
+        }
+        let unprefixed = protection::unprefixed(key).filter(|_| is_broker);
+        if let Some(definition) = self.get(unprefixed.unwrap_or(key)) {
             definition.check(value)?;
             let is_ignored = self.scope == Scope::Broker && !definition.has_effect();
             return Ok(is_ignored.then(|| Unknown {
@@ -50,13 +55,13 @@ impl Catalogue {
         }))
     }
 
-    /// The part of [`Self::check_given`] that concerns encryption, authentication and authorization.
+    /// Refuses a key that asks for encryption, authentication or authorization, for a caller that cannot obey it.
     ///
     /// # Errors
-    /// [`Refused::Unprotected`].
+    /// [`Refused::NotInFile`].
     pub fn check_protection(&self, key: &str, value: &str) -> Result<(), Refused> {
         match protection::asked_for(key, value) {
-            Some(protection) if self.scope == Scope::Broker => Err(Refused::Unprotected {
+            Some(protection) if self.scope == Scope::Broker => Err(Refused::NotInFile {
                 name: key.to_owned(),
                 protection,
             }),

@@ -1,7 +1,7 @@
-//! Broker keys that ask for encryption, authentication or authorization, which no listener provides.
+//! Broker keys that ask for encryption, authentication or authorization.
 //!
-//! Such a key is refused: ignoring it would serve every client in plain text. A key that only tunes a protection,
-//! or that has Kafka's default value, asks for nothing.
+//! Such a key is obeyed or refused: ignoring it would serve every client in plain text. A key that only tunes a
+//! protection, or that has Kafka's default value, asks for nothing.
 
 /// Kafka's security protocols other than `PLAINTEXT`.
 const SECURE_PROTOCOLS: [&str; 3] = ["SSL", "SASL_SSL", "SASL_PLAINTEXT"];
@@ -10,23 +10,68 @@ const TLS: &str = "TLS";
 const SASL: &str = "SASL authentication";
 const TLS_OR_SASL: &str = "TLS or SASL on a listener";
 
+/// The key without Kafka's prefix `listener.name.NAME.` or `listener.name.NAME.MECHANISM.`. `None` if the prefix comes
+/// before a key that a listener cannot override.
+pub fn unprefixed(key: &str) -> Option<&str> {
+    let Some(rest) = key.strip_prefix("listener.name.") else {
+        return Some(key);
+    };
+    let own = [
+        ".millrace.ssl.key.location",
+        ".connections.max.reauth.ms",
+        ".principal.builder.class",
+    ]
+    .iter();
+    let own = own
+        .filter(|suffix| rest.ends_with(**suffix))
+        .map(|suffix| rest.len() - suffix.len());
+    let families = [".sasl.", ".ssl."]
+        .iter()
+        .filter_map(|family| rest.rfind(family));
+    rest.get(own.min().or_else(|| families.max())? + 1..)
+}
+
+/// The protection that `key=value` asks for and that no broker provides, if any.
+pub(super) fn unsupported(key: &str, value: &str) -> Option<&'static str> {
+    let class = value.trim().rsplit('.').next().unwrap_or_default();
+    let unless = |known: &[&str], protection| {
+        (!class.is_empty() && !known.contains(&class)).then_some(protection)
+    };
+    match unprefixed(key)? {
+        "authorizer.class.name" => unless(
+            &["StandardAuthorizer", "AclAuthorizer"],
+            "an authorizer plug-in",
+        ),
+        "principal.builder.class" => unless(
+            &["DefaultKafkaPrincipalBuilder"],
+            "a principal builder plug-in",
+        ),
+        "sasl.server.callback.handler.class" => {
+            unless(&["OAuthBearerValidatorCallbackHandler"], "a SASL plug-in")
+        }
+        "sasl.oauthbearer.jwt.validator.class" => unless(
+            &["DefaultJwtValidator", "BrokerJwtValidator"],
+            "a token validator plug-in",
+        ),
+        "sasl.kerberos.service.name" => unless(&[], "Kerberos"),
+        "ssl.engine.factory.class" => unless(&[], "a TLS plug-in"),
+        "create.topic.policy.class.name" | "alter.config.policy.class.name" => {
+            unless(&[], "a policy plug-in")
+        }
+        _ if is_rabbitmq_tls(key) => unless(&[], "TLS by RabbitMQ's keys"),
+        _ => None,
+    }
+}
+
 /// The protection that `key=value` asks for, if any.
-pub(super) fn asked_for(key: &str, value: &str) -> Option<&'static str> {
+pub fn asked_for(key: &str, value: &str) -> Option<&'static str> {
     let value = value.trim();
     if value.is_empty() {
         return None;
     }
     let is = |word: &str| value.eq_ignore_ascii_case(word);
     let mut items = value.split(',').map(str::trim);
-    // Kafka overrides a key for one listener as `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`.
-    let plain_key = match key.strip_prefix("listener.name.") {
-        Some(rest) => ["sasl.", "ssl."]
-            .iter()
-            .filter_map(|family| rest.get(rest.rfind(&format!(".{family}"))? + 1..))
-            .min_by_key(|suffix| suffix.len())?,
-        None => key,
-    };
-    match plain_key {
+    match unprefixed(key)? {
         "listener.security.protocol.map" => items.any(secures_listener).then_some(TLS_OR_SASL),
         "listeners" | "advertised.listeners" => items
             .any(|item| {
@@ -48,6 +93,7 @@ pub(super) fn asked_for(key: &str, value: &str) -> Option<&'static str> {
         "ssl.client.auth" => (!is("none")).then_some("TLS client authentication"),
         "ssl.keystore.location"
         | "ssl.keystore.key"
+        | "millrace.ssl.key.location"
         | "ssl.keystore.certificate.chain"
         | "ssl.truststore.location"
         | "ssl.truststore.certificates"
@@ -91,15 +137,44 @@ mod tests {
 
     fn is_refused(line: &str) -> bool {
         let (key, value) = line.split_once('=').unwrap_or_default();
-        match catalogue(Scope::Broker).check_given(key, value) {
-            Err(Refused::Unprotected { name, .. }) => name == key,
-            Err(other) => panic!("{line}: {other}"),
-            Ok(_) => false,
+        catalogue(Scope::Broker)
+            .check_protection(key, value)
+            .is_err()
+    }
+
+    #[test]
+    fn a_file_may_ask_for_any_protection_but_a_plug_in() {
+        for (key, value, is_refused) in [
+            ("listener.name.ssl.ssl.keystore.location", "/tls.pem", false),
+            (
+                "listener.name.ssl.millrace.ssl.key.location",
+                "/tls.key",
+                false,
+            ),
+            (
+                "authorizer.class.name",
+                "kafka.security.authorizer.AclAuthorizer",
+                false,
+            ),
+            ("authorizer.class.name", "com.example.Authorizer", true),
+            (
+                "listener.name.a.plain.sasl.server.callback.handler.class",
+                "Ldap",
+                true,
+            ),
+            ("listener.name.a.principal.builder.class", "Builder", true),
+            ("sasl.kerberos.service.name", "kafka", true),
+            ("ssl_options.verify", "verify_peer", true),
+        ] {
+            match catalogue(Scope::Broker).check_given(key, value) {
+                Err(Refused::Unprotected { .. }) => assert!(is_refused, "{key}"),
+                other => assert_eq!((other, is_refused), (Ok(None), false), "{key}"),
+            }
         }
     }
 
     #[test]
-    fn a_request_for_protection_is_refused() {
+    fn a_request_for_protection_is_refused_while_a_broker_runs() {
         for line in [
             "listener.security.protocol.map=KAFKA:SASL_SSL",
             "listener.security.protocol.map=PEER:PLAINTEXT, amqp : ssl",
@@ -136,7 +211,9 @@ mod tests {
         ] {
             assert!(!is_refused(line), "{line}");
         }
-        for key in catalogue(Scope::Broker).iter() {
+        // Its default is `false`, and only an authorizer reads it.
+        let keys = catalogue(Scope::Broker).iter();
+        for key in keys.filter(|key| key.name != "allow.everyone.if.no.acl.found") {
             let asked = super::asked_for(key.name, key.default.unwrap_or_default());
             assert_eq!(asked, None, "{}", key.name);
         }
@@ -144,7 +221,8 @@ mod tests {
 
     #[test]
     fn the_refusal_does_not_repeat_a_secret() {
-        let refused = catalogue(Scope::Broker).check_given("sasl.jaas.config", "password=hunter2");
+        let refused =
+            catalogue(Scope::Broker).check_protection("sasl.jaas.config", "password=hunter2");
         let message = refused.err().map(|e| e.to_string()).unwrap_or_default();
         assert!(message.starts_with("sasl.jaas.config asks for SASL"));
         assert!(!message.contains("hunter2"), "{message}");

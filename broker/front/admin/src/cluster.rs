@@ -127,6 +127,10 @@ fn check(key: &str, value: Option<&str>) -> Result<(), Failure> {
             None => return Err(invalid(format!("Unknown broker config name: {key}"))),
         },
     };
+    if key == "millrace.advertised.addresses" {
+        broker_config::listener::check_advertised_addresses(value.unwrap_or_default())
+            .map_err(invalid)?;
+    }
     match definition.update_mode {
         UpdateMode::ClusterWide => Ok(()),
         _ => Err(invalid(format!(

@@ -44,6 +44,13 @@ impl DryRun {
         }
     }
 
+    /// Checks the spec only. The virtual hosts that it names are taken to exist.
+    pub fn user(&mut self, name: &str, spec: &api::admin::UserSpec) -> Result<(), ErrorBody> {
+        super::user::grants::account(name, spec)
+            .map(drop)
+            .map_err(|failure| failure.0)
+    }
+
     pub fn topic(&mut self, name: &str, spec: TopicSpec) -> Result<(), ErrorBody> {
         topic::check_configs(&spec)?;
         // One partition stands for any allowed number, so that memory grows with the topics only.

@@ -17,6 +17,7 @@ mod dry_run;
 mod error;
 mod exchange;
 mod feature;
+mod gate;
 mod group;
 mod health;
 mod opening;
@@ -28,10 +29,13 @@ mod queue;
 mod rebalance;
 mod replay;
 mod restart;
+mod role;
+mod security;
 mod shard;
 #[cfg(test)]
 mod tests;
 mod topic;
+mod user;
 pub mod verdict;
 
 use std::sync::Arc;
@@ -40,9 +44,12 @@ use std::time::Duration;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::routing::{get, post};
+use broker_auth::{Bound, Security};
 use broker_config::Config;
+use broker_config::listener::Protocol;
 use broker_coordinator::Coordinators;
 use broker_metadata as metadata;
+use broker_net::{self as net, Bounds, Connections, PendingLogins, http};
 use broker_queue::Queues;
 use broker_queue::stream::Defaults;
 use broker_rebalancer::Rebalancer;
@@ -50,9 +57,9 @@ use broker_runtime::telemetry::Telemetry;
 use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::Image;
-use tokio::net::TcpListener;
+
 use tokio::sync::watch;
-use tokio::task::JoinSet;
+
 use tokio_util::sync::CancellationToken;
 
 pub use dry_run::DryRun;
@@ -64,6 +71,11 @@ const BODY_BYTES_MAX: usize = 1 << 20;
 /// Time in which the metadata group must carry a change out, else 503.
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// Longer than clients keep an idle connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+/// Connections with TLS that may be without a login at once.
+const PENDING_LOGINS_MAX: usize = 256;
+
 /// What the API stands on. Cheap to clone.
 #[derive(Clone)]
 pub struct Parts {
@@ -73,6 +85,7 @@ pub struct Parts {
     pub queues: Queues,
     pub coordinators: Coordinators,
     pub rebalancer: Rebalancer,
+    pub security: Security,
     pub telemetry: Telemetry,
     /// True once every listener serves and this life of the broker is registered.
     pub started: watch::Receiver<bool>,
@@ -90,24 +103,37 @@ struct Api {
 
 /// Serves on `listeners` until `stop`, then finishes the requests under way.
 pub fn serve(
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Bound>,
     opening: Opening,
     stop: CancellationToken,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let router = opening.router();
-        let mut servers = JoinSet::new();
-        for listener in listeners {
-            let stop = stop.clone();
-            let server = axum::serve(listener, router.clone())
-                .with_graceful_shutdown(async move { stop.cancelled().await });
-            servers.spawn(async move {
-                if let Err(error) = server.await {
-                    tracing::error!(%error, "admin listener ended");
-                }
-            });
-        }
-        servers.join_all().await;
+        let unlimited = Bounds {
+            total_max: usize::MAX,
+            per_address_max: usize::MAX,
+            ..Bounds::default()
+        };
+        let (connections, pending) = (
+            Connections::new(unlimited),
+            PendingLogins::new(PENDING_LOGINS_MAX),
+        );
+        let accepting = listeners.into_iter().map(|(socket, listener)| {
+            let server = http::Server {
+                transport: listener.transport.clone(),
+                pending: (listener.protocol != Protocol::Plaintext).then(|| pending.clone()),
+                handshake_timeout: opening.handshake_timeout(),
+                idle_timeout: IDLE_TIMEOUT,
+                stop: stop.clone(),
+            };
+            let router = opening.clone().router().layer(axum::Extension(listener));
+            net::accept(
+                socket,
+                connections.clone(),
+                stop.clone(),
+                move |stream, peer| server.clone().run(stream, peer, router.clone()),
+            )
+        });
+        futures::future::join_all(accepting).await;
     })
 }
 
@@ -125,6 +151,12 @@ fn whole(parts: Parts) -> Router {
     })
 }
 
+/// The router's debug output, which is the only way in which axum lists its paths.
+#[cfg(feature = "testing")]
+pub fn described_routes() -> String {
+    format!("{:?}", routes())
+}
+
 fn routes() -> Router<Api> {
     Router::new()
         .route("/healthz", get(probe::health))
@@ -139,6 +171,12 @@ fn routes() -> Router<Api> {
         .route("/v1/changes", get(cluster::changes))
         .route("/v1/health", get(health::show))
         .route("/v1/features", get(feature::show).put(feature::raise))
+        .route("/v1/listeners", get(security::listeners))
+        .route("/v1/users", get(user::list))
+        .route(
+            "/v1/users/{name}",
+            get(user::show).put(user::put).delete(user::delete),
+        )
         .route("/v1/owners", get(owner::list).post(owner::swap))
         .route(
             "/v1/rebalance",

@@ -10,21 +10,27 @@ use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use broker_auth::{AdminPlaintext, Listeners, Security, Settings};
 use broker_metadata as metadata;
-use broker_peer::Alive;
+use broker_peer::{Alive, Mesh};
 use model::BrokerId;
 use parking_lot::Mutex;
+use std::time::Duration;
 use tokio::sync::watch;
 use tower_service::Service;
 
-use super::{Parts, probe, whole};
+use super::{Parts, gate, probe, security, whole};
 
 /// What answers on the admin listener: at first little, then everything. Cheap to clone.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Opening(Arc<Inner>);
 
-#[derive(Default)]
 struct Inner {
+    listeners: Listeners,
+    plaintext: AdminPlaintext,
+    handshake_timeout: Duration,
+    mesh: OnceLock<Mesh>,
+    security: OnceLock<Security>,
     stage: Mutex<Stage>,
     whole: OnceLock<Router>,
 }
@@ -43,6 +49,23 @@ enum Stage {
 }
 
 impl Opening {
+    pub fn new(listeners: Listeners, settings: &Settings) -> Self {
+        Self(Arc::new(Inner {
+            listeners,
+            plaintext: settings.admin_plaintext,
+            handshake_timeout: settings.limits.login_timeout,
+            mesh: OnceLock::new(),
+            security: OnceLock::new(),
+            stage: Mutex::default(),
+            whole: OnceLock::new(),
+        }))
+    }
+
+    /// From now on `/v1/security` answers.
+    pub fn connect(&self, mesh: Mesh) {
+        self.0.mesh.get_or_init(|| mesh);
+    }
+
     /// The logs are read; from now on it is up to the metadata group.
     pub fn join(&self, metadata: metadata::Handle, alive: watch::Receiver<Alive>) {
         *self.0.stage.lock() = Stage::Joining { metadata, alive };
@@ -51,14 +74,45 @@ impl Opening {
     /// From now on everything is answered. Must be called inside a runtime.
     pub fn open(&self, parts: Parts) {
         // Opened once in the life of a broker.
+        self.0.security.get_or_init(|| parts.security.clone());
         let _first = self.0.whole.set(whole(parts));
     }
 
     pub(super) fn router(self) -> Router {
         Router::new()
             .route("/healthz", get(probe::health))
+            .route("/v1/security", get(security::show))
             .fallback(answer)
+            .layer(axum::middleware::from_fn_with_state(
+                self.clone(),
+                gate::check,
+            ))
             .with_state(self)
+    }
+
+    pub(super) fn listeners(&self) -> &Listeners {
+        &self.0.listeners
+    }
+
+    pub(super) fn plaintext(&self) -> AdminPlaintext {
+        self.0.plaintext
+    }
+
+    pub(super) fn handshake_timeout(&self) -> Duration {
+        self.0.handshake_timeout
+    }
+
+    pub(super) fn mesh(&self) -> Option<&Mesh> {
+        self.0.mesh.get()
+    }
+
+    /// `None` until the broker has its users.
+    pub(super) fn security(&self) -> Option<&Security> {
+        self.0.security.get()
+    }
+
+    pub(super) fn starting(&self) -> Response {
+        (StatusCode::SERVICE_UNAVAILABLE, self.reason()).into_response()
     }
 
     fn reason(&self) -> String {
@@ -102,6 +156,6 @@ async fn answer(State(opening): State<Opening>, request: Request) -> Response {
             let Ok::<_, Infallible>(response) = whole.call(request).await;
             response
         }
-        None => (StatusCode::SERVICE_UNAVAILABLE, opening.reason()).into_response(),
+        None => opening.starting(),
     }
 }

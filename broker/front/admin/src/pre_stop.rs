@@ -75,7 +75,7 @@ pub(super) async fn wait(State(api): State<Api>, Params(params): Params<WaitPara
     let outcome = tokio::select! {
         biased;
         outcome = await_turn(metadata, may_stop) => outcome,
-        () = await_all_others_stopping(metadata) => "no other broker stays",
+        () = await_all_others_stopping(metadata, answers_plain_probes(&api.parts.config)) => "no other broker stays",
         () = api.parts.stopping.cancelled() => "the broker is stopping already",
         () = sleep(Duration::from_millis(params.wait_ms.min(WAIT_MS_MAX))) => {
             tracing::warn!("the grace period ends, so the broker stops without the restart permit");
@@ -155,7 +155,19 @@ async fn release(metadata: &metadata::Handle) {
     }
 }
 
-async fn await_all_others_stopping(metadata: &metadata::Handle) {
+/// Brokers are configured alike, so this also says whether the others can be asked.
+fn answers_plain_probes(config: &broker_config::Config) -> bool {
+    let has_tls = config
+        .listener(Listener::Admin)
+        .is_some_and(|admin| admin.protocol.has_tls());
+    !has_tls
+        || matches!(
+            config.setting("millrace.admin.plaintext"),
+            Some("probes" | "all")
+        )
+}
+
+async fn await_all_others_stopping(metadata: &metadata::Handle, can_ask: bool) {
     let mut rounds = 0;
     while rounds < ROUNDS_ALONE {
         sleep(RETRY_INTERVAL).await;
@@ -164,7 +176,12 @@ async fn await_all_others_stopping(metadata: &metadata::Handle) {
             .brokers
             .values()
             .filter(|b| b.id != metadata.this_broker());
-        let answers = join_all(others.map(|broker| is_ready(broker)).collect::<Vec<_>>()).await;
+        let answers = join_all(
+            others
+                .map(|broker| is_ready(broker, can_ask))
+                .collect::<Vec<_>>(),
+        )
+        .await;
         rounds = if answers.contains(&true) {
             0
         } else {
@@ -173,9 +190,9 @@ async fn await_all_others_stopping(metadata: &metadata::Handle) {
     }
 }
 
-async fn is_ready(broker: &Broker) -> bool {
+async fn is_ready(broker: &Broker, can_ask: bool) -> bool {
     let mut endpoints = broker.endpoints.iter();
-    let Some(endpoint) = endpoints.find(|e| e.listener == Listener::Admin) else {
+    let Some(endpoint) = endpoints.find(|e| can_ask && e.listener == Listener::Admin) else {
         // It cannot be asked.
         return !broker.fenced;
     };

@@ -14,6 +14,8 @@ use broker_queue as queue;
 use model::BrokerId;
 use uuid::Uuid;
 
+use tokio::net::TcpListener;
+
 use super::*;
 
 /// The API over metadata that lives in this process, with three active brokers, of which this is 0.
@@ -56,6 +58,7 @@ async fn serve_it() -> Served {
             partition::Roster::default(),
             &telemetry,
         ),
+        security: broker_auth::testing::open(metadata.clone()),
         telemetry,
         started: is_started,
         stopping: stopping.clone(),
@@ -63,9 +66,16 @@ async fn serve_it() -> Served {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let stop = CancellationToken::new();
-    let opening = Opening::default();
+    let opening = Opening::new(Default::default(), &broker_auth::testing::settings());
     opening.open(parts);
-    tokio::spawn(serve(vec![listener], opening, stop.clone()));
+    tokio::spawn(serve(
+        vec![(
+            listener,
+            broker_auth::Listener::plain(machine::metadata::image::Listener::Admin),
+        )],
+        opening,
+        stop.clone(),
+    ));
     Served {
         admin: Admin::new([address]).unwrap(),
         metadata,
@@ -404,6 +414,7 @@ async fn overview_counts_brokers_and_an_absent_object_is_told_as_such() {
 /// Status and text of a plain GET.
 async fn get_text(address: std::net::SocketAddr, path: &str) -> (u16, String) {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
     let mut stream = tokio::net::TcpStream::connect(address).await.unwrap();
     let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();
@@ -418,9 +429,16 @@ async fn get_text(address: std::net::SocketAddr, path: &str) -> (u16, String) {
 async fn a_broker_that_waits_for_its_peers_is_alive_and_says_why_it_is_not_ready() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let opening = Opening::default();
+    let opening = Opening::new(Default::default(), &broker_auth::testing::settings());
     let stop = CancellationToken::new();
-    tokio::spawn(serve(vec![listener], opening.clone(), stop.clone()));
+    tokio::spawn(serve(
+        vec![(
+            listener,
+            broker_auth::Listener::plain(machine::metadata::image::Listener::Admin),
+        )],
+        opening.clone(),
+        stop.clone(),
+    ));
     assert_eq!(get_text(address, "/healthz").await.0, 200);
     let (status, why) = get_text(address, "/readyz").await;
     assert_eq!((status, &*why), (503, "starting: reading the logs\n"));

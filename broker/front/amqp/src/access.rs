@@ -2,10 +2,12 @@
 //! of the metadata may do what their permissions say, those of the file everything unless a permission says
 //! less.
 
-use std::net::IpAddr;
+mod topics;
+
 use std::sync::Arc;
 
-use broker_auth::{Login, identify};
+use broker_auth::{Login, Origin, Permissions};
+use machine::access::acl::Operation;
 use machine::access::{Action, Rights};
 use machine::metadata::image::{Exchange, ExchangeKind, Vhost};
 use machine::metadata::user::Granted;
@@ -37,9 +39,20 @@ pub(super) enum Resource<'a> {
     Exchange(&'a str),
 }
 
+impl<'a> Resource<'a> {
+    /// As permissions name it.
+    fn name(self) -> &'a str {
+        match self {
+            Self::Exchange("") => "amq.default",
+            Self::Queue(name) | Self::Exchange(name) => name,
+        }
+    }
+}
+
 /// The rights of one connection, looked up again when the virtual host has changed.
 pub(super) struct Access {
-    login: Login,
+    pub(super) login: Login,
+    pub(super) permissions: Permissions,
     known: Mutex<Option<Known>>,
 }
 
@@ -50,25 +63,6 @@ struct Known {
 }
 
 impl Front {
-    /// [`Self::log_in_by`] AMQP.
-    pub async fn log_in(&self, user: &str, password: &[u8], from: IpAddr) -> Option<Login> {
-        self.log_in_by("amqp091", user, password, from).await
-    }
-
-    /// Whose password that is. The attempt is counted under `protocol`, which is RabbitMQ's name for it.
-    pub async fn log_in_by(
-        &self,
-        protocol: &'static str,
-        user: &str,
-        password: &[u8],
-        from: IpAddr,
-    ) -> Option<Login> {
-        let users = self.logins.users().await;
-        let login = identify(&users, &self.metadata.image(), user, password, from);
-        self.metrics.attempts.count(protocol, login.is_some());
-        login
-    }
-
     /// The virtual host that a connection opens.
     ///
     /// # Errors
@@ -111,15 +105,16 @@ impl Front {
 // === impl Access ===
 
 impl Access {
-    pub(super) fn new(login: Login) -> Self {
+    pub(super) fn new(front: &Front, origin: Origin, login: Login) -> Self {
         Self {
+            permissions: Permissions::new(&front.security, origin, &login),
             login,
             known: Mutex::new(None),
         }
     }
 
     pub(super) fn may_impersonate(&self) -> bool {
-        self.login.tags.iter().any(|tag| **tag == *IMPERSONATOR)
+        self.login.has_tag(IMPERSONATOR)
     }
 
     /// Asks the rights that hold in `vhost` as it is now.
@@ -158,9 +153,14 @@ impl Client {
     /// # Errors
     /// [`Denied`], in the words of a declare that is not passive.
     pub(super) fn may_see(&self, what: Resource<'_>) -> Result<(), Denied> {
-        self.may(Action::Read, what)
-            .or_else(|_| self.may(Action::Write, what))
-            .or_else(|_| self.may(Action::Configure, what))
+        let vhost = self.vhost();
+        let uses = |rights: &mut Rights| {
+            rights.allow(Action::Read, what.name()) || rights.allow(Action::Write, what.name())
+        };
+        if self.access.ask(&self.vhost, &vhost, uses) {
+            return Ok(());
+        }
+        self.may_in(&vhost, Action::Configure, what)
     }
 
     /// As [`Self::may`], in the virtual host as it is now.
@@ -170,10 +170,7 @@ impl Client {
         action: Action,
         what: Resource<'_>,
     ) -> Result<(), Denied> {
-        let name = match what {
-            Resource::Exchange("") => "amq.default",
-            Resource::Queue(name) | Resource::Exchange(name) => name,
-        };
+        let name = what.name();
         let ask = |rights: &mut Rights| rights.allow(action, name);
         if self.access.ask(&self.vhost, vhost, ask) {
             return Ok(());
@@ -186,8 +183,17 @@ impl Client {
     }
 
     /// Whether a queue of this virtual host may show, or be fed from, one of Kafka's topics. Those whose names begin
-    /// with its own belong to it, and all to `/`: for another one the permissions there count.
+    /// with its own belong to it, and all to `/`: for another one the permissions there count. With an authorizer the topic's
+    /// ACLs count instead.
     pub(super) fn may_topic(&self, action: Action, topic: &str) -> Result<(), Denied> {
+        if self.access.permissions.origin.listener.checks_acls {
+            let operation = if action == Action::Read {
+                Operation::Read
+            } else {
+                Operation::Write
+            };
+            return self.may_by_acl(operation, topic);
+        }
         let prefix = topic.strip_prefix(&*self.vhost);
         let is_own = *self.vhost == *TOPICS_OF || prefix.is_some_and(|rest| rest.starts_with('.'));
         let allowed = if is_own {
@@ -229,6 +235,14 @@ impl Client {
     }
 
     fn denied(&self, action: Action, what: String) -> Denied {
+        let resource = format!("{what} in vhost '{}'", self.vhost);
+        self.access
+            .permissions
+            .report_denial(&action.to_string(), &resource);
+        self.denial(action, what)
+    }
+
+    fn denial(&self, action: Action, what: String) -> Denied {
         Denied {
             action,
             what,

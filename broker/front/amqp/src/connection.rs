@@ -18,6 +18,7 @@ mod opening;
 mod operation;
 mod pressure;
 mod replies;
+mod revocation;
 mod slow;
 mod socket;
 mod stale;
@@ -32,7 +33,8 @@ use std::time::Duration;
 
 use amqp_wire::session::{Closed, Event as WireEvent, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
-use broker_net::Progress;
+use broker_auth::Origin;
+use broker_net::{PendingLogin, Progress};
 use broker_queue::{self as queue, ChannelId, Events, Session};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
@@ -51,6 +53,7 @@ use events::Pending;
 use handshake::Opened;
 pub(super) use operation::Queued;
 use operation::{Operation, Over, Waiting};
+use revocation::Standing;
 use slow::Contents;
 use socket::{Read, Socket};
 
@@ -66,11 +69,12 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A task is as large as the largest thing that it ever awaits, also while it is idle: what happens once is boxed.
 pub(super) async fn run(
     stream: TcpStream,
-    peer: SocketAddr,
+    origin: Origin,
+    pending: Option<PendingLogin>,
     front: Arc<Front>,
     stop: CancellationToken,
 ) {
-    let opening = stop.run_until_cancelled(open(stream, peer, &front));
+    let opening = stop.run_until_cancelled(open(stream, origin, pending, &front));
     let Some((connection, events)) = Box::pin(opening).await.flatten() else {
         return;
     };
@@ -83,13 +87,22 @@ pub(super) async fn run(
 /// `None` where the client does not get through its handshake.
 async fn open(
     stream: TcpStream,
-    peer: SocketAddr,
+    origin: Origin,
+    pending: Option<PendingLogin>,
     front: &Arc<Front>,
 ) -> Option<(Box<Connection>, Events)> {
     let clock = Clock::start();
-    // It may have been reset before it was looked at.
-    let local = stream.local_addr().ok()?;
-    let handshake = handshake::shake(Socket::new(stream), peer, front.clone(), &clock);
+    let peer = origin.address;
+    // Followed from before the login, so that no change is missed.
+    let mut access_changes = front.security.changes();
+    access_changes.mark_unchanged();
+    let handshake = async {
+        let shaking = handshake::shake(stream, origin, pending.as_ref(), front.clone(), &clock);
+        match &pending {
+            Some(pending) => pending.unless_evicted(shaking).await.unwrap_or(Ok(None)),
+            None => shaking.await,
+        }
+    };
     let timeout = front.config.handshake_timeout;
     let opened = match tokio::time::timeout(timeout, handshake).await {
         Ok(Ok(opened)) => opened?,
@@ -109,9 +122,10 @@ async fn open(
     if front.config.nacks_count {
         session.count_requeues_by_default();
     }
-    let tracked = tracked::track(&opened, peer, local);
+    let tracked = tracked::track(&opened, peer, opened.local);
     let contents = Contents::new(opened.client.front.contents.claim());
     let connection = Connection {
+        standing: Standing::new(&opened.client, access_changes),
         wire: opened.wire,
         socket: opened.socket,
         contents,
@@ -151,6 +165,7 @@ struct Connection {
     /// How the client takes the output.
     unread: Progress,
     client: Arc<Client>,
+    standing: Standing,
     session: Session,
     routes: routing::Cache,
     channels: BTreeMap<u16, Box<Channel>>,
@@ -199,6 +214,8 @@ enum Woken {
     Replies(Vec<Reply>),
     /// Somebody watches or closes it.
     Control(Control),
+    /// A user, a permission or an ACL has changed.
+    Access,
     /// There is room to read on.
     Capacity,
     Deadline,
@@ -232,6 +249,9 @@ impl Connection {
             {
                 return Ok(closed);
             }
+            if self.standing.has_new_secret() {
+                Box::pin(self.check_secret()).await;
+            }
             self.tell_pressure();
             self.session.flush();
             self.deliver_pending();
@@ -259,9 +279,15 @@ impl Connection {
                 close_by.get_or_insert_with(|| tokio::time::Instant::now() + CLOSE_TIMEOUT);
             }
             let deadline = self.wire.deadline_ms().map(|ms| self.clock.at(ms));
-            let deadlines = [close_by, deadline, self.slow_deadline()];
+            let token = self.standing.deadline().filter(|_| !self.is_ending());
+            let deadlines = [close_by, deadline, self.slow_deadline(), token];
             let deadline = deadlines.into_iter().flatten().min();
-            match self.wait(events, stop, deadline).await {
+            let woken = self.wait(events, stop, deadline).await;
+            let is_watched = self.standing.is_watched() && !self.is_ending();
+            if is_watched && !self.keeps_access().await && !matches!(woken, Woken::Operation(_)) {
+                continue;
+            }
+            match woken {
                 Woken::Readable(ready) => {
                     ready?;
                     let before = self.socket.input.len();
@@ -291,6 +317,7 @@ impl Connection {
                 Woken::Operation(over) => self.end(over),
                 Woken::Replies(replies) => self.replies_arrived(replies),
                 Woken::Control(control) => self.control(control),
+                Woken::Access => self.review_access(),
                 Woken::Capacity => {}
                 Woken::Deadline => {
                     if let Some(error) = self.too_slow() {
@@ -335,7 +362,7 @@ impl Connection {
     /// Nothing waits for the socket, so queues may hand out more: asking them again states that
     /// everything they gave is written.
     fn can_deliver(&mut self) -> bool {
-        self.pending.is_empty() && self.wire.output().is_empty()
+        self.pending.is_empty() && self.wire.output().is_empty() && !self.standing.is_lost()
     }
 
     /// Is the socket read, as far as that is not up to the client's own reading?
@@ -372,7 +399,7 @@ impl Connection {
         stop: &CancellationToken,
         deadline: Option<tokio::time::Instant>,
     ) -> Woken {
-        let output = !self.wire.output().is_empty();
+        let output = !self.wire.output().is_empty() || self.socket.has_unsent();
         let deliver = self.can_deliver();
         let room = self.wire.output().len() < OUTPUT_BYTES_MAX;
         let capacity = self.session.capacity().now_or_never().is_some();
@@ -406,6 +433,7 @@ impl Connection {
             () = self.session.capacity(), if !capacity || left => Woken::Capacity,
             () = self.contents.admit(), if !contents => Woken::Capacity,
             _ = lease, if self.awaits_lease => Woken::Capacity,
+            Ok(()) = self.standing.changes.changed(), if !ending => Woken::Access,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
         }
@@ -473,7 +501,8 @@ impl Connection {
                     self.leaving = Some(Closed::ByClient { code, text });
                 }
                 WireEvent::Closed { reason, .. } => return Some(reason),
-                WireEvent::Login(_) | WireEvent::Open { .. } | WireEvent::SecretUpdated { .. } => {}
+                WireEvent::SecretUpdated { secret } => self.update_secret(secret),
+                WireEvent::Login(_) | WireEvent::ExternalLogin | WireEvent::Open { .. } => {}
             }
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use amqp_wire::method::{basic, exchange, queue};
 use amqp_wire::{Content, Exception, Properties, ReplyCode};
-use broker_auth::Login;
+use broker_auth::{Login, Origin};
 use broker_queue::{Event, Events, Outcome, Session};
 use broker_queue_store::values;
 use bytes::Bytes;
@@ -58,14 +58,14 @@ pub struct NewExchange {
 
 impl Direct {
     /// `vhost` is there, and whoever has logged in may enter it.
-    pub fn open(front: &Arc<Front>, login: &Login, vhost: &str) -> Self {
+    pub fn open(front: &Arc<Front>, origin: &Origin, login: &Login, vhost: &str) -> Self {
         let (session, events) = front.queues.open();
         let client = Client {
             owner: front.queues.owner(),
             front: Arc::clone(front),
             vhost: vhost.into(),
             user: login.name.clone(),
-            access: Access::new(login.clone()),
+            access: Access::new(front, origin.clone(), login.clone()),
         };
         Self {
             client: Arc::new(client),
@@ -222,6 +222,8 @@ impl Direct {
     ) -> Result<Vec<Got>, Exception> {
         const GETTING: &str = "getting a message from";
         let queue = self.queue(queue)?;
+        let may_read = self.client.may_read_topic(&queue);
+        may_read.map_err(|denied| Error::from(denied).exception())?;
         let channel = self.session.open_channel();
         let (mut got, mut receipts, mut bytes) = (Vec::new(), Vec::new(), 0);
         while got.len() < count && bytes < GET_BYTES_MAX {

@@ -31,14 +31,14 @@ mod unacked;
 
 use std::sync::Arc;
 
-use broker_auth::{Logins, UsersError};
+use broker_auth::{Bound, Origin, Security};
 use broker_metadata as metadata;
 use broker_net::{self as net, Bounds, Connections, Room};
 use broker_peer::Mesh;
 use broker_queue::Queues;
 use futures::future::BoxFuture;
 use prometheus_client::registry::Registry;
-use tokio::net::TcpListener;
+
 use tokio_util::sync::CancellationToken;
 
 pub use config::Config;
@@ -52,7 +52,7 @@ pub struct Front {
     pub config: Config,
     pub metadata: metadata::Handle,
     pub queues: Queues,
-    pub logins: Logins,
+    pub security: Security,
     pub metrics: Metrics,
     pub replies: Replies,
     pub tracking: Tracking,
@@ -64,54 +64,64 @@ pub struct Front {
 
 impl Front {
     /// The front of one broker, by its configuration. Its metrics go into `registry`.
-    ///
-    /// # Errors
-    /// [`UsersError`] when the users file cannot be used.
     pub fn new(
         broker: &broker_config::Config,
         config: Config,
         metadata: metadata::Handle,
         queues: Queues,
         mesh: Mesh,
+        security: Security,
         registry: &mut Registry,
-    ) -> Result<Self, UsersError> {
+    ) -> Self {
         let metrics = Metrics::default();
         metrics.register(registry);
-        Ok(Self {
+        Self {
             contents: Room::new(config.contents_bytes_max),
             config,
             metadata,
             queues,
-            logins: Logins::open(broker)?,
+            security,
             tracking: Tracking::start(mesh.clone()),
             replies: Replies::start(mesh, metrics.clone()),
             metrics,
             cluster_name: broker.cluster_id.clone(),
-        })
+        }
     }
 }
 
 /// Accepts until `stop`, then closes every connection with 320 and returns when all are gone. Limits
 /// count over all `listeners`.
 pub fn serve(
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Bound>,
     front: Arc<Front>,
     stop: CancellationToken,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let config = &front.config;
-        let connections = Connections::new(Bounds {
+        let bounds = Bounds {
             total_max: config.connections_max,
             per_address_max: config.connections_per_address_max,
             ..Bounds::default()
-        });
-        let accepting = listeners.into_iter().map(|listener| {
-            let (front, stop) = (front.clone(), stop.clone());
+        };
+        let pending = front.security.pending_logins(&bounds);
+        let connections = Connections::new(bounds);
+        let accepting = listeners.into_iter().map(|(socket, listener)| {
+            let (front, stop, pending) = (front.clone(), stop.clone(), pending.clone());
             net::accept(
-                listener,
+                socket,
                 connections.clone(),
                 stop.clone(),
-                move |stream, peer| connection::run(stream, peer, front.clone(), stop.clone()),
+                move |stream, address| {
+                    let pending = listener
+                        .protocol
+                        .has_tls()
+                        .then(|| pending.enter(address.ip()));
+                    let origin = Origin {
+                        listener: listener.clone(),
+                        address,
+                    };
+                    connection::run(stream, origin, pending, front.clone(), stop.clone())
+                },
             )
         });
         futures::future::join_all(accepting).await;

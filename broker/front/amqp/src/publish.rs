@@ -133,6 +133,11 @@ pub(super) fn route(
             vhost: client.vhost.clone(),
         })?
     };
+    if let Err(denied) = client.may_write_topics(&routed) {
+        // A route in the cache counts as allowed.
+        *cache = routing::Cache::default();
+        return Err(denied.into());
+    }
     let persistent = properties.is_persistent();
     let priority = properties.priority;
     let stripped = properties.headers.as_mut().and_then(|h| h.remove(BCC));

@@ -5,14 +5,14 @@ pub mod client;
 
 use std::sync::Arc;
 
-use broker_auth::{Logins, Users};
+use broker_auth::{Listener, Origin};
 use broker_metadata::Handle;
 use broker_peer::Mesh;
 use broker_queue::{Parts, Queues};
 use broker_raft::Groups;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::feature::{Level, Levels};
-use machine::metadata::image::Image;
+use machine::metadata::image::{Image, Listener as Kind};
 use model::BrokerId;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -62,9 +62,10 @@ impl Fixture {
         let front = Arc::new(Front {
             contents: broker_net::Room::new(config.contents_bytes_max),
             config,
+            security: broker_auth::testing::open(metadata.clone()),
             metadata,
             queues: Queues::start(parts).unwrap(),
-            logins: Logins::fixed(Users::default().with_guest_from_loopback(true)),
+
             replies: super::Replies::start(Mesh::alone(this), metrics.clone()),
             tracking: super::Tracking::start(Mesh::alone(this)),
             metrics,
@@ -73,7 +74,11 @@ impl Fixture {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let stop = CancellationToken::new();
-        tokio::spawn(serve(vec![listener], front.clone(), stop.clone()));
+        tokio::spawn(serve(
+            vec![(listener, Listener::plain(Kind::Amqp))],
+            front.clone(),
+            stop.clone(),
+        ));
         Self {
             address,
             stop,
@@ -112,8 +117,12 @@ impl Fixture {
         let address = listener.local_addr().unwrap();
         let (front, stop) = (self.front.clone(), self.stop.clone());
         let served = tokio::spawn(async move {
-            let (stream, peer) = listener.accept().await.unwrap();
-            connection::run(stream, peer, front, stop).await;
+            let (stream, address) = listener.accept().await.unwrap();
+            let origin = Origin {
+                listener: Listener::plain(Kind::Amqp),
+                address,
+            };
+            connection::run(stream, origin, None, front, stop).await;
         });
         (Client::connect(address).await, served)
     }

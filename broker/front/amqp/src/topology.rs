@@ -3,6 +3,7 @@
 //! Rules that RabbitMQ checks before it changes anything are checked here, on the image of this
 //! broker; what may race is decided again where the command is applied.
 
+mod audit;
 pub(super) mod exchange;
 pub(super) mod queue;
 mod stranded;
@@ -14,6 +15,7 @@ use amqp_wire::ShortStr;
 use broker_metadata as metadata;
 use broker_queue::{Owner, arguments};
 use machine::access::Action;
+use machine::access::acl::Operation;
 use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::image::{Binding, Destination, Exchange, Queue, Vhost};
 use model::BrokerId;
@@ -104,7 +106,17 @@ impl Client {
     }
 
     async fn submit(&self, command: Command) -> Result<Reply, Error> {
-        match self.front.metadata.submit(command).await? {
+        let audited = audit::described(&command).filter(|_| self.front.security.is_audited());
+        let reply = self.front.metadata.submit(command).await;
+        if let Some((method, name)) = audited {
+            let outcome = match &reply {
+                Ok(Reply::Refused(_)) => "refused",
+                Ok(_) => "ok",
+                Err(_) => "unknown",
+            };
+            self.audit(method, &name, Some(outcome));
+        }
+        match reply? {
             Reply::Refused(refusal) => Err(Error::Refused(refusal)),
             reply => Ok(reply),
         }
@@ -179,6 +191,9 @@ impl BindingRequest {
 /// Makes a binding; one that is there already is fine.
 pub(super) async fn bind(client: &Client, request: BindingRequest) -> Result<(), Error> {
     let source = check_ends(client, &request)?;
+    if let Destination::Queue(name) = &request.destination {
+        client.may_use_stream(Operation::Write, &*client.queue(name)?)?;
+    }
     arguments::check_binding(&source, &request.arguments)?;
     if request.is_met(&client.vhost()) {
         return Ok(());

@@ -25,12 +25,12 @@ use super::topics::Failure;
 pub(super) use ignored::IgnoredKeys;
 
 /// `resource_type` on the wire.
-mod resource_type {
-    pub(super) const TOPIC: i8 = 2;
+pub(super) mod resource_type {
+    pub(crate) const TOPIC: i8 = 2;
     pub(super) const BROKER: i8 = 4;
     pub(super) const BROKER_LOGGER: i8 = 8;
     pub(super) const CLIENT_METRICS: i8 = 16;
-    pub(super) const GROUP: i8 = 32;
+    pub(crate) const GROUP: i8 = 32;
 }
 
 /// A resource with configs of its own, and the catalogue that holds its keys.

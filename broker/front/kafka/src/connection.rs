@@ -8,22 +8,27 @@
 //! Kafka broker does with every request: clients count on it.
 
 mod frames;
+mod login;
+mod opening;
 mod outbox;
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 
+use broker_auth::Origin;
+use broker_net::Writer;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesOrdered, StreamExt};
 use kafka_wire::frame::RequestHeader;
 use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use self::frames::{Frame, FrameError, Frames};
+use self::opening::Opened;
 use self::outbox::Outbox;
-use super::Front;
 use super::dispatch::{self, Client, Outcome, Ready, Served};
+use super::session::{Ended, Session};
+use super::{Front, forwarding};
 
 /// Reply bytes that may wait for the socket before another request is begun.
 const OUTBOX_BYTES_MAX: usize = 1 << 20;
@@ -43,10 +48,23 @@ enum Closed {
     Idle,
     #[error("the client does not take its replies, and other clients wait for the memory")]
     Unread,
+    #[error("the client sent a request, or left, before its login")]
+    NoLogin,
+    #[error("the login failed")]
+    LoginFailed,
+    #[error("the handshake took too long")]
+    LoginTooSlow,
+    #[error("too many handshakes are under way")]
+    Evicted,
+    #[error("the session has expired, and the client did not log in again")]
+    Expired,
+    #[error(transparent)]
+    Ended(#[from] Ended),
 }
 
 /// Serves one client until either side is done.
-pub(super) async fn serve(mut stream: TcpStream, peer: SocketAddr, front: Arc<Front>) {
+pub(super) async fn serve(stream: TcpStream, origin: Origin, front: Arc<Front>) {
+    let peer = origin.address;
     let address = peer.ip();
     if let Some(wait) = front.quotas.connection(&front.metadata.image(), address) {
         // Closed late, so that who comes again at once comes no faster.
@@ -57,26 +75,35 @@ pub(super) async fn serve(mut stream: TcpStream, peer: SocketAddr, front: Arc<Fr
         }
         return;
     }
-    // Replies are written whole, so waiting for more to send only adds delay.
-    if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%peer, %error, "connection lost at once");
-        return;
-    }
-    match converse(&mut stream, peer, &front).await {
+    let ended = match Box::pin(opening::open(stream, origin, &front)).await {
+        Ok(Opened::Here(frames, writer, session)) => {
+            converse(*frames, writer, session, &front).await
+        }
+        Ok(Opened::Forwarded(client, broker)) => {
+            let relayed = front
+                .stop
+                .run_until_cancelled(forwarding::relay(client, broker));
+            relayed.await.unwrap_or(Ok(())).map_err(Closed::from)
+        }
+        Err(reason) => Err(reason),
+    };
+    match ended {
         Ok(()) => tracing::trace!(%peer, "connection closed by the client"),
         Err(reason) => tracing::debug!(%peer, %reason, "connection closed"),
     }
 }
 
 async fn converse(
-    stream: &mut TcpStream,
-    peer: SocketAddr,
+    mut frames: Frames,
+    mut writing: Writer,
+    session: Arc<Session>,
     front: &Arc<Front>,
 ) -> Result<(), Closed> {
-    let (reading, mut writing) = stream.split();
     let limits = front.limits.load_full();
-    let mut frames = Frames::new(reading, &front.requests, &limits);
-    let mut pipeline = Pipeline::new(front.clone(), peer);
+    let is_revocable = session.is_revocable();
+    let mut pipeline = Pipeline::new(front.clone(), session);
+    // The handshake of a further login, which waits until all earlier replies are out.
+    let mut handshake: Option<Frame> = None;
     let mut outbox = Outbox::new(&front.replies);
     let mut draining = false;
     let mut muted_until = None;
@@ -86,7 +113,19 @@ async fn converse(
     let mut unread = tokio::time::interval(limits.full_stall);
     unread.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
+        if let Some(handshake) = handshake.take_if(|_| pipeline.is_empty() && outbox.is_empty()) {
+            let again = login::again(
+                &mut frames,
+                &mut writing,
+                &pipeline.client.session,
+                front,
+                handshake.bytes,
+            );
+            let again = timeout(front.security.limits().login_timeout, Box::pin(again)).await;
+            pipeline.client.session = again.map_err(|_| Closed::LoginTooSlow)??;
+        }
         let may_read = !draining
+            && handshake.is_none()
             && muted_until.is_none()
             && pipeline.takes_more()
             && outbox.len() < OUTBOX_BYTES_MAX;
@@ -97,6 +136,10 @@ async fn converse(
             // Replies first: whatever is ready by now leaves in the same write.
             biased;
             served = pipeline.next(), if !pipeline.is_empty() => {
+                // A reply may have waited for long, and so may the request that begins now.
+                if is_revocable {
+                    pipeline.client.session.clone().confirm(front).await?;
+                }
                 if !served.mute.is_zero() {
                     // A time beyond what the clock can name is for ever.
                     let until = Instant::now().checked_add(served.mute);
@@ -115,7 +158,8 @@ async fn converse(
             written = outbox.write(&mut writing), if !outbox.is_empty() => written?,
             () = heard_again(muted_until), if muted_until.is_some() => muted_until = None,
             frame = frames.next(), if may_read => match frame? {
-                Some(frame) => pipeline.take(frame)?,
+                Some(frame) if !is_revocable => pipeline.take(frame)?,
+                Some(frame) => handshake = pipeline.take_revocable(frame).await?,
                 None => return Ok(()),
             },
             () = front.stop.cancelled(), if !draining => draining = true,
@@ -164,11 +208,11 @@ struct Pipeline {
 }
 
 impl Pipeline {
-    fn new(front: Arc<Front>, peer: SocketAddr) -> Self {
+    fn new(front: Arc<Front>, session: Arc<Session>) -> Self {
         Self {
             front,
             client: Client {
-                peer,
+                session,
                 request_bytes: 0,
             },
             serving: FuturesOrdered::new(),
@@ -187,6 +231,17 @@ impl Pipeline {
         self.waiting.is_none()
             && self.serving.len() < limits.connection_requests_max
             && (self.inflight_bytes < limits.connection_inflight_bytes_max || self.is_empty())
+    }
+
+    /// As [`Self::take`], once the session is known to hold. Gives a frame back that begins a further login.
+    async fn take_revocable(&mut self, frame: Frame) -> Result<Option<Frame>, Closed> {
+        let session = self.client.session.clone();
+        match session.expires {
+            Some(_) if frame.is_sasl_handshake() => return Ok(Some(frame)),
+            Some(at) if at <= Instant::now() => return Err(Closed::Expired),
+            _ => session.confirm(&self.front).await?,
+        }
+        self.take(frame).map(|()| None)
     }
 
     /// Begins a request, or keeps it until those before it are answered.

@@ -1,47 +1,82 @@
 //! What clients are told of brokers and topics, looked up in the metadata image.
 
+use broker_auth::Listener;
+use broker_config::listener::Protocol;
 use kafka_wire::Str;
-use machine::metadata::image::{Broker, Endpoint, Image, Listener, Partition, Topic};
+use machine::metadata::image::{Broker, Image, Listener as Kind, Partition, Topic};
+use machine::metadata::security;
 use model::{BrokerId, TopicId};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A broker's address for Kafka clients.
-pub(super) fn endpoint(broker: &Broker) -> Option<&Endpoint> {
-    broker
+/// Where a broker is found by the clients of one listener.
+#[derive(Clone, Copy)]
+pub(super) struct Endpoint<'a> {
+    pub(super) host: &'a str,
+    pub(super) port: u16,
+}
+
+/// A broker's address for the clients of `listener`. A broker that lists no listeners has the one of its registration.
+pub(super) fn endpoint<'a>(
+    image: &'a Image,
+    broker: &'a Broker,
+    listener: &Listener,
+) -> Option<Endpoint<'a>> {
+    if let Some(listed) = image.security.listeners.get(&broker.id) {
+        let found = listed.iter().find(|own| own.listener == listener.name)?;
+        return Some(Endpoint {
+            host: &found.host,
+            port: found.port,
+        });
+    }
+    // Below that level no broker can list its listeners. From it on, one that lists none speaks plain text.
+    let fits = listener.is_first
+        && (listener.protocol == Protocol::Plaintext || image.level < security::LEVEL);
+    let found = broker
         .endpoints
         .iter()
-        .find(|endpoint| endpoint.listener == Listener::Kafka)
+        .find(|endpoint| fits && endpoint.listener == Kind::Kafka)?;
+    Some(Endpoint {
+        host: &found.host,
+        port: found.port,
+    })
 }
 
 /// Brokers that clients may connect to.
-pub(super) fn reachable(image: &Image) -> impl Iterator<Item = (&Broker, &Endpoint)> {
+pub(super) fn reachable<'a>(
+    image: &'a Image,
+    listener: &'a Listener,
+) -> impl Iterator<Item = (&'a Broker, Endpoint<'a>)> {
     image
         .brokers
         .values()
         .filter(|broker| !broker.fenced)
-        .filter_map(|broker| Some((&**broker, endpoint(broker)?)))
+        .filter_map(|broker| Some((&**broker, endpoint(image, broker, listener)?)))
 }
 
 /// Brokers that a client is told of: those that it can reach, or all while half of them or more are away. Clients
 /// forget whom they are not told of, and one that knows a single broker is lost when that one hangs, however many
 /// have come back since (librdkafka asks nobody else for five minutes). Kafka names dead brokers for 9 s.
-pub(super) fn told(image: &Image) -> impl Iterator<Item = (&Broker, &Endpoint)> {
-    let most_are_away = reachable(image).count() * 2 <= image.brokers.len();
+pub(super) fn told<'a>(
+    image: &'a Image,
+    listener: &'a Listener,
+) -> impl Iterator<Item = (&'a Broker, Endpoint<'a>)> {
+    let most_are_away = reachable(image, listener).count() * 2 <= image.brokers.len();
     image
         .brokers
         .values()
         .filter(move |broker| most_are_away || !broker.fenced)
-        .filter_map(|broker| Some((&**broker, endpoint(broker)?)))
+        .filter_map(|broker| Some((&**broker, endpoint(image, broker, listener)?)))
 }
 
 /// Of these ids, which may be -1 or come twice, the brokers that clients can reach.
-pub(super) fn reachable_of(
-    image: &Image,
+pub(super) fn reachable_of<'a>(
+    image: &'a Image,
+    listener: &'a Listener,
     ids: impl Iterator<Item = i32>,
-) -> impl Iterator<Item = (&Broker, &Endpoint)> {
+) -> impl Iterator<Item = (&'a Broker, Endpoint<'a>)> {
     let ids: BTreeSet<i32> = ids.collect();
-    reachable(image).filter(move |(broker, _)| ids.contains(&broker.id.0))
+    reachable(image, listener).filter(move |(broker, _)| ids.contains(&broker.id.0))
 }
 
 pub(super) fn is_reachable(image: &Image, id: BrokerId) -> bool {
@@ -82,11 +117,4 @@ pub(super) fn offline(image: &Image, partition: &Partition) -> Vec<i32> {
         .filter(|id| !is_reachable(image, **id))
         .map(|id| id.0)
         .collect()
-}
-
-/// Bits of the operations that anybody may do while there are no access rules, as Kafka counts them
-/// (KIP-430).
-pub(super) mod operations {
-    pub(crate) const TOPIC: i32 = 0b1101_1111_1000;
-    pub(crate) const CLUSTER: i32 = 0b1_1111_1010_0000;
 }

@@ -1,9 +1,9 @@
 //! Which request goes to which handler, and in which versions it is offered.
 //!
-//! To serve one more API, implement [`Serve`] for its request and add a line to [`TABLE`].
+//! To serve one more API, implement [`Serve`] and [`Guard`] for its request and add a line to [`TABLE`].
 
 use std::future::Future;
-use std::net::SocketAddr;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,24 +14,33 @@ use futures::future::BoxFuture;
 use kafka_wire::frame::{HeaderError, RequestHeader, encode_response_header};
 use kafka_wire::messages::{
     add_raft_voter, alter_client_quotas, alter_configs, alter_partition_reassignments,
-    alter_replica_log_dirs, api_versions, create_acls, create_partitions, create_topics,
-    delete_acls, delete_groups, delete_records, delete_topics, describe_acls,
-    describe_client_quotas, describe_cluster, describe_configs, describe_groups, describe_log_dirs,
-    describe_producers, describe_quorum, describe_topic_partitions, elect_leaders, fetch,
+    alter_replica_log_dirs, alter_user_scram_credentials, api_versions, create_acls,
+    create_delegation_token, create_partitions, create_topics, delete_acls, delete_groups,
+    delete_records, delete_topics, describe_acls, describe_client_quotas, describe_cluster,
+    describe_configs, describe_delegation_token, describe_groups, describe_log_dirs,
+    describe_producers, describe_quorum, describe_topic_partitions,
+    describe_user_scram_credentials, elect_leaders, expire_delegation_token, fetch,
     find_coordinator, heartbeat, incremental_alter_configs, init_producer_id, join_group,
     leave_group, list_config_resources, list_groups, list_offsets, list_partition_reassignments,
     metadata, offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch, produce,
-    remove_raft_voter, sync_group, unregister_broker, update_features,
+    remove_raft_voter, renew_delegation_token, sasl_authenticate, sasl_handshake, sync_group,
+    unregister_broker, update_features,
 };
 use kafka_wire::{ApiKey, DecodeError, Message, Reader, Request, Str, Versions, Writer};
 
+use machine::metadata::command::{Command, Refusal, Reply};
+use machine::metadata::security;
+
 use super::Front;
+use super::guard::Guard;
 use super::quotas::{Charge, Mutations};
+use super::session::{Rights, Session};
+use super::topics::Failure;
 
 /// Who asks.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Client {
-    pub(crate) peer: SocketAddr,
+    pub(crate) session: Arc<Session>,
     /// Bytes of this request.
     pub(crate) request_bytes: usize,
 }
@@ -47,6 +56,35 @@ pub(crate) struct Call {
 }
 
 impl Call {
+    /// By the image of now.
+    pub(crate) fn rights(&self) -> Rights {
+        Rights {
+            session: self.client.session.clone(),
+            image: self.front.metadata.image(),
+        }
+    }
+
+    /// Returns when every broker that still serves clients has the change.
+    pub(crate) async fn change_access(&self, request: security::Request) -> Result<(), Failure> {
+        let metadata = &self.front.metadata;
+        match metadata.submit(Command::Security(request)).await? {
+            Reply::Refused(refusal @ Refusal::NotFound(_)) => {
+                return Err(Failure::new(
+                    kafka_wire::ErrorCode::ResourceNotFound,
+                    refusal.to_string(),
+                ));
+            }
+            Reply::Refused(refusal) => return Err(refusal.into()),
+            _ => {}
+        }
+        metadata.await_others().await;
+        Ok(())
+    }
+
+    pub(crate) fn listener(&self) -> &broker_auth::Listener {
+        self.client.session.listener()
+    }
+
     /// Bytes that one fetch may answer by the client's quota.
     pub(crate) fn fetch_bytes_max(&self) -> usize {
         self.charge.as_ref().map_or(usize::MAX, |charge| {
@@ -104,7 +142,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    const fn of<R: Serve>() -> Self {
+    const fn of<R: Guard>() -> Self {
         Self {
             key: R::KEY,
             offered: R::OFFERED,
@@ -131,6 +169,7 @@ const TABLE: &[Entry] = &[
     Entry::of::<describe_groups::Request>(),
     Entry::of::<list_groups::Request>(),
     Entry::of::<delete_groups::Request>(),
+    Entry::of::<sasl_handshake::Request>(),
     Entry::of::<api_versions::Request>(),
     Entry::of::<create_topics::Request>(),
     Entry::of::<delete_topics::Request>(),
@@ -144,7 +183,12 @@ const TABLE: &[Entry] = &[
     Entry::of::<alter_configs::Request>(),
     Entry::of::<alter_replica_log_dirs::Request>(),
     Entry::of::<describe_log_dirs::Request>(),
+    Entry::of::<sasl_authenticate::Request>(),
     Entry::of::<create_partitions::Request>(),
+    Entry::of::<create_delegation_token::Request>(),
+    Entry::of::<renew_delegation_token::Request>(),
+    Entry::of::<expire_delegation_token::Request>(),
+    Entry::of::<describe_delegation_token::Request>(),
     Entry::of::<elect_leaders::Request>(),
     Entry::of::<offset_delete::Request>(),
     Entry::of::<incremental_alter_configs::Request>(),
@@ -152,6 +196,8 @@ const TABLE: &[Entry] = &[
     Entry::of::<list_partition_reassignments::Request>(),
     Entry::of::<describe_client_quotas::Request>(),
     Entry::of::<alter_client_quotas::Request>(),
+    Entry::of::<describe_user_scram_credentials::Request>(),
+    Entry::of::<alter_user_scram_credentials::Request>(),
     Entry::of::<describe_quorum::Request>(),
     Entry::of::<update_features::Request>(),
     Entry::of::<describe_cluster::Request>(),
@@ -247,21 +293,25 @@ pub(super) fn decode(header: RequestHeader, body: Reader) -> Result<Ready, Refus
     })
 }
 
-fn decode_as<R: Serve>(header: RequestHeader, mut body: Reader) -> Result<Start, DecodeError> {
+fn decode_as<R: Guard>(header: RequestHeader, mut body: Reader) -> Result<Start, DecodeError> {
     let request = R::decode(&mut body, header.version)?;
     Ok(Box::new(move |front, client| {
         run(request, header, front, client).boxed()
     }))
 }
 
-async fn run<R: Serve>(
+async fn run<R: Guard>(
     request: R,
     header: RequestHeader,
     front: Arc<Front>,
     client: Client,
 ) -> Served {
     let image = front.metadata.image();
-    let charge = front.quotas.charge(&image, header.client_id.as_ref());
+    let charge = front.quotas.charge(
+        &image,
+        &client.session.login.name,
+        header.client_id.as_ref(),
+    );
     let request_bytes = client.request_bytes;
     let call = Call {
         front: front.clone(),
@@ -274,9 +324,9 @@ async fn run<R: Serve>(
         charge: charge.clone(),
     };
     let (mut answer, mute) = match &charge {
-        None => (request.serve(call).await, Duration::ZERO),
+        None => (request.guard(call).await, Duration::ZERO),
         Some(charge) => {
-            let answer = charge.timed(request.serve(call)).await;
+            let answer = charge.timed(request.guard(call)).await;
             match &answer {
                 _ if R::KEY == ApiKey::Produce => charge.produced(&front.quotas, request_bytes),
                 Answer::Counted(_, claim) => charge.fetched(&front.quotas, claim.bytes()),
@@ -329,7 +379,7 @@ fn unsupported_api_versions(header: RequestHeader) -> Ready {
     }
 }
 
-fn reply(
+pub(super) fn reply(
     key: ApiKey,
     version: i16,
     correlation_id: i32,

@@ -8,22 +8,25 @@ mod reading;
 mod session;
 mod watched;
 
+use broker_auth::Listener;
 use broker_partition::{Limit, ReadData};
 use kafka_wire::messages::fetch::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData, Request,
     Response,
 };
 use kafka_wire::{ErrorCode, Records, Str, Versions};
+use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::image::Image;
 use model::{BrokerId, Epoch};
 use std::time::Duration;
 use tokio::time::Instant;
 
 use self::nearby::Nearby;
-use self::session::{Key, Told};
+use self::session::{Key, Told, Wanted};
 use self::watched::{Terms, Watched};
 use super::directory;
 use super::dispatch::{Answer, Call, Serve};
+use super::session::Rights;
 
 pub(super) use self::session::Sessions;
 
@@ -76,11 +79,20 @@ impl Serve for Request {
         };
         let image = front.metadata.image();
         let nearby = Nearby::of(&self, call.version, &front.config);
-        let watched = begun
+        let is_follower = self.replica_id >= 0 || self.replica_state.replica_id >= 0;
+        let mut watched: Vec<Watched> = begun
             .wanted
             .iter()
             .map(|wanted| Watched::find(front, &image, wanted, nearby))
             .collect();
+        let session = &call.client.session;
+        if session.permissions.is_restricted() {
+            let rights = Rights {
+                session: session.clone(),
+                image,
+            };
+            refuse_denied(&mut watched, &begun.wanted, &rights, is_follower);
+        }
         let (readers, stop) = (front.roster.readers(), &front.stop);
         let (requests, replies) = (&front.requests, &front.replies);
         let (mut polled, claim) =
@@ -88,6 +100,14 @@ impl Serve for Request {
         if polled.iter().any(Watched::is_beyond) {
             let leadership = front.metadata.leadership().await;
             polled.iter_mut().for_each(|w| w.confirm(&leadership));
+        }
+
+        // The poll may have waited for longer than a revocation may take.
+        if session.permissions.is_restricted() {
+            if session.confirm(front).await.is_err() {
+                return Answer::Close;
+            }
+            refuse_denied(&mut polled, &begun.wanted, &call.rights(), is_follower);
         }
 
         let lines: Vec<(Key, PartitionData)> = polled
@@ -106,7 +126,7 @@ impl Serve for Request {
             .filter_map(|(line, keep)| keep.then_some(line));
         let responses = by_topic(lines);
         let node_endpoints = if call.version >= ENDPOINTS_FROM {
-            endpoints(&front.metadata.image(), &responses)
+            endpoints(&front.metadata.image(), call.listener(), &responses)
         } else {
             Vec::new()
         };
@@ -130,6 +150,25 @@ impl Serve for Request {
     }
 }
 
+/// Asks once for each run of partitions of one topic. A fetch in a follower's name needs `ClusterAction`, as in Kafka.
+fn refuse_denied(watched: &mut [Watched], wanted: &[Wanted], rights: &Rights, is_follower: bool) {
+    let may_read = |key: &Key| match directory::topic(&rights.image, &key.topic, key.topic_id) {
+        _ if is_follower => rights.may_on_cluster(Operation::ClusterAction),
+        Some(topic) => rights.may(Operation::Read, ResourceType::Topic, &topic.name),
+        None => {
+            !key.topic_id.is_nil() || rights.may(Operation::Read, ResourceType::Topic, &key.topic)
+        }
+    };
+    let mut watched = watched.iter_mut();
+    for run in
+        wanted.chunk_by(|a, b| a.key.topic_id == b.key.topic_id && a.key.topic == b.key.topic)
+    {
+        let is_allowed = run.first().is_some_and(|first| may_read(&first.key));
+        let partitions = watched.by_ref().take(run.len());
+        partitions.filter(|_| !is_allowed).for_each(Watched::deny);
+    }
+}
+
 fn line(watched: Watched, committed: bool, version: i16) -> PartitionData {
     let partition_index = watched.partition;
     match watched.outcome {
@@ -149,7 +188,9 @@ fn line(watched: Watched, committed: bool, version: i16) -> PartitionData {
             // Where there is no such partition nothing was looked for; where it failed there is no list.
             aborted_transactions: matches!(
                 failed.code,
-                ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId
+                ErrorCode::UnknownTopicOrPartition
+                    | ErrorCode::UnknownTopicId
+                    | ErrorCode::TopicAuthorizationFailed
             )
             .then(Vec::new),
             records: Some(Records::default()),
@@ -220,15 +261,19 @@ fn by_topic(lines: impl Iterator<Item = (Key, PartitionData)>) -> Vec<FetchableT
 }
 
 /// Addresses of the leaders that the response names.
-fn endpoints(image: &Image, responses: &[FetchableTopicResponse]) -> Vec<NodeEndpoint> {
+fn endpoints(
+    image: &Image,
+    listener: &Listener,
+    responses: &[FetchableTopicResponse],
+) -> Vec<NodeEndpoint> {
     let leaders = responses
         .iter()
         .flat_map(|topic| &topic.partitions)
         .map(|partition| partition.current_leader.leader_id);
-    directory::reachable_of(image, leaders)
+    directory::reachable_of(image, listener, leaders)
         .map(|(broker, endpoint)| NodeEndpoint {
             node_id: broker.id.0,
-            host: Str::from(endpoint.host.as_str()),
+            host: Str::from(endpoint.host),
             port: i32::from(endpoint.port),
             rack: directory::rack(broker),
         })

@@ -2,6 +2,7 @@
 
 use kafka_wire::messages::find_coordinator::{Coordinator, Request, Response};
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::{Operation, ResourceType};
 
 use super::dispatch::{Answer, Call, Serve};
 use super::{directory, error_code};
@@ -39,7 +40,14 @@ impl Serve for Request {
 }
 
 async fn find(call: &Call, key_type: i8, key: Str) -> Coordinator {
+    let may_describe = |resource| call.rights().may(Operation::Describe, resource, &key);
     match key_type {
+        GROUP if !may_describe(ResourceType::Group) => {
+            return failed(key, ErrorCode::GroupAuthorizationFailed);
+        }
+        TRANSACTION if !may_describe(ResourceType::TransactionalId) => {
+            return failed(key, ErrorCode::TransactionalIdAuthorizationFailed);
+        }
         GROUP => {}
         // Every producer gives up at once on this code, with a text that names the cause.
         TRANSACTION => return failed(key, ErrorCode::UnsupportedVersion),
@@ -50,12 +58,13 @@ async fn find(call: &Call, key_type: i8, key: Str) -> Coordinator {
         Err(unavailable) => return failed(key, error_code::coordinator(&unavailable)),
     };
     let image = call.front.metadata.image();
-    let endpoint = directory::reachable(&image).find(|(candidate, _)| candidate.id == broker);
+    let endpoint =
+        directory::reachable(&image, call.listener()).find(|(candidate, _)| candidate.id == broker);
     match endpoint {
         Some((broker, endpoint)) => Coordinator {
             key,
             node_id: broker.id.0,
-            host: Str::from(endpoint.host.as_str()),
+            host: Str::from(endpoint.host),
             port: i32::from(endpoint.port),
             ..Coordinator::default()
         },

@@ -6,7 +6,7 @@
 //! which versions are offered.
 //!
 //! ```text
-//! socket -> connection -> dispatch -> produce | fetch | metadata | … -> partition, metadata, coordinator
+//! socket -> connection -> dispatch -> guard -> produce | fetch | metadata | … -> partition, metadata, coordinator
 //!        <- one write per wake-up, replies in order of requests <----------'
 //! ```
 #![deny(unsafe_code)]
@@ -15,6 +15,7 @@ mod acls;
 mod api_versions;
 mod configs;
 mod connection;
+mod delegation_tokens;
 mod delete_records;
 mod describe_producers;
 mod directory;
@@ -25,7 +26,9 @@ mod error_code;
 mod features;
 mod fetch;
 mod find_coordinator;
+mod forwarding;
 mod groups;
+mod guard;
 mod init_producer_id;
 mod limits;
 mod list_offsets;
@@ -38,20 +41,25 @@ mod quotas;
 mod raft_voters;
 mod reassignments;
 mod replicas;
+mod sasl;
+mod scram_credentials;
+mod session;
 mod topics;
 mod unregister_broker;
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use broker_auth::{Bound, Security};
 use broker_config::Config;
 use broker_coordinator::Coordinators;
 use broker_metadata as cluster_metadata;
-use broker_net::{self as net, Connections, Room};
+use broker_net::{self as net, Connections, PendingLogins, Room};
 use broker_partition::Roster;
+use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use futures::future::BoxFuture;
-use tokio::net::TcpListener;
+
 use tokio_util::sync::CancellationToken;
 
 pub use limits::Limits;
@@ -75,6 +83,11 @@ pub struct Front {
     /// For what groups keep of their members.
     members: Arc<Room>,
     connections: Connections,
+    security: Security,
+    pending_logins: PendingLogins,
+    /// For requests before a login. The number of pending logins bounds it.
+    login_requests: Arc<Room>,
+    forwarder: Arc<forwarding::Forwarder>,
     /// The broker stops: long polls end, connections finish what they took.
     stop: CancellationToken,
 }
@@ -85,6 +98,8 @@ impl Front {
         metadata: cluster_metadata::Handle,
         roster: Roster,
         groups: Coordinators,
+        security: Security,
+        mesh: Mesh,
         stop: CancellationToken,
     ) -> Arc<Self> {
         let limits = Limits::from_config(&config);
@@ -93,6 +108,10 @@ impl Front {
             replies: Room::new(limits.reply_bytes_max),
             members: Room::new(limits.group_bytes_max),
             connections: Connections::new(limits.connections.clone()),
+            pending_logins: security.pending_logins(&limits.connections),
+            security,
+            login_requests: Room::new(usize::MAX),
+            forwarder: forwarding::Forwarder::start(mesh),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
             ignored_keys: configs::IgnoredKeys::default(),
             creations: topics::Creations::default(),
@@ -133,12 +152,17 @@ impl Front {
 }
 
 /// Serves clients on `listener` until the front is told to stop and every connection has ended.
-pub fn serve(listener: TcpListener, front: Arc<Front>) -> BoxFuture<'static, ()> {
+pub fn serve((socket, listener): Bound, front: Arc<Front>) -> BoxFuture<'static, ()> {
+    front.forwarder.offer(&listener, &socket);
     Box::pin(async move {
         let connections = front.connections.clone();
         let stop = front.stop.clone();
-        net::accept(listener, connections, stop, |stream, peer| {
-            connection::serve(stream, peer, front.clone())
+        net::accept(socket, connections, stop, |stream, address| {
+            let origin = broker_auth::Origin {
+                listener: listener.clone(),
+                address,
+            };
+            connection::serve(stream, origin, front.clone())
         })
         .await;
     })

@@ -10,10 +10,12 @@ use kafka_wire::messages::metadata::{
     Request, Response,
 };
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::{CLUSTER, Operation, ResourceType};
 use machine::metadata::image::{Image, Partition, Topic};
 use tokio::time::timeout;
 
 use super::dispatch::{Answer, Call, Serve};
+use super::session::Rights;
 use super::{directory, topics};
 
 /// First version that looks topics up by id. Older ones carry the field, to be left alone.
@@ -32,6 +34,10 @@ impl Serve for Request {
         let Some(image) = with_a_broker(&call).await else {
             return Answer::Close;
         };
+        let rights = Rights {
+            session: call.client.session.clone(),
+            image: image.clone(),
+        };
         let asks_all = match &self.topics {
             None => true,
             // Version 0 had no null: an empty list meant all.
@@ -41,6 +47,7 @@ impl Serve for Request {
             image
                 .topics
                 .values()
+                .filter(|topic| rights.has(Operation::Describe, ResourceType::Topic, &topic.name))
                 .map(|topic| describe(&image, topic))
                 .collect()
         } else {
@@ -49,7 +56,7 @@ impl Serve for Request {
             wanted
                 .iter()
                 .filter(|topic| seen.insert((topic.name.as_ref(), topic.topic_id)))
-                .map(|topic| find(&image, topic, self.allow_auto_topic_creation, &call))
+                .map(|topic| find(&rights, topic, self.allow_auto_topic_creation, &call))
                 .collect()
         };
         // A topic that is asked for by name and by id is told once.
@@ -59,10 +66,10 @@ impl Serve for Request {
             .filter(|topic| topic.topic_id.is_nil() || told.insert(topic.topic_id))
             .collect();
         let mut response = Response {
-            brokers: directory::told(&image)
+            brokers: directory::told(&image, call.listener())
                 .map(|(broker, endpoint)| MetadataResponseBroker {
                     node_id: broker.id.0,
-                    host: Str::from(endpoint.host.as_str()),
+                    host: Str::from(endpoint.host),
                     port: i32::from(endpoint.port),
                     rack: directory::rack(broker),
                 })
@@ -74,11 +81,12 @@ impl Serve for Request {
         };
         if self.include_topic_authorized_operations {
             for topic in response.topics.iter_mut().filter(|t| t.error_code == 0) {
-                topic.topic_authorized_operations = directory::operations::TOPIC;
+                let name = topic.name.as_deref().unwrap_or_default();
+                topic.topic_authorized_operations = rights.listed(ResourceType::Topic, name);
             }
         }
         if self.include_cluster_authorized_operations {
-            response.cluster_authorized_operations = directory::operations::CLUSTER;
+            response.cluster_authorized_operations = rights.listed(ResourceType::Cluster, CLUSTER);
         }
         response.into()
     }
@@ -89,7 +97,11 @@ impl Serve for Request {
 /// first request finds the connection closed gives up what it was to send (franz-go).
 async fn with_a_broker(call: &Call) -> Option<Arc<Image>> {
     let mut images = call.front.metadata.watch();
-    let has_one = |image: &Arc<Image>| directory::reachable(image).next().is_some();
+    let has_one = |image: &Arc<Image>| {
+        directory::reachable(image, call.listener())
+            .next()
+            .is_some()
+    };
     let image = timeout(BROKER_AWAITED, images.wait_for(has_one)).await;
     image.ok()?.ok().map(|image| image.clone())
 }
@@ -126,7 +138,7 @@ pub(super) fn any_controller(call: &Call, image: &Image) -> i32 {
         .controller()
         .filter(|id| directory::is_reachable(image, *id))
         .or_else(|| {
-            directory::reachable(image)
+            directory::reachable(image, call.listener())
                 .map(|(broker, _)| broker.id)
                 .next()
         })
@@ -134,30 +146,43 @@ pub(super) fn any_controller(call: &Call, image: &Image) -> i32 {
 }
 
 fn find(
-    image: &Image,
+    rights: &Rights,
     wanted: &MetadataRequestTopic,
     create: bool,
     call: &Call,
 ) -> MetadataResponseTopic {
+    let image = &rights.image;
+    let may_describe = |name: &str| rights.may(Operation::Describe, ResourceType::Topic, name);
     let Some(name) = &wanted.name else {
-        let by_id = directory::topic(image, "", wanted.topic_id);
-        return by_id.map_or_else(
-            || MetadataResponseTopic {
-                topic_id: wanted.topic_id,
-                ..failed(ErrorCode::UnknownTopicId, None)
-            },
-            |topic| describe(image, topic),
-        );
+        let code = match directory::topic(image, "", wanted.topic_id) {
+            Some(topic) if may_describe(&topic.name) => return describe(image, topic),
+            Some(_) => ErrorCode::TopicAuthorizationFailed,
+            None => ErrorCode::UnknownTopicId,
+        };
+        return MetadataResponseTopic {
+            topic_id: wanted.topic_id,
+            ..failed(code, None)
+        };
     };
+    if !may_describe(name) {
+        return failed(ErrorCode::TopicAuthorizationFailed, Some(name));
+    }
     if let Some(topic) = directory::topic_named(image, name) {
         return describe(image, topic);
+    }
+    let create = create && topics::creates_on_first_use(&call.front);
+    if create
+        && !rights.has_on_cluster(Operation::Create)
+        && !rights.may(Operation::Create, ResourceType::Topic, name)
+    {
+        return failed(ErrorCode::TopicAuthorizationFailed, Some(name));
     }
     if topics::check_name(name).is_err() {
         return failed(ErrorCode::InvalidTopicException, Some(name));
     }
     // The first answer is that there is none; it appears a moment later, and clients ask again.
-    if create {
-        topics::create_on_first_use(&call.front, name);
+    if create && topics::create_on_first_use(&call.front, name) {
+        rights.audit("CreateTopics", &format!("Topic:{name}"), None);
     }
     failed(ErrorCode::UnknownTopicOrPartition, Some(name))
 }

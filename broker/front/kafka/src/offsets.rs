@@ -5,6 +5,8 @@ mod commit;
 mod delete;
 mod fetch;
 
+pub(crate) use fetch::GROUPS_FROM;
+
 use machine::metadata::image::{Image, Topic};
 use std::sync::Arc;
 use uuid::Uuid;

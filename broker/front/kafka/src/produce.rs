@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use broker_auth::Listener;
 use broker_partition::{Acks, Append, AppendError, Appended, Origin};
 use futures::future::join_all;
 use kafka_wire::messages::produce::{
@@ -11,6 +12,7 @@ use kafka_wire::messages::produce::{
     PartitionProduceResponse, Request, Response, TopicProduceResponse,
 };
 use kafka_wire::{ErrorCode, Records, Str, Versions};
+use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::image::Image;
 use model::batch::Header;
 use model::{BrokerId, TopicPartition};
@@ -57,7 +59,15 @@ impl Serve for Request {
                 TOPIC_IDS_FROM.. => ErrorCode::UnknownTopicId,
                 _ => ErrorCode::UnknownTopicOrPartition,
             };
+            let name = known
+                .map(|known| &*known.name)
+                .or_else(|| (call.version < TOPIC_IDS_FROM).then_some(&*topic.name));
+            let permissions = &call.client.session.permissions;
+            let is_denied = name.is_some_and(|name| {
+                !permissions.check(&image, Operation::Write, ResourceType::Topic, name)
+            });
             let topic_id = match known {
+                _ if is_denied => Err(Failed::code(ErrorCode::TopicAuthorizationFailed)),
                 // What is in those is believed by the brokers that read it.
                 Some(known) if known.internal => {
                     Err(Failed::code(ErrorCode::InvalidTopicException))
@@ -93,7 +103,7 @@ impl Serve for Request {
                 Answer::Silent
             };
         }
-        let node_endpoints = endpoints(&call.front.metadata.image(), &responses);
+        let node_endpoints = endpoints(&call.front.metadata.image(), call.listener(), &responses);
         let elsewhere = responses
             .iter()
             .flat_map(|topic| &topic.partition_responses)
@@ -314,15 +324,19 @@ fn failure(
 }
 
 /// Addresses of the leaders that the response names.
-fn endpoints(image: &Image, responses: &[TopicProduceResponse]) -> Vec<NodeEndpoint> {
+fn endpoints(
+    image: &Image,
+    listener: &Listener,
+    responses: &[TopicProduceResponse],
+) -> Vec<NodeEndpoint> {
     let leaders = responses
         .iter()
         .flat_map(|topic| &topic.partition_responses)
         .map(|partition| partition.current_leader.leader_id);
-    directory::reachable_of(image, leaders)
+    directory::reachable_of(image, listener, leaders)
         .map(|(broker, endpoint)| NodeEndpoint {
             node_id: broker.id.0,
-            host: Str::from(endpoint.host.as_str()),
+            host: Str::from(endpoint.host),
             port: i32::from(endpoint.port),
             rack: directory::rack(broker),
         })

@@ -23,9 +23,6 @@ use tokio::time::Instant;
 
 pub(super) use charge::{Charge, Mutations};
 
-/// Every client is this one as long as none says who it is.
-const ANONYMOUS: &str = "ANONYMOUS";
-
 /// Types of entities on the wire.
 const USER: &str = "user";
 const CLIENT_ID: &str = "client-id";
@@ -63,12 +60,17 @@ impl Quotas {
     }
 
     /// What a request of `client_id` is charged with; `None` when no quota is set for anybody.
-    pub(super) fn charge(&self, image: &Image, client_id: Option<&Str>) -> Option<Charge> {
+    pub(super) fn charge(
+        &self,
+        image: &Image,
+        user: &str,
+        client_id: Option<&Str>,
+    ) -> Option<Charge> {
         if image.quotas.is_empty() {
             return None;
         }
         let client_id = client_id.map(|id| &**id).unwrap_or_default();
-        let limit = |kind| quota::limit(&image.quotas, kind, ANONYMOUS, client_id);
+        let limit = |kind| quota::limit(&image.quotas, kind, user, client_id);
         Charge::new(limit)
     }
 

@@ -37,11 +37,17 @@ pub(super) async fn serve(settings: &str) -> Server {
         Arc::new(config),
         metadata.clone(),
         Roster::default(),
-        coordinator::testing::coordinators(metadata).await,
+        coordinator::testing::coordinators(metadata.clone()).await,
+        broker_auth::testing::open(metadata),
+        broker_peer::Mesh::alone(BrokerId(1)),
         CancellationToken::new(),
     );
-    tokio::spawn(super::serve(listener, front.clone()));
+    tokio::spawn(super::serve((listener, self::listener()), front.clone()));
     Server { address, front }
+}
+
+pub(super) fn listener() -> Arc<broker_auth::Listener> {
+    broker_auth::Listener::plain(Listener::Kafka)
 }
 
 fn image(port: u16) -> Image {

@@ -36,6 +36,20 @@ impl Failure {
             message: message.into(),
         }
     }
+
+    /// The `error_code` and `error_message` of a response.
+    pub(super) fn told(failure: Option<&Self>) -> (i16, Option<kafka_wire::Str>) {
+        failure.map_or((0, None), |failure| {
+            (failure.code.code(), Some(failure.message.as_str().into()))
+        })
+    }
+
+    /// For the audit log.
+    pub(super) fn outcome<T>(result: &Result<T, Self>) -> &'static str {
+        result
+            .as_ref()
+            .map_or_else(|failure| failure.code.name(), |_| "ok")
+    }
 }
 
 impl From<Refusal> for Failure {
@@ -125,16 +139,19 @@ impl Creations {
 /// The topic of Kafka's transactions, which are not built: clients would get one that is none.
 const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 
-/// Begins to create a topic that a client has asked for, if `auto.create.topics.enable`. Returns at
-/// once; asking again while it is under way does nothing.
-pub(super) fn create_on_first_use(front: &Arc<Front>, name: &str) {
-    let enabled = broker_value(
+/// `auto.create.topics.enable`.
+pub(super) fn creates_on_first_use(front: &Front) -> bool {
+    broker_value(
         &front.config,
         &front.metadata.image(),
         "auto.create.topics.enable",
-    );
-    if enabled == Some(false) || name == TRANSACTIONS_TOPIC || !front.creations.begin(name) {
-        return;
+    ) != Some(false)
+}
+
+/// Begins to create a topic that a client has asked for. Returns at once; false if the creation is under way already.
+pub(super) fn create_on_first_use(front: &Arc<Front>, name: &str) -> bool {
+    if name == TRANSACTIONS_TOPIC || !front.creations.begin(name) {
+        return false;
     }
     let (front, name) = (front.clone(), name.to_owned());
     tokio::spawn(async move {
@@ -148,6 +165,7 @@ pub(super) fn create_on_first_use(front: &Arc<Front>, name: &str) {
         }
         front.creations.end(&name);
     });
+    true
 }
 
 async fn create_with_defaults(front: &Front, name: &str) {

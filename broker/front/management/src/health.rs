@@ -24,10 +24,13 @@ pub(super) fn routes() -> Router<Api> {
         .route(&at("node-is-quorum-critical"), get(quorum_critical))
         .route(&at("port-listener/{port}"), get(port_listener))
         .route(&at("protocol-listener/{name}"), get(protocol_listener))
-        // Nothing here can fail in those ways: no mirrors, no certificates, no process per virtual host.
+        // Nothing here can fail in those ways: no mirrors, no process per virtual host.
         .route(&at("virtual-hosts"), get(well))
         .route(&at("node-is-mirror-sync-critical"), get(well))
-        .route(&at("certificate-expiration/{within}/{unit}"), get(well))
+        .route(
+            &at("certificate-expiration/{within}/{unit}"),
+            get(certificates),
+        )
         .route(&at("ready-to-serve-clients"), get(ready))
         .route(&at("is-in-service"), get(ready))
         .route("/healthchecks/node", get(local_alarms))
@@ -44,6 +47,38 @@ fn failed(reason: &str, mut details: Value) -> Response {
         details.insert("reason".to_owned(), json!(reason));
     }
     (StatusCode::SERVICE_UNAVAILABLE, Json(details)).into_response()
+}
+
+/// Fails if a certificate of this broker expires within that time. A month has 30 days and a year 365.
+async fn certificates(
+    _visitor: Visitor,
+    State(api): State<Api>,
+    Path((within, unit)): Path<(String, String)>,
+) -> Response {
+    let listeners: Vec<_> = api.front.security.listeners().with_tls().collect();
+    if listeners.is_empty() {
+        return ok();
+    }
+    let units = [("days", 1), ("weeks", 7), ("months", 30), ("years", 365)];
+    let days = units
+        .into_iter()
+        .find(|(name, _)| unit.eq_ignore_ascii_case(name));
+    let (Ok(within), Some((_, days))) = (within.parse::<u32>(), days) else {
+        return Failure::bad_request("give a whole number and one of days, weeks, months, years")
+            .into_response();
+    };
+    let deadline = broker_runtime::clock::wall_ms() / 1_000 + i64::from(within) * days * 86_400;
+    let expiring = listeners
+        .iter()
+        .map(|(name, tls)| (name, tls.status().certificate.not_after));
+    let expiring = expiring.filter(|(_, not_after)| *not_after <= deadline);
+    let expired: Vec<Value> = expiring
+        .map(|(name, not_after)| json!({ "listener": name, "expires_at": not_after }))
+        .collect();
+    if expired.is_empty() {
+        return ok();
+    }
+    failed("Certificates expiring", json!({ "expired": expired }))
 }
 
 async fn well(_visitor: Visitor) -> Response {

@@ -17,6 +17,7 @@
 
 mod alarm;
 mod attempt;
+mod audit;
 mod binding;
 mod body;
 mod channel;
@@ -67,7 +68,7 @@ use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Image, Vhost};
 use machine::metadata::policy::Author;
-use tokio::net::TcpListener;
+
 use tokio_util::sync::CancellationToken;
 use tower_service::Service as _;
 
@@ -89,22 +90,30 @@ pub struct Api {
 
 /// Serves on `listeners` until `stop`, then finishes the requests under way.
 pub fn serve(
-    listeners: Vec<TcpListener>,
+    listeners: Vec<broker_auth::Bound>,
     api: Api,
     config: Config,
     stop: CancellationToken,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let bound = listeners.iter().filter_map(|of| of.local_addr().ok());
+        let bound = listeners.iter().filter_map(|(of, _)| of.local_addr().ok());
         let mut ports: Vec<u16> = bound.map(|address| address.port()).collect();
         ports.dedup();
         let api = Api {
             ports: ports.into(),
             ..api
         };
-        let router = without_trailing_slash(routes().with_state(api));
-        server::serve(listeners, router, config, stop).await;
+        let security = api.front.security.clone();
+        let audited = axum::middleware::from_fn_with_state(security.clone(), audit::record);
+        let router = without_trailing_slash(routes().layer(audited).with_state(api));
+        server::serve(listeners, router, config, &security, stop).await;
     })
+}
+
+/// The router's debug output, which is the only way in which axum lists its paths.
+#[cfg(feature = "testing")]
+pub fn described_routes() -> String {
+    format!("{:?}", routes())
 }
 
 fn routes() -> Router<Api> {
@@ -210,7 +219,12 @@ impl Api {
     /// Carries out AMQP's methods for the visitor.
     fn direct(&self, visitor: &Visitor, vhost: &str) -> Result<Direct, Failure> {
         self.enter(visitor, vhost)?;
-        Ok(Direct::open(&self.front, &visitor.login, vhost))
+        Ok(Direct::open(
+            &self.front,
+            &visitor.origin,
+            &visitor.login,
+            vhost,
+        ))
     }
 }
 

@@ -15,7 +15,7 @@ use super::body::Body;
 use super::listing::Listing;
 use super::role::Administrator;
 use super::selector::Selector;
-use super::{Api, Failure, user};
+use super::{Api, Failure};
 
 /// What can be limited, by RabbitMQ's names.
 const OF_VHOSTS: [&str; 2] = ["max-connections", "max-queues"];
@@ -142,7 +142,7 @@ pub(super) fn of_user(user: &User) -> Map<String, Value> {
 /// Only users of the metadata can be limited.
 fn find(api: &Api, name: &str) -> Result<User, Failure> {
     let found = api.image().users.get(name).map(|user| User::clone(user));
-    let found = found.filter(|user| !user::is_deleted(user));
+    let found = found.filter(|user| !user.is_deleted());
     found.ok_or_else(|| Failure::bad_request(json!(["no_such_user", name])))
 }
 

@@ -1,24 +1,20 @@
-//! Who asks: the users of AMQP, by basic authentication.
+//! Who asks: the users of AMQP, by basic authentication, a token or a client certificate.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::time::Duration;
+use std::sync::Arc;
 
-use axum::extract::{ConnectInfo, FromRequestParts};
+use axum::extract::FromRequestParts;
 use axum::http::header;
 use axum::http::request::Parts;
 use axum::routing::get;
 use axum::{Json, Router};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use broker_auth::Login;
+use broker_auth::{Listener, Login, Origin};
+use broker_net::http::Client;
 use machine::metadata::image::Image;
 use serde_json::{Value, json};
 
+use super::audit::Asker;
 use super::role::Role;
 use super::{Api, Failure};
-
-/// A wrong login waits this long for its answer, which slows guessing.
-const WRONG_LOGIN_DELAY: Duration = Duration::from_millis(200);
 
 pub(super) fn routes() -> Router<Api> {
     Router::new().route("/whoami", get(whoami))
@@ -29,6 +25,7 @@ pub(super) fn routes() -> Router<Api> {
 pub(super) struct Visitor {
     pub(super) name: String,
     pub(super) login: Login,
+    pub(super) origin: Origin,
 }
 
 impl Visitor {
@@ -52,35 +49,46 @@ impl FromRequestParts<Api> for Visitor {
         if let Some(known) = parts.extensions.get::<Self>() {
             return Ok(known.clone());
         }
-        let Some((user, password)) = credentials(parts) else {
+        let (Some(client), Some(listener)) = (
+            parts.extensions.get::<Client>(),
+            parts.extensions.get::<Arc<Listener>>(),
+        ) else {
             return Err(Failure::login_refused());
         };
-        let from = parts.extensions.get::<ConnectInfo<SocketAddr>>();
-        let from = from.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
-        let Some(login) = api.front.log_in_by("http", &user, &password, from).await else {
-            tracing::warn!(%from, %user, "login to the management API refused");
-            tokio::time::sleep(WRONG_LOGIN_DELAY).await;
+        let origin = Origin {
+            listener: listener.clone(),
+            address: client.address,
+        };
+        if origin.listener.needs_lease() && !api.front.security.is_current().await {
+            return Err(broker_metadata::Unavailable.into());
+        }
+        let given = parts
+            .headers
+            .get(header::AUTHORIZATION)
+            .map(|value| value.as_bytes());
+        let attempt = api
+            .front
+            .security
+            .log_in_by_http(&origin, client, given)
+            .await;
+        let attempt = attempt.ok_or_else(Failure::login_refused)?;
+        api.front.metrics.attempts.count("http", attempt.is_some());
+        let Some(login) = attempt else {
+            tracing::warn!(from = %client.address.ip(), "login to the management API refused");
             return Err(Failure::login_refused());
         };
-        let visitor = Self { name: user, login };
+        if let Some(Asker(asker)) = parts.extensions.get() {
+            asker.get_or_init(|| (origin.clone(), login.name.clone()));
+        }
+        let visitor = Self {
+            name: login.name.clone(),
+            login,
+            origin,
+        };
         visitor.must_be(Role::Management)?;
         parts.extensions.insert(visitor.clone());
         Ok(visitor)
     }
-}
-
-fn credentials(parts: &Parts) -> Option<(String, Vec<u8>)> {
-    let given = parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
-    let (scheme, encoded) = given.split_once(' ')?;
-    if !scheme.eq_ignore_ascii_case("basic") {
-        return None;
-    }
-    let pair = STANDARD.decode(encoded.trim()).ok()?;
-    let colon = pair.iter().position(|byte| *byte == b':')?;
-    let (user, password) = pair.split_at(colon);
-    let user = std::str::from_utf8(user).ok()?;
-    let password = password.get(1..).unwrap_or_default();
-    Some((user.to_owned(), password.to_vec()))
 }
 
 async fn whoami(visitor: Visitor) -> Json<Value> {

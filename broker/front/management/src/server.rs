@@ -1,24 +1,11 @@
 //! HTTP connections of clients, within limits: one that has not logged in shall be in nobody's way.
 
-use std::net::SocketAddr;
-use std::pin::pin;
 use std::time::Duration;
 
-use axum::Router;
-use axum::extract::ConnectInfo;
-use broker_net::{self as net, Bounds, Connections};
-use hyper::Request;
-use hyper::body::Incoming;
-use hyper::server::conn::http1;
-use hyper::service::service_fn;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use rustix::net::sockopt::set_tcp_user_timeout;
-use tokio::net::{TcpListener, TcpStream};
+use axum::{Extension, Router};
+use broker_auth::{Bound, Security};
+use broker_net::{self as net, Bounds, Connections, http};
 use tokio_util::sync::CancellationToken;
-use tower_service::Service as _;
-
-/// Bytes of a request's headers, and of what is read or written at once.
-const BUFFER_BYTES_MAX: usize = 64 << 10;
 
 /// Each is a `millrace.management.*` key of the broker's configuration.
 #[derive(Clone, Copy, Debug)]
@@ -62,61 +49,36 @@ impl Config {
 
 /// Serves `router` until `stop`, then finishes the requests under way. The limits count over all `listeners`.
 pub(super) async fn serve(
-    listeners: Vec<TcpListener>,
+    listeners: Vec<Bound>,
     router: Router,
     config: Config,
+    security: &Security,
     stop: CancellationToken,
 ) {
-    let connections = Connections::new(Bounds {
+    let bounds = Bounds {
         total_max: config.connections_max,
         per_address_max: config.connections_per_address_max,
         ..Bounds::default()
-    });
-    let accepting = listeners.into_iter().map(|listener| {
-        let (router, stopped) = (router.clone(), stop.clone());
-        let served = move |stream, peer| {
-            let (router, stopped) = (router.clone(), stopped.clone());
-            run(stream, peer, router, config.idle_timeout, stopped)
+    };
+    let pending = security.pending_logins(&bounds);
+    let connections = Connections::new(bounds);
+    let accepting = listeners.into_iter().map(|(socket, listener)| {
+        let server = http::Server {
+            transport: listener.transport.clone(),
+            pending: listener.protocol.has_tls().then(|| pending.clone()),
+            handshake_timeout: security.limits().login_timeout,
+            idle_timeout: config.idle_timeout,
+            stop: stop.clone(),
         };
-        net::accept(listener, connections.clone(), stop.clone(), served)
+        let router = router.clone().layer(Extension(listener));
+        net::accept(
+            socket,
+            connections.clone(),
+            stop.clone(),
+            move |stream, peer| server.clone().run(stream, peer, router.clone()),
+        )
     });
     futures::future::join_all(accepting).await;
-}
-
-async fn run(
-    stream: TcpStream,
-    peer: SocketAddr,
-    router: Router,
-    idle_timeout: Duration,
-    stop: CancellationToken,
-) {
-    // For an answer that is not read.
-    let idle_ms = u32::try_from(idle_timeout.as_millis()).unwrap_or(u32::MAX);
-    if let Err(error) = set_tcp_user_timeout(&stream, idle_ms) {
-        tracing::debug!(%peer, %error, "connection ended before it began");
-        return;
-    }
-    let service = service_fn(move |mut request: Request<Incoming>| {
-        request.extensions_mut().insert(ConnectInfo(peer));
-        // A router is always ready.
-        router.clone().call(request)
-    });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(idle_timeout)
-        .max_buf_size(BUFFER_BYTES_MAX)
-        .serve_connection(TokioIo::new(stream), service);
-    let mut connection = pin!(connection);
-    let ended = tokio::select! {
-        ended = connection.as_mut() => ended,
-        () = stop.cancelled() => {
-            connection.as_mut().graceful_shutdown();
-            connection.await
-        }
-    };
-    if let Err(error) = ended {
-        tracing::debug!(%peer, %error, "connection ended");
-    }
 }
 
 #[cfg(test)]

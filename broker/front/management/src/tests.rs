@@ -54,8 +54,20 @@ impl Fixture {
         let stop = CancellationToken::new();
         let api = Api::new(amqp.front.clone(), survey);
         let bodies = api.bodies.clone();
-        tokio::spawn(serve(vec![listener], api, Config::default(), stop.clone()));
-        let http = reqwest::Client::builder().no_proxy().build().unwrap();
+        tokio::spawn(serve(
+            vec![(
+                listener,
+                broker_auth::Listener::plain(machine::metadata::image::Listener::Management),
+            )],
+            api,
+            Config::default(),
+            stop.clone(),
+        ));
+        let http = api::http::builder(&Default::default())
+            .unwrap()
+            .no_proxy()
+            .build()
+            .unwrap();
         Self {
             amqp,
             base,

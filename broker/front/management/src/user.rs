@@ -10,9 +10,11 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use broker_amqp::tracking::Which;
+use broker_auth::password::scram_keys;
 use broker_auth::{algorithm_of, hashed, is_hash};
 use imbl::OrdMap;
 use machine::metadata::command::Command;
+use machine::metadata::security;
 use machine::metadata::user::User;
 use serde_json::{Value, json};
 
@@ -39,7 +41,7 @@ pub(super) async fn known(api: &Api) -> BTreeMap<Arc<str>, Arc<User>> {
     let image = api.image();
     let own = image.users.iter();
     known.extend(own.map(|(name, user)| (Arc::clone(name), Arc::clone(user))));
-    known.retain(|_, user| !is_deleted(user));
+    known.retain(|_, user| !user.is_deleted());
     known
 }
 
@@ -49,12 +51,12 @@ pub(super) async fn find(api: &Api, name: &str) -> Option<Arc<User>> {
         Some(user) => Some(Arc::clone(user)),
         None => of_file(api).await.remove(name),
     };
-    found.filter(|user| !is_deleted(user))
+    found.filter(|user| !user.is_deleted())
 }
 
 /// Those that are let in without the metadata, unless it has one of that name.
 async fn of_file(api: &Api) -> BTreeMap<Arc<str>, Arc<User>> {
-    let users = api.front.logins.users().await;
+    let users = api.front.security.logins().users().await;
     let entries = users.entries().into_iter().map(|(name, password_hash)| {
         let name: Arc<str> = name.into();
         let user = User {
@@ -67,22 +69,6 @@ async fn of_file(api: &Api) -> BTreeMap<Arc<str>, Arc<User>> {
         (name, Arc::new(user))
     });
     entries.collect()
-}
-
-/// What the metadata has in place of a user of the file that was deleted: nobody can log in by it, and no other user
-/// is without an algorithm.
-fn deleted(name: &str) -> User {
-    User {
-        name: name.into(),
-        password_hash: "".into(),
-        hashing_algorithm: "".into(),
-        tags: Vec::new(),
-        limits: OrdMap::new(),
-    }
-}
-
-pub(super) fn is_deleted(user: &User) -> bool {
-    user.hashing_algorithm.is_empty() && user.password_hash.is_empty()
 }
 
 pub(super) fn shown(user: &User) -> Value {
@@ -114,7 +100,7 @@ async fn without_permissions(
         vhosts.any(|vhost| vhost.permissions.contains_key(name))
     };
     let users = image.users.values();
-    let without = users.filter(|user| !is_deleted(user) && !granted(&user.name));
+    let without = users.filter(|user| !user.is_deleted() && !granted(&user.name));
     listing.of(without.map(|user| shown(user)))
 }
 
@@ -150,8 +136,31 @@ pub(super) async fn declare(api: &Api, name: &str, definition: &Body) -> Result<
         }
         keep_rights(api, name).await?;
     }
+    let password_hash = user.password_hash.clone();
     api.submit(Command::PutUser(user)).await?;
+    add_scram(api, name, password_hash, definition.text("password")?).await?;
     Ok(Declared { is_new })
+}
+
+/// Lets Kafka clients use a new password with SCRAM. A hash alone does not give the keys.
+async fn add_scram(
+    api: &Api,
+    user: &str,
+    password_hash: Arc<str>,
+    password: &str,
+) -> Result<(), Failure> {
+    if password.is_empty() || api.image().level < security::LEVEL {
+        return Ok(());
+    }
+    let password = password.as_bytes().to_vec();
+    let derived = tokio::task::spawn_blocking(move || scram_keys(&password, &OrdMap::new())).await;
+    let scram = derived.map_err(|_| broker_metadata::Unavailable)?;
+    let request = security::Request::DeriveScram {
+        user: user.to_owned(),
+        password_hash,
+        scram,
+    };
+    api.submit(Command::Security(request)).await.map(drop)
 }
 
 /// The metadata is about to take over a user of the file. What that one may do goes without saying, what users of the
@@ -258,7 +267,7 @@ async fn remove(api: &Api, name: String) -> Result<(), Failure> {
     }
     if of_file(api).await.contains_key(name.as_str()) {
         // At no moment does the file let it in again.
-        api.submit(Command::PutUser(deleted(&name))).await?;
+        api.submit(Command::PutUser(User::deleted(&name))).await?;
         permission::revoke_all(api, &name).await?;
     } else {
         let delete = Command::DeleteUser { name: name.clone() };

@@ -38,6 +38,7 @@ pub(super) fn register(
         )));
     }
     let departed = image.departed.remove(&id);
+    image.security.listeners.remove(&id);
     let known = image.brokers.get(&id);
     let ended_in_order =
         image.keeps_eligible() && known.is_some_and(|known| previous_epoch == Some(known.epoch));
@@ -107,6 +108,7 @@ pub(super) fn cancel_drain(image: &mut Image, id: BrokerId) -> Result<Reply, Ref
 pub(super) fn unregister(image: &mut Image, id: BrokerId) -> Result<Reply, Refusal> {
     let broker = image.brokers.remove(&id);
     let incarnation = broker.ok_or(Refusal::BrokerNotRegistered(id))?.incarnation;
+    image.security.listeners.remove(&id);
     partition::withdraw(image, id);
     let partitions = image.topics.values().flat_map(|topic| &topic.partitions);
     let mut replicas = partitions.flat_map(|partition| &partition.replicas);

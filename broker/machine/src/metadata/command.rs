@@ -11,7 +11,7 @@ use super::image::{ConfigResource, Destination, Endpoint, ExchangeKind, RestartP
 use super::owner::{Owned, Owner};
 use super::policy::{Author, Policy};
 use super::user::{Permission, TopicPermission, User};
-use super::{quota, rebalance, shard};
+use super::{quota, rebalance, security, shard};
 use crate::value::{Table, Value};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -260,6 +260,8 @@ pub enum Command {
     },
     /// Needs level 9.
     Rebalance(rebalance::Request),
+    /// Needs level 9.
+    Security(security::Request),
     /// Sets or removes the owner of an object, if its owner is `expected`. Needs level 9.
     SwapOwner {
         object: Owned,

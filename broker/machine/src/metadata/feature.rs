@@ -18,7 +18,7 @@
 //! bodies on disk. Level 9 has patterns with look-around and values that nest deeper than 32 levels; from it on a
 //! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
 //! reports its held dead letters.
-//! Level 9 also has cordons, rebalances, zone rules and owners.
+//! Level 9 also has cordons, rebalances, zone rules and owners, and the requests of [`super::security`].
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -85,7 +85,7 @@ fn level_of(command: &Command) -> i16 {
         Command::MoveQueue { .. }
         | Command::EndQueueMove { .. }
         | Command::OverrideQueue { .. } => 9,
-        Command::Rebalance(_) | Command::SwapOwner { .. } => 9,
+        Command::Rebalance(_) | Command::Security(_) | Command::SwapOwner { .. } => 9,
         command if sets_zone_rule(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,

@@ -15,6 +15,7 @@ use super::parameter::Parameters;
 use super::policy::Policies;
 use super::quota::Quotas;
 use super::rebalance::{Purpose, Rebalance};
+use super::security::Security;
 use super::shard::Shard;
 use super::submission::Answered;
 use super::user::{Permissions, TopicPermissions, Users};
@@ -79,6 +80,8 @@ pub struct Image {
     pub rebalance: Rebalance,
     #[serde(default, with = "pairs", skip_serializing_if = "OrdMap::is_empty")]
     pub owners: Owners,
+    #[serde(default, skip_serializing_if = "Security::is_unused")]
+    pub security: Security,
     #[serde(skip)]
     pub leading: Leading,
 }

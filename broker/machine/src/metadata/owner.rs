@@ -29,6 +29,7 @@ pub enum Kind {
     Queue,
     Exchange,
     Group,
+    User,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

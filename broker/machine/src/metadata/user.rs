@@ -48,10 +48,35 @@ pub struct TopicPermission {
 }
 
 /// Whatever one user was granted in one virtual host.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Granted {
     pub permission: Option<Arc<Permission>>,
     pub topics: TopicPermissions,
+}
+
+impl User {
+    /// A user without a password, a tag or a limit.
+    pub fn named(name: &str) -> Self {
+        Self {
+            name: name.into(),
+            password_hash: "".into(),
+            hashing_algorithm: "rabbit_password_hashing_sha256".into(),
+            tags: Vec::new(),
+            limits: OrdMap::new(),
+        }
+    }
+
+    /// A record that only hides a user of the users file. No other record is without an algorithm.
+    pub fn deleted(name: &str) -> Self {
+        Self {
+            hashing_algorithm: "".into(),
+            ..Self::named(name)
+        }
+    }
+
+    pub fn is_deleted(&self) -> bool {
+        self.hashing_algorithm.is_empty() && self.password_hash.is_empty()
+    }
 }
 
 impl Vhost {
@@ -69,6 +94,15 @@ impl Vhost {
 
 /// Sets a user, or takes the place of the one with its name.
 pub(super) fn put(image: &mut Image, user: User) -> Reply {
+    if user.is_deleted() {
+        image.security.forget_user(&user.name);
+    } else if image
+        .users
+        .get(&user.name)
+        .is_none_or(|known| known.password_hash != user.password_hash)
+    {
+        image.security.forget_credentials(&user.name);
+    }
     let known = image.users.insert(Arc::clone(&user.name), Arc::new(user));
     Reply::Declared {
         created: known.is_none(),
@@ -80,6 +114,12 @@ pub(super) fn delete(image: &mut Image, name: &str) -> Result<Reply, Refusal> {
     if image.users.remove(name).is_none() {
         return Err(Refusal::NotFound(name.into()));
     }
+    image.security.forget_user(name);
+    revoke_permissions(image, name);
+    Ok(Reply::Done)
+}
+
+pub(super) fn revoke_permissions(image: &mut Image, name: &str) {
     let vhosts = image.vhosts.iter();
     let granting = vhosts.filter(|(_, vhost)| vhost.granted(name) != Granted::default());
     let granting: Vec<Arc<str>> = granting.map(|(vhost, _)| Arc::clone(vhost)).collect();
@@ -90,7 +130,6 @@ pub(super) fn delete(image: &mut Image, name: &str) -> Result<Reply, Refusal> {
             vhost.topic_permissions.remove(name);
         }
     }
-    Ok(Reply::Done)
 }
 
 /// `None` takes the permission away.

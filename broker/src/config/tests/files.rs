@@ -81,20 +81,23 @@ fn kafkas_older_keys_and_custom_listener_names_are_taken() {
 }
 
 #[test]
-fn every_key_that_asks_for_protection_is_named() {
-    let refused = sample("sasl-listener.properties", &[]).expect_err("unprotected");
-    let named: Vec<&str> = refused
-        .lines()
-        .filter_map(|line| Some(line.trim().split_once(" asks for ")?.0))
-        .collect();
-    let expected = [
-        "authorizer.class.name",
-        "listener.security.protocol.map",
-        "sasl.enabled.mechanisms",
-    ];
-    assert_eq!(named, expected, "{refused}");
+fn a_file_that_asks_for_protection_is_obeyed_or_refused() {
+    let refused = sample("sasl-listener.properties", &[]).expect_err("no certificate");
+    assert!(
+        refused.contains("the listener KAFKA has TLS and no certificate"),
+        "{refused}"
+    );
+    let config = sample(
+        "sasl-listener.properties",
+        &["ssl.keystore.location=/tls.pem"],
+    )
+    .expect("valid");
+    assert_eq!(config.unknown, []);
     let refused = refusal(&format!("{SMALL}sasl.jaas.config: Module required user=x;"));
-    assert!(refused.starts_with("sasl.jaas.config asks"), "{refused}");
+    assert!(
+        refused.starts_with("sasl.jaas.config cannot be obeyed"),
+        "{refused}"
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A client that sends one frame and reads one.
 
+use broker_net::Stream;
 use bytes::{Bytes, BytesMut};
 use kafka_wire::frame::{RequestHeader, parse_response_header};
 use kafka_wire::messages::produce;
@@ -17,17 +18,17 @@ use crate::cluster::{Cluster, LONG};
 /// Codes of a replica that is not open yet, or of a follower.
 const NOT_LEADER: i16 = 6;
 
-pub(crate) struct Client(TcpStream);
+pub(crate) struct Client(pub(crate) Stream);
 
 impl Client {
     pub(crate) async fn connect(cluster: &Cluster, broker: usize) -> Self {
         let address = cluster.address(broker, Listener::Kafka);
-        Self(TcpStream::connect(address).await.unwrap())
+        Self::try_connect(&address).await.unwrap()
     }
 
     /// As [`Self::connect`], to a broker that may be gone.
     pub(crate) async fn try_connect(address: &str) -> std::io::Result<Self> {
-        TcpStream::connect(address).await.map(Self)
+        Stream::plain(TcpStream::connect(address).await?).map(Self)
     }
 
     pub(crate) async fn send<R: Request>(&mut self, version: i16, request: &R) {
@@ -50,7 +51,8 @@ impl Client {
         header.encode(&mut w);
         request.encode(&mut w, version);
         let frame = w.finish_frame().unwrap().concat();
-        self.0.write_all(&frame).await
+        self.0.writer.write_all(&frame).await?;
+        self.0.writer.flush().await
     }
 
     pub(crate) async fn receive<R: Request>(&mut self, version: i16) -> R::Response {
@@ -59,10 +61,13 @@ impl Client {
     }
 
     /// As [`Self::receive`]; an error when the broker has closed the connection.
-    async fn try_receive<R: Request>(&mut self, version: i16) -> std::io::Result<R::Response> {
-        let length = self.0.read_i32().await?;
+    pub(crate) async fn try_receive<R: Request>(
+        &mut self,
+        version: i16,
+    ) -> std::io::Result<R::Response> {
+        let length = self.0.reader.read_i32().await?;
         let mut frame = BytesMut::zeroed(usize::try_from(length).unwrap());
-        self.0.read_exact(&mut frame).await?;
+        self.0.reader.read_exact(&mut frame).await?;
         let (id, mut body) = parse_response_header(frame.freeze(), R::KEY, version).unwrap();
         assert_eq!(id, 7);
         Ok(R::Response::decode(&mut body, version).unwrap())
@@ -85,7 +90,7 @@ impl Client {
 
     /// Waits until the broker closes the connection.
     pub(crate) async fn closed(&mut self) {
-        let read = timeout(LONG, self.0.read(&mut [0])).await.unwrap();
+        let read = timeout(LONG, self.0.reader.read(&mut [0])).await.unwrap();
         assert_eq!(read.unwrap_or_default(), 0);
     }
 

@@ -20,10 +20,20 @@ const ARROWS: [(&str, &[&str]); 30] = [
     ("simulation", &["model", "commitlog", "machine", "replica"]),
     ("broker-runtime", &[]),
     ("broker-net", &[]),
-    ("broker-peer", &["model"]),
+    ("broker-peer", &["broker-net", "model"]),
     ("broker-raft", &["broker-peer", "broker-runtime", "model"]),
     ("broker-config", &["api", "machine", "model"]),
-    ("broker-auth", &["broker-config", "machine"]),
+    (
+        "broker-auth",
+        &[
+            "api",
+            "broker-config",
+            "broker-metadata",
+            "broker-net",
+            "broker-runtime",
+            "machine",
+        ],
+    ),
     (
         "broker-metadata",
         &[
@@ -90,12 +100,14 @@ const ARROWS: [(&str, &[&str]); 30] = [
         "broker-kafka",
         &[
             "api",
+            "broker-auth",
             "broker-config",
             "broker-coordinator",
             "broker-coordinator-machine",
             "broker-metadata",
             "broker-net",
             "broker-partition",
+            "broker-peer",
             "broker-runtime",
             "kafka-wire",
             "machine",
@@ -154,9 +166,11 @@ const ARROWS: [(&str, &[&str]); 30] = [
         "broker-admin",
         &[
             "api",
+            "broker-auth",
             "broker-config",
             "broker-coordinator",
             "broker-metadata",
+            "broker-net",
             "broker-peer",
             "broker-queue",
             "broker-queue-store",
@@ -187,9 +201,10 @@ const ARROWS: [(&str, &[&str]); 30] = [
             "broker-runtime",
             "commitlog",
             "machine",
+            "model",
         ],
     ),
-    ("operator", &["crds", "api"]),
+    ("operator", &["crds", "api", "kafka-wire"]),
     ("millrace", &["broker", "operator", "api"]),
 ];
 

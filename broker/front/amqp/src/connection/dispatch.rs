@@ -136,6 +136,7 @@ impl Connection {
         self.client.may(Action::Read, Resource::Queue(&name))?;
         let (tag, request) = consume::request(&self.client, channel, &name, consume)?;
         let queue = request.queue.clone();
+        self.client.may_read_topic(&queue)?;
         channel.remember(&queue, &self.client);
         let attaching = match stream::selection(&request, &consume.arguments)? {
             Some(selection) => self.session.read(request, selection),
@@ -161,6 +162,7 @@ impl Connection {
         let name = consume::named(channel.last_queue.as_deref(), &get.queue)?;
         self.client.may(Action::Read, Resource::Queue(&name))?;
         let queue = self.client.queue(&name)?;
+        self.client.may_read_topic(&queue)?;
         stream::refuse(&queue, stream::Error::Get)?;
         let no_ack = get.no_ack;
         let got = self.session.get(channel.id, &queue, no_ack);

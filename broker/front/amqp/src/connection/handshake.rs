@@ -1,12 +1,13 @@
 //! From accept to an open virtual host, in bounded time.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use amqp_wire::session::{Closed, Config, Event, Session as Wire};
 use amqp_wire::{Exception, ReplyCode};
-use broker_auth::Login;
+use broker_auth::{Login, Origin};
+use broker_net::PendingLogin;
+use tokio::net::TcpStream;
 
 use super::clock::Clock;
 use super::socket::{Read, Socket};
@@ -14,14 +15,12 @@ use crate::Front;
 use crate::access::Access;
 use crate::topology::Client;
 
-/// A wrong login waits this long for its answer, which slows guessing.
-const WRONG_LOGIN_DELAY: Duration = Duration::from_millis(200);
-
 /// A connection that is open.
 pub(super) struct Opened {
     pub(super) socket: Socket,
     pub(super) wire: Wire,
     pub(super) client: Client,
+    pub(super) local: std::net::SocketAddr,
 }
 
 pub(super) fn wire_config(front: &Front) -> Config {
@@ -45,29 +44,35 @@ pub(super) fn wire_config(front: &Front) -> Config {
 
 /// `None`: the client was refused, or left.
 pub(super) async fn shake(
-    mut socket: Socket,
-    peer: SocketAddr,
+    stream: TcpStream,
+    origin: Origin,
+    pending: Option<&PendingLogin>,
     front: Arc<Front>,
     clock: &Clock,
 ) -> std::io::Result<Option<Opened>> {
-    let mut wire = Wire::new(wire_config(&front), clock.now_ms());
+    let stream = origin.listener.transport.open(stream).await?;
+    let (peer, local, certificate) = (origin.address, stream.local, stream.certificate());
+    let mut socket = Socket::new(stream);
+    let config = Config {
+        offers_external: certificate.is_some(),
+        ..wire_config(&front)
+    };
+    let mut wire = Wire::new(config, clock.now_ms());
     let mut login: Option<Login> = None;
     loop {
+        if let Some(pending) = pending.filter(|_| socket.input.is_empty()) {
+            pending.progress();
+        }
         while let Some(event) = wire.receive(&mut socket.input) {
             match event {
-                Event::Login(credentials) => {
-                    let (user, password) = (&credentials.user, &credentials.password);
-                    login = front.log_in(user, password, peer.ip()).await;
+                Event::Login(_) | Event::ExternalLogin => {
+                    login = log_in(&front, &origin, &event, certificate.as_ref()).await;
                     if login.is_some() {
+                        pending.inspect(|pending| pending.finish());
                         wire.accept_login();
-                    } else {
-                        front.metrics.logins_refused.inc();
-                        tracing::warn!(%peer, user = %credentials.user, "AMQP login refused");
-                        tokio::time::sleep(WRONG_LOGIN_DELAY).await;
-                        if let Some(Event::Closed { linger_ms, .. }) = wire.refuse_login() {
-                            tokio::time::sleep(Duration::from_millis(linger_ms)).await;
-                            return Ok(None);
-                        }
+                    } else if let Some(Event::Closed { linger_ms, .. }) = wire.refuse_login() {
+                        tokio::time::sleep(Duration::from_millis(linger_ms)).await;
+                        return Ok(None);
                     }
                 }
                 Event::Open { vhost } => {
@@ -86,15 +91,16 @@ pub(super) async fn shake(
                     wire.accept_open();
                     let client = Client {
                         owner: front.queues.owner(),
-                        front,
                         vhost: name,
                         user: login.name.clone(),
-                        access: Access::new(login),
+                        access: Access::new(&front, origin, login),
+                        front,
                     };
                     return Ok(Some(Opened {
                         socket,
                         wire,
                         client,
+                        local,
                     }));
                 }
                 Event::Closed {
@@ -121,4 +127,35 @@ pub(super) async fn shake(
             return Ok(None);
         }
     }
+}
+
+/// A failure returns after the delay that slows guessing.
+async fn log_in(
+    front: &Front,
+    origin: &Origin,
+    event: &Event,
+    certificate: Option<&broker_net::Certificate>,
+) -> Option<Login> {
+    let (user, login) = match event {
+        Event::Login(given) => (
+            &given.user,
+            front
+                .security
+                .log_in_by_password(origin, &given.user, &given.password)
+                .await,
+        ),
+        _ => (
+            &certificate?.subject,
+            front
+                .security
+                .log_in_by_certificate(origin, certificate?)
+                .await,
+        ),
+    };
+    front.metrics.attempts.count("amqp091", login.is_some());
+    if login.is_none() {
+        front.metrics.logins_refused.inc();
+        tracing::warn!(peer = %origin.address, user, "AMQP login refused");
+    }
+    login
 }

@@ -1,12 +1,12 @@
 //! The socket of a connection and its input buffer.
 
 use std::cell::RefCell;
-use std::io::{self, Read as _};
+use std::io;
 use std::time::Duration;
 
+use broker_net::{Reader, Stream, Writer};
 use bytes::{Buf, BytesMut};
-use tokio::io::Interest;
-use tokio::net::TcpStream;
+use tokio::io::AsyncWriteExt as _;
 use tokio::time::timeout;
 
 use super::CLOSE_TIMEOUT;
@@ -27,7 +27,8 @@ thread_local! {
 }
 
 pub(super) struct Socket {
-    stream: TcpStream,
+    reader: Reader,
+    writer: Writer,
     pub(super) input: BytesMut,
 }
 
@@ -41,22 +42,25 @@ pub(super) enum Read {
 }
 
 impl Socket {
-    pub(super) fn new(stream: TcpStream) -> Self {
-        if let Err(error) = stream.set_nodelay(true) {
-            tracing::debug!(%error, "cannot switch off Nagle's algorithm");
-        }
+    pub(super) fn new(stream: Stream) -> Self {
         Self {
-            stream,
+            reader: stream.reader,
+            writer: stream.writer,
             input: BytesMut::new(),
         }
     }
 
     pub(super) async fn readable(&self) -> io::Result<()> {
-        self.stream.readable().await
+        self.reader.readable().await
     }
 
     pub(super) async fn writable(&self) -> io::Result<()> {
-        self.stream.writable().await
+        self.writer.writable().await
+    }
+
+    /// TLS holds output that the socket has not taken; [`Self::writable`] sends it.
+    pub(super) fn has_unsent(&self) -> bool {
+        self.writer.has_unsent()
     }
 
     /// Appends what is there to the input. Never waits.
@@ -72,25 +76,15 @@ impl Socket {
     fn try_read_at_most(&mut self, bytes: usize) -> io::Result<Read> {
         SCRATCH.with_borrow_mut(|scratch| {
             let scratch = scratch.get_mut(..bytes).unwrap_or_default();
-            let mut len = None;
-            let read = self.stream.try_io(Interest::READABLE, || {
-                let got = (&*socket2::SockRef::from(&self.stream)).read(scratch)?;
-                len = Some(got);
-                if (1..scratch.len()).contains(&got) {
-                    // That was all. Saying so spares the call that would find nothing.
-                    return Err(io::ErrorKind::WouldBlock.into());
-                }
-                Ok(())
-            });
-            match (len, read) {
-                (Some(0), _) => Ok(Read::End),
-                (Some(len), _) => {
+            match self.reader.try_read(scratch) {
+                Ok(0) => Ok(Read::End),
+                Ok(len) => {
                     self.input
                         .extend_from_slice(scratch.get(..len).unwrap_or_default());
                     Ok(Read::Some)
                 }
-                (None, Err(error)) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
-                (None, _) => Ok(Read::Nothing),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(Read::Nothing),
+                Err(error) => Err(error),
             }
         })
     }
@@ -108,7 +102,7 @@ impl Socket {
     pub(super) fn try_write(&mut self, output: &mut BytesMut) -> io::Result<bool> {
         let mut wrote = false;
         while !output.is_empty() {
-            match self.stream.try_write(output) {
+            match self.writer.try_write(output) {
                 Ok(len) => {
                     output.advance(len);
                     wrote |= len > 0;
@@ -130,7 +124,7 @@ impl Socket {
                 self.writable().await?;
             }
         }
-        Ok(())
+        self.writer.flush().await
     }
 
     /// Says the end and reads away what still comes: a socket that is closed with unread input is
@@ -138,7 +132,7 @@ impl Socket {
     pub(super) async fn finish(mut self, mut output: BytesMut) {
         let drain = async {
             self.write_all(&mut output).await?;
-            socket2::SockRef::from(&self.stream).shutdown(std::net::Shutdown::Write)?;
+            self.writer.shutdown().await?;
             self.discard_input().await
         };
         if let Ok(Err(error)) = timeout(DRAIN, drain).await {

@@ -6,12 +6,13 @@ use amqp_wire::content::{self, Header};
 use amqp_wire::frame::{self, Frame, Kind};
 use amqp_wire::method::{Method, basic, channel, connection};
 use amqp_wire::{Content, Properties};
+use broker_net::Stream;
 use bytes::{Bytes, BytesMut};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 pub struct Client {
-    stream: TcpStream,
+    stream: Stream,
     input: BytesMut,
 }
 
@@ -27,7 +28,13 @@ impl Client {
     pub async fn connect_as(address: SocketAddr, login: &str, vhost: &str) -> Self {
         let (user, password) = login.split_once(':').unwrap();
         let mut client = Self::log_in_as(address, user, password, true).await;
-        let Method::Connection(connection::Method::Tune(_)) = client.hear().await else {
+        client.enter(vhost).await;
+        client
+    }
+
+    /// From the answer to start-ok up to the answer to open.
+    pub async fn enter(&mut self, vhost: &str) {
+        let Method::Connection(connection::Method::Tune(_)) = self.hear().await else {
             panic!("expected tune");
         };
         let tune_ok = connection::TuneOk {
@@ -35,13 +42,12 @@ impl Client {
             frame_max: 131_072,
             heartbeat: 0,
         };
-        client.say(0, tune_ok).await;
+        self.say(0, tune_ok).await;
         let open = connection::Open {
             virtual_host: vhost.into(),
             ..connection::Open::default()
         };
-        client.say(0, open).await;
-        client
+        self.say(0, open).await;
     }
 
     /// Up to the answer to start-ok.
@@ -51,7 +57,11 @@ impl Client {
 
     /// Up to the broker's start.
     pub async fn dial(address: SocketAddr) -> Self {
-        let stream = TcpStream::connect(address).await.unwrap();
+        Self::over(Stream::plain(TcpStream::connect(address).await.unwrap()).unwrap()).await
+    }
+
+    /// As [`Self::dial`], on an open connection.
+    pub async fn over(stream: Stream) -> Self {
         let mut client = Self {
             stream,
             input: BytesMut::new(),
@@ -62,7 +72,15 @@ impl Client {
 
     async fn log_in_as(address: SocketAddr, user: &str, password: &str, notified: bool) -> Self {
         let mut client = Self::dial(address).await;
-        client.hear().await;
+        client
+            .start("PLAIN", &format!("\0{user}\0{password}"), notified)
+            .await;
+        client
+    }
+
+    /// Hears the broker's start, and answers it.
+    pub async fn start(&mut self, mechanism: &str, response: &str, notified: bool) {
+        self.hear().await;
         let capabilities = [
             "authentication_failure_close",
             "consumer_cancel_notify",
@@ -75,12 +93,11 @@ impl Client {
                 "capabilities".into(),
                 amqp_wire::Value::Table(capabilities),
             )]),
-            mechanism: "PLAIN".into(),
-            response: Bytes::from(format!("\0{user}\0{password}")),
+            mechanism: mechanism.into(),
+            response: Bytes::from(response.to_owned()),
             locale: "en_US".into(),
         };
-        client.say(0, start_ok).await;
-        client
+        self.say(0, start_ok).await;
     }
 
     pub async fn open(&mut self, number: u16) {
@@ -89,7 +106,8 @@ impl Client {
     }
 
     pub async fn raw(&mut self, bytes: &[u8]) {
-        self.stream.write_all(bytes).await.unwrap();
+        self.stream.writer.write_all(bytes).await.unwrap();
+        self.stream.writer.flush().await.unwrap();
     }
 
     pub async fn say(&mut self, channel: u16, method: impl Into<Method>) {
@@ -117,7 +135,7 @@ impl Client {
             if let Some(frame) = frame::split(&mut self.input, 1 << 20).unwrap() {
                 return Some(frame);
             }
-            if self.stream.read_buf(&mut self.input).await.unwrap() == 0 {
+            if self.stream.reader.read_buf(&mut self.input).await.unwrap() == 0 {
                 return None;
             }
         }

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use broker_queue::Caller;
 use machine::access::Action;
+use machine::access::acl::Operation;
 use machine::metadata::command::Refusal;
-use machine::metadata::image::Queue;
+use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::deletion;
 use tokio::time::timeout;
 
@@ -43,6 +44,9 @@ pub(crate) async fn delete(
         Err(Error::NoQueue { .. }) => return Ok(0),
         Err(error) => return Err(error),
     };
+    if let QueueKind::Stream { owned: true, .. } = queue.kind {
+        client.may_use_stream(Operation::Delete, &queue)?;
+    }
     let stats = if if_unused || if_empty {
         let stats = hosts.stats(&queue).await;
         stats.map_err(|error| Outage::of(&queue, "deleting", &error))?

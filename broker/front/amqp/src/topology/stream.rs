@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use broker_queue::stream::Defaults;
+use machine::access::acl::Operation;
+use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::value::Table;
 use model::TopicId;
@@ -27,6 +29,11 @@ pub(super) async fn declare(
         message_bytes_max: config.message_bytes_max,
     };
     let command = arguments::stream_command(&image, &client.vhost, name, arguments, defaults)?;
+    if let Command::DeclareStream { topic, .. } = &command
+        && !image.topic_names.contains_key(&*topic.name)
+    {
+        client.may_by_acl(Operation::Create, &topic.name)?;
+    }
     client.submit(command).await?;
     client.queue(name)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::HashSet;
 
-use api::config::{Catalogue, Definition, Kind, Layers, Scope, UpdateMode, catalogue};
+use api::config::{Catalogue, Definition, Kind, Layers, Scope, UpdateMode, catalogue, protection};
 use broker_config::effective::with_layers;
 use kafka_wire::ErrorCode;
 use machine::metadata::image::ConfigResource;
@@ -54,8 +54,10 @@ pub(super) fn check(front: &Front, id: &ConfigResource, changes: &[Change]) -> R
     }
     refuse(
         "This broker reads these configs when it starts: change them in its file and restart it",
-        known()
-            .filter(of_each_broker)
+        // A key with a listener's prefix is read at the start too.
+        set.iter()
+            .filter_map(|(name, _)| keys.get(protection::unprefixed(name)?))
+            .filter(|key| key.update_mode != UpdateMode::ClusterWide)
             .filter(|key| key.name != "cordoned.log.dirs"),
     )?;
     check_together(front, id, changes)
@@ -92,6 +94,9 @@ fn check_value(keys: &Catalogue, name: &str, value: &str) -> Result<(), Failure>
     }
     key.check(value)
         .map_err(|wrong| refused(wrong.to_string()))?;
+    if name == "millrace.advertised.addresses" {
+        broker_config::listener::check_advertised_addresses(value).map_err(refused)?;
+    }
     if name == "max.connections.per.ip.overrides" {
         broker_net::Bounds::overrides(value)
             .map_err(|item| refused(format!(

@@ -39,7 +39,7 @@ impl Serve for Request {
         for name in image.topic_names.keys() {
             add(TOPIC, Str::from(&**name));
         }
-        for (broker, _) in directory::reachable(&image) {
+        for (broker, _) in directory::reachable(&image, call.listener()) {
             add(BROKER, Str::from(broker.id.to_string()));
             add(BROKER_LOGGER, Str::from(broker.id.to_string()));
         }

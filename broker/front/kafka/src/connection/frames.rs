@@ -7,10 +7,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker_net::{Claim, Progress, Room};
+use broker_net::{Claim, Progress, Reader, Room};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::AsyncReadExt;
-use tokio::net::tcp::ReadHalf;
+
 use tokio::time::{Instant, timeout_at};
 
 use crate::limits::Limits;
@@ -42,8 +42,15 @@ pub(super) struct Frame {
     _claim: Claim,
 }
 
-pub(super) struct Frames<'a> {
-    from: ReadHalf<'a>,
+impl Frame {
+    pub(super) fn is_sasl_handshake(&self) -> bool {
+        self.bytes
+            .starts_with(&kafka_wire::ApiKey::SaslHandshake.code().to_be_bytes())
+    }
+}
+
+pub(super) struct Frames {
+    from: Reader,
     buf: BytesMut,
     room: Arc<Room>,
     /// For the frame whose beginning is in `buf`.
@@ -54,8 +61,8 @@ pub(super) struct Frames<'a> {
     full_stall: Duration,
 }
 
-impl<'a> Frames<'a> {
-    pub(super) fn new(from: ReadHalf<'a>, room: &Arc<Room>, limits: &Limits) -> Self {
+impl Frames {
+    pub(super) fn new(from: Reader, room: &Arc<Room>, limits: &Limits) -> Self {
         Self {
             from,
             buf: BytesMut::new(),
@@ -92,6 +99,13 @@ impl<'a> Frames<'a> {
                 return Ok(None);
             }
         }
+    }
+
+    /// From the next frame on, counts frames in `room` and takes none above `frame_bytes_max`.
+    pub(super) fn limit(&mut self, room: &Arc<Room>, frame_bytes_max: usize) {
+        self.room = room.clone();
+        self.claim = room.claim();
+        self.frame_bytes_max = frame_bytes_max;
     }
 
     /// Memory is claimed for a request that has begun to come.

@@ -20,6 +20,8 @@ pub(super) struct Outbox {
     len: usize,
     /// Bytes of the first piece that are gone; it stays in memory until all are.
     gone: usize,
+    /// TLS has taken every piece, and the socket has not.
+    is_flushing: bool,
     claim: Claim,
     progress: Progress,
 }
@@ -30,6 +32,7 @@ impl Outbox {
             pieces: VecDeque::new(),
             len: 0,
             gone: 0,
+            is_flushing: false,
             claim: room.claim(),
             progress: Progress::default(),
         }
@@ -41,7 +44,7 @@ impl Outbox {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len == 0 && !self.is_flushing
     }
 
     /// The client has taken next to nothing for so long, though something waits.
@@ -64,6 +67,18 @@ impl Outbox {
 
     /// Hands as much to the socket as it takes in one write. Safe to cancel.
     pub(super) async fn write(&mut self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+        if self.len > 0 {
+            self.write_pieces(to).await?;
+        }
+        if self.len == 0 {
+            to.flush().await?;
+            self.is_flushing = false;
+            self.progress.rest();
+        }
+        Ok(())
+    }
+
+    async fn write_pieces(&mut self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         let mut slices = [IoSlice::new(&[]); SLICES_MAX];
         let mut count = 0;
         for (slice, piece) in slices.iter_mut().zip(&self.pieces) {
@@ -77,6 +92,7 @@ impl Outbox {
             return Err(io::ErrorKind::WriteZero.into());
         }
         self.advance(written);
+        self.is_flushing = true;
         Ok(())
     }
 

@@ -179,13 +179,19 @@ async fn held<R: Request>(server: &testing::Server, request: &R) -> usize {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let mut client = TcpStream::connect(address).await.unwrap();
-    let (mut stream, peer) = listener.accept().await.unwrap();
+    let (stream, address) = listener.accept().await.unwrap();
     let bytes = frame(R::KEY, 3, 9, |w| request.encode(w, 3));
     client.write_all(&bytes).await.unwrap();
-    let (reading, _writing) = stream.split();
+    let reading = broker_net::Stream::plain(stream).unwrap().reader;
+    let origin = broker_auth::Origin {
+        listener: testing::listener(),
+        address,
+    };
+    let session =
+        crate::session::Session::new(front, origin, broker_auth::Login::anonymous(), None);
     let mut frames = Frames::new(reading, &front.requests, &front.limits.load());
     let frame = frames.next().await.unwrap().unwrap();
-    let mut pipeline = Pipeline::new(front.clone(), peer);
+    let mut pipeline = Pipeline::new(front.clone(), session);
     pipeline.take(frame).unwrap();
     front.requests.bytes_max() - front.requests.free_bytes()
 }

@@ -82,6 +82,16 @@ impl Watched {
         }
     }
 
+    /// The client may not read the topic. Drops what was read.
+    pub(super) fn deny(&mut self) {
+        (self.replica, self.preferred) = (None, None);
+        self.outcome = Err(Failed {
+            code: ErrorCode::TopicAuthorizationFailed,
+            leader: None,
+            beyond: None,
+        });
+    }
+
     /// Bytes read.
     pub(super) fn bytes(&self) -> usize {
         match &self.outcome {

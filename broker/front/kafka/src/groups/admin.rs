@@ -6,13 +6,12 @@ use broker_coordinator_machine::{Command, Description, Listed, Reply};
 use futures::future::join_all;
 use kafka_wire::messages::{delete_groups, describe_groups, list_groups};
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::ResourceType;
 
 use super::{Failed, shared, submit, wire, wire_option};
 use crate::dispatch::{Answer, Call, Serve};
 use crate::error_code;
 
-/// Read, delete, describe, describe configs, alter configs (KIP-430).
-const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
 /// The client did not ask which operations it may do.
 const NOT_ASKED: i32 = i32::MIN;
 /// From here on an unknown group is an error rather than a dead group (KIP-1043).
@@ -29,9 +28,10 @@ impl Serve for describe_groups::Request {
         let mut named = HashSet::new();
         let once = self.groups.iter().filter(|group| named.insert(*group));
         let mut groups = join_all(once.map(|group| describe(&call, group))).await;
+        let rights = call.rights();
         for group in &mut groups {
             group.authorized_operations = if self.include_authorized_operations {
-                ALL_OPERATIONS
+                rights.listed(ResourceType::Group, &group.group_id)
             } else {
                 NOT_ASKED
             };

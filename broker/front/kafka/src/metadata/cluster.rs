@@ -2,6 +2,7 @@
 
 use kafka_wire::messages::describe_cluster::{DescribeClusterBroker, Request, Response};
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::{CLUSTER, ResourceType};
 
 use crate::directory;
 use crate::dispatch::{Answer, Call, Serve};
@@ -39,10 +40,10 @@ impl Serve for Request {
             .values()
             .filter(|broker| fenced_too || !broker.fenced)
             .filter_map(|broker| {
-                let endpoint = directory::endpoint(broker)?;
+                let endpoint = directory::endpoint(&image, broker, call.listener())?;
                 Some(DescribeClusterBroker {
                     broker_id: broker.id.0,
-                    host: Str::from(endpoint.host.as_str()),
+                    host: Str::from(endpoint.host),
                     port: i32::from(endpoint.port),
                     rack: directory::rack(broker),
                     // Version 2 alone can say so, and then only fenced brokers were asked for.
@@ -57,7 +58,8 @@ impl Serve for Request {
             ..Response::default()
         };
         if self.include_cluster_authorized_operations {
-            response.cluster_authorized_operations = directory::operations::CLUSTER;
+            response.cluster_authorized_operations =
+                call.rights().listed(ResourceType::Cluster, CLUSTER);
         }
         response.into()
     }

@@ -5,9 +5,11 @@ use kafka_wire::messages::describe_topic_partitions::{
     Response, ResponseCursor,
 };
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::image::{Image, Partition, Topic};
 
 use crate::dispatch::{Answer, Call, Serve};
+use crate::session::Rights;
 use crate::{directory, topics};
 
 /// `max.request.partition.size.limit`: partitions of one page.
@@ -20,11 +22,13 @@ impl Serve for Request {
         if self.cursor.as_ref().is_some_and(|c| c.partition_index < 0) {
             return refused(self).into();
         }
-        let image = call.front.metadata.image();
+        let rights = call.rights();
+        let image = rights.image.clone();
         let mut names: Vec<Str> = if self.topics.is_empty() {
             image
                 .topic_names
                 .keys()
+                .filter(|name| rights.has(Operation::Describe, ResourceType::Topic, name))
                 .map(|name| Str::from(&**name))
                 .collect()
         } else {
@@ -44,15 +48,21 @@ impl Serve for Request {
             } else {
                 0
             };
+            if !rights.may(Operation::Describe, ResourceType::Topic, &name) {
+                response
+                    .topics
+                    .push(failed(name, ErrorCode::TopicAuthorizationFailed));
+                continue;
+            }
             let Some(topic) = directory::topic_named(&image, &name) else {
-                response.topics.push(unknown(name));
+                response.topics.push(unknown(&rights, name));
                 continue;
             };
             if room == 0 {
                 response.next_cursor = cursor(name, start);
                 break;
             }
-            let page = describe(&image, topic, start, room);
+            let page = describe(&rights, topic, start, room);
             room -= page.partitions.len();
             let next = start.saturating_add(page.partitions.len() as i32);
             let complete = next as usize >= topic.partitions.len();
@@ -73,15 +83,21 @@ fn cursor(topic_name: Str, partition_index: i32) -> Option<ResponseCursor> {
     })
 }
 
-fn unknown(name: Str) -> DescribeTopicPartitionsResponseTopic {
+fn unknown(rights: &Rights, name: Str) -> DescribeTopicPartitionsResponseTopic {
     let code = match topics::check_name(&name) {
         Ok(()) => ErrorCode::UnknownTopicOrPartition,
         Err(_) => ErrorCode::InvalidTopicException,
     };
     DescribeTopicPartitionsResponseTopic {
+        topic_authorized_operations: rights.listed(ResourceType::Topic, &name),
+        ..failed(name, code)
+    }
+}
+
+fn failed(name: Str, code: ErrorCode) -> DescribeTopicPartitionsResponseTopic {
+    DescribeTopicPartitionsResponseTopic {
         error_code: code.code(),
         name: Some(name),
-        topic_authorized_operations: directory::operations::TOPIC,
         ..DescribeTopicPartitionsResponseTopic::default()
     }
 }
@@ -102,7 +118,7 @@ fn refused(request: Request) -> Response {
 }
 
 fn describe(
-    image: &Image,
+    rights: &Rights,
     topic: &Topic,
     from: i32,
     room: usize,
@@ -115,9 +131,9 @@ fn describe(
         is_internal: topic.internal,
         partitions: (from..)
             .zip(topic.partitions.iter().skip(start).take(room))
-            .map(|(index, partition)| describe_partition(image, index, partition))
+            .map(|(index, partition)| describe_partition(&rights.image, index, partition))
             .collect(),
-        topic_authorized_operations: directory::operations::TOPIC,
+        topic_authorized_operations: rights.listed(ResourceType::Topic, &topic.name),
     }
 }
 

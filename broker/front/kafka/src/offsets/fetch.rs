@@ -21,7 +21,7 @@ use crate::dispatch::{Answer, Call, Serve};
 use crate::{directory, error_code};
 
 /// From here on one request asks for several groups.
-const GROUPS_FROM: i16 = 8;
+pub(crate) const GROUPS_FROM: i16 = 8;
 /// From here on a response has a code for the whole group.
 const GROUP_CODE_FROM: i16 = 2;
 

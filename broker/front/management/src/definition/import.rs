@@ -144,7 +144,7 @@ fn one<'a>(
                 return set_policy(api, vhost()?, Author::User, name_of(&body)?, &body).await;
             }
             _ => {
-                let direct = Direct::open(&api.front, login, &vhost()?);
+                let direct = Direct::open(&api.front, &importer(), login, &vhost()?);
                 declare(&direct, kind, &body).await?;
             }
         }
@@ -274,4 +274,12 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
             }
         }
     })
+}
+
+/// An import is made by an administrator or by the broker itself. No ACL restricts it, as no permission does.
+fn importer() -> broker_auth::Origin {
+    broker_auth::Origin {
+        listener: broker_auth::Listener::plain(machine::metadata::image::Listener::Management),
+        address: (std::net::Ipv4Addr::UNSPECIFIED, 0).into(),
+    }
 }

@@ -29,7 +29,15 @@ async fn a_listing_asks_a_queue_for_which_its_home_has_no_figures_yet() {
         Api::new(amqp.front.clone(), survey),
         CancellationToken::new(),
     );
-    tokio::spawn(serve(vec![listener], api, Config::default(), stop.clone()));
+    tokio::spawn(serve(
+        vec![(
+            listener,
+            broker_auth::Listener::plain(machine::metadata::image::Listener::Management),
+        )],
+        api,
+        Config::default(),
+        stop.clone(),
+    ));
     let _stop = stop.drop_guard();
     let declare = queue::Declare {
         queue: "q".into(),
@@ -38,7 +46,11 @@ async fn a_listing_asks_a_queue_for_which_its_home_has_no_figures_yet() {
     };
     amqp.client().await.ask(declare).await;
 
-    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let http = api::http::builder(&Default::default())
+        .unwrap()
+        .no_proxy()
+        .build()
+        .unwrap();
     let listing = http.get(url).basic_auth("guest", Some("guest")).send();
     let listing: Value = listing.await.unwrap().json().await.unwrap();
     assert_eq!(listing[0]["state"], "running", "{listing}");

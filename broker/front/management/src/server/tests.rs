@@ -6,6 +6,9 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
+use std::net::SocketAddr;
+use tokio::net::{TcpListener, TcpStream};
+
 use super::*;
 
 /// Far less than the timeout of the default configuration, far more than anything here takes.
@@ -41,7 +44,14 @@ impl Server {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let stop = CancellationToken::new();
-        let serving = tokio::spawn(serve(vec![listener], router, config, stop.clone()));
+        let metadata = broker_metadata::Handle::in_memory(model::BrokerId(0), Default::default());
+        let (security, stopped) = (broker_auth::testing::open(metadata), stop.clone());
+        let listeners = vec![(
+            listener,
+            broker_auth::Listener::plain(machine::metadata::image::Listener::Management),
+        )];
+        let serving =
+            tokio::spawn(async move { serve(listeners, router, config, &security, stopped).await });
         Self {
             address,
             slow,

@@ -1,0 +1,242 @@
+//! Verifies signed JSON web tokens (RFC 7519) against a key set (RFC 7517).
+//!
+//! Only public-key algorithms are known, and the key decides which one fits. So a token cannot choose `none`, or have a
+//! public key taken for an HMAC secret.
+
+#[cfg(test)]
+mod tests;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey};
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+/// Keys of one set that are kept. A token without a key id is tried against each.
+const KEYS_MAX: usize = 64;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Expected {
+    /// Empty accepts every audience.
+    pub audiences: Vec<String>,
+    pub issuer: Option<String>,
+    pub name_claim: String,
+    pub skew_s: i64,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct Token {
+    pub user: String,
+    /// Seconds since 1970. Later than the time of the check.
+    pub valid_until_s: i64,
+}
+
+/// For the broker's log. A client is never told which.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Rejected {
+    #[error("the token is not a signed JWT")]
+    Malformed,
+    #[error("no known key has the token's key id")]
+    UnknownKey,
+    #[error("the token's signature is wrong, or its algorithm does not fit the key")]
+    Signature,
+    #[error("the token has expired, or has no exp claim")]
+    Expired,
+    #[error("the token is not valid yet")]
+    NotYetValid,
+    #[error("the token has another issuer")]
+    Issuer,
+    #[error("the token has another audience")]
+    Audience,
+    #[error("the token names no user")]
+    NoUser,
+}
+
+#[derive(Debug, Default)]
+pub struct KeySet(Vec<Key>);
+
+#[derive(Debug)]
+struct Key {
+    id: Option<String>,
+    algorithm: Option<String>,
+    public: Public,
+}
+
+#[derive(Debug)]
+enum Public {
+    Rsa { n: Vec<u8>, e: Vec<u8> },
+    P256(Vec<u8>),
+    P384(Vec<u8>),
+    Ed25519(Vec<u8>),
+}
+
+#[derive(Deserialize)]
+struct Header {
+    alg: String,
+    kid: Option<String>,
+    /// Extensions that the reader must understand. None is known here.
+    crit: Option<Value>,
+}
+
+/// Tells a token from a password.
+pub fn looks_like_token(text: &[u8]) -> bool {
+    text.starts_with(b"eyJ") && text.iter().filter(|byte| **byte == b'.').count() == 2
+}
+
+impl KeySet {
+    /// Leaves out keys of unknown types and keys for encryption. `None` if no key is left.
+    pub fn parse(json: &[u8]) -> Option<Self> {
+        let set: Value = serde_json::from_slice(json).ok()?;
+        let keys = set.get("keys")?.as_array()?.iter().filter_map(Key::parse);
+        Some(Self(keys.take(KEYS_MAX).collect())).filter(|set| !set.0.is_empty())
+    }
+
+    /// # Errors
+    /// [`Rejected`]. No claim is read before the signature is verified.
+    pub fn verify(&self, token: &[u8], expected: &Expected, now_s: i64) -> Result<Token, Rejected> {
+        let token = std::str::from_utf8(token).map_err(|_| Rejected::Malformed)?;
+        let (signed, signature) = token.rsplit_once('.').ok_or(Rejected::Malformed)?;
+        let (header, claims) = signed.split_once('.').ok_or(Rejected::Malformed)?;
+        let header: Header = decoded_json(header)
+            .filter(|header: &Header| header.crit.is_none())
+            .ok_or(Rejected::Malformed)?;
+        let signature = decoded(signature).ok_or(Rejected::Malformed)?;
+        let mut keys = self
+            .0
+            .iter()
+            .filter(|key| header.kid.is_none() || key.id == header.kid)
+            .peekable();
+        if keys.peek().is_none() {
+            return Err(Rejected::UnknownKey);
+        }
+        if !keys.any(|key| key.has_signed(&header.alg, signed.as_bytes(), &signature)) {
+            return Err(Rejected::Signature);
+        }
+        expected.check(&decoded_json(claims).ok_or(Rejected::Malformed)?, now_s)
+    }
+}
+
+impl Expected {
+    /// # Errors
+    /// The first claim that is wrong. A claim of another type counts as wrong, not as absent.
+    pub fn check(&self, claims: &Map<String, Value>, now_s: i64) -> Result<Token, Rejected> {
+        let seconds = |claim: &Value| claim.as_f64().map(|seconds| seconds as i64);
+        let expiry = claims
+            .get("exp")
+            .and_then(seconds)
+            .ok_or(Rejected::Expired)?;
+        let valid_until_s = if expiry > now_s {
+            expiry
+        } else {
+            expiry.saturating_add(self.skew_s)
+        };
+        if valid_until_s <= now_s {
+            return Err(Rejected::Expired);
+        }
+        let has_begun =
+            |claim| seconds(claim).is_some_and(|from| from.saturating_sub(self.skew_s) <= now_s);
+        if !claims.get("nbf").is_none_or(has_begun) {
+            return Err(Rejected::NotYetValid);
+        }
+        if self.issuer.is_some()
+            && self.issuer.as_deref() != claims.get("iss").and_then(Value::as_str)
+        {
+            return Err(Rejected::Issuer);
+        }
+        let audiences = match claims.get("aud") {
+            Some(Value::Array(several)) => several.as_slice(),
+            one => one.map(std::slice::from_ref).unwrap_or_default(),
+        };
+        if !self.audiences.is_empty()
+            && !audiences
+                .iter()
+                .any(|named| self.audiences.iter().any(|own| named == own))
+        {
+            return Err(Rejected::Audience);
+        }
+        let user = claims
+            .get(&self.name_claim)
+            .and_then(Value::as_str)
+            .filter(|user| !user.trim().is_empty());
+        Ok(Token {
+            user: user.ok_or(Rejected::NoUser)?.to_owned(),
+            valid_until_s,
+        })
+    }
+}
+
+impl Key {
+    fn parse(jwk: &Value) -> Option<Self> {
+        let text = |name| jwk.get(name).and_then(Value::as_str);
+        let bytes = |name| decoded(text(name)?.trim_end_matches('='));
+        // Some providers write a sign byte, which ring refuses.
+        let number = |name| {
+            Some(
+                bytes(name)?
+                    .into_iter()
+                    .skip_while(|byte| *byte == 0)
+                    .collect(),
+            )
+        };
+        let point = || Some([vec![4], bytes("x")?, bytes("y")?].concat());
+        let public = match (text("kty")?, text("crv")) {
+            _ if text("use").is_some_and(|purpose| purpose != "sig") => return None,
+            ("RSA", _) => Public::Rsa {
+                n: number("n")?,
+                e: number("e")?,
+            },
+            ("EC", Some("P-256")) => Public::P256(point()?),
+            ("EC", Some("P-384")) => Public::P384(point()?),
+            ("OKP", Some("Ed25519")) => Public::Ed25519(bytes("x")?),
+            _ => return None,
+        };
+        Some(Self {
+            id: text("kid").map(str::to_owned),
+            algorithm: text("alg").map(str::to_owned),
+            public,
+        })
+    }
+
+    fn has_signed(&self, algorithm: &str, message: &[u8], signature: &[u8]) -> bool {
+        let by_point = |scheme: &'static dyn signature::VerificationAlgorithm, point| {
+            UnparsedPublicKey::new(scheme, point)
+                .verify(message, signature)
+                .is_ok()
+        };
+        match (&self.public, algorithm) {
+            _ if self
+                .algorithm
+                .as_deref()
+                .is_some_and(|own| own != algorithm) =>
+            {
+                false
+            }
+            (Public::Rsa { n, e }, _) => {
+                let scheme = match algorithm {
+                    "RS256" => &signature::RSA_PKCS1_2048_8192_SHA256,
+                    "RS384" => &signature::RSA_PKCS1_2048_8192_SHA384,
+                    "RS512" => &signature::RSA_PKCS1_2048_8192_SHA512,
+                    "PS256" => &signature::RSA_PSS_2048_8192_SHA256,
+                    "PS384" => &signature::RSA_PSS_2048_8192_SHA384,
+                    "PS512" => &signature::RSA_PSS_2048_8192_SHA512,
+                    _ => return false,
+                };
+                RsaPublicKeyComponents { n, e }
+                    .verify(scheme, message, signature)
+                    .is_ok()
+            }
+            (Public::P256(point), "ES256") => by_point(&signature::ECDSA_P256_SHA256_FIXED, point),
+            (Public::P384(point), "ES384") => by_point(&signature::ECDSA_P384_SHA384_FIXED, point),
+            (Public::Ed25519(point), "EdDSA") => by_point(&signature::ED25519, point),
+            _ => false,
+        }
+    }
+}
+
+fn decoded(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text).ok()
+}
+
+fn decoded_json<T: serde::de::DeserializeOwned>(text: &str) -> Option<T> {
+    serde_json::from_slice(&decoded(text)?).ok()
+}

@@ -1,0 +1,171 @@
+//! Each listener with its certificates, its mechanisms and its token provider.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::identity::Role;
+use api::secret::Secret;
+use broker_config::listener::Protocol;
+use broker_net::tls::{Tls, Unusable};
+use broker_net::{Certificate, Transport, http};
+use machine::metadata::image::Listener as Kind;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+use super::jwks::Provider;
+use super::principal::Rules;
+use super::sasl::Mechanism;
+use super::settings::{AdminPlaintext, Settings};
+
+#[derive(Debug)]
+pub struct Listener {
+    pub name: Arc<str>,
+    pub kind: Kind,
+    pub protocol: Protocol,
+    /// The first of its kind: its address is the one in the broker's registration.
+    pub is_first: bool,
+    pub transport: Transport,
+    /// Of a Kafka listener with SASL.
+    pub mechanisms: Vec<Mechanism>,
+    pub reauth_after: Option<Duration>,
+    pub checks_acls: bool,
+    pub routes_by_sni: bool,
+    pub(crate) rules: Rules,
+    pub(crate) jaas_users: Vec<(String, Secret)>,
+    pub(crate) provider: Option<Arc<Provider>>,
+}
+
+/// A listening socket and its listener. A host name may give one listener several sockets.
+pub type Bound = (TcpListener, Arc<Listener>);
+
+/// Where a client comes from.
+#[derive(Clone, Debug)]
+pub struct Origin {
+    pub listener: Arc<Listener>,
+    pub address: SocketAddr,
+}
+
+/// All listeners of a broker. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Listeners {
+    all: Arc<[Arc<Listener>]>,
+    cluster_id: Arc<str>,
+}
+
+impl Listener {
+    /// Whether its AMQP and HTTP clients are served only while the broker would hear of a revocation.
+    pub fn needs_lease(&self) -> bool {
+        self.checks_acls || self.protocol != Protocol::Plaintext
+    }
+
+    /// Without TLS, SASL or ACLs.
+    pub fn plain(kind: Kind) -> Arc<Self> {
+        Arc::new(Self {
+            name: format!("{kind:?}").to_uppercase().into(),
+            kind,
+            protocol: Protocol::Plaintext,
+            is_first: true,
+            transport: Transport::Plain,
+            mechanisms: Vec::new(),
+            reauth_after: None,
+            checks_acls: false,
+            routes_by_sni: false,
+            rules: Rules::default(),
+            jaas_users: Vec::new(),
+            provider: None,
+        })
+    }
+}
+
+impl Listeners {
+    /// Reads the certificates, and keeps them and the providers' keys current until `stop`. Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// The name of a listener whose certificates cannot be used, and the reason.
+    pub fn start(
+        settings: &Settings,
+        cluster_id: &str,
+        stop: &CancellationToken,
+    ) -> Result<Self, (String, Unusable)> {
+        let mut all = Vec::new();
+        let mut providers: Vec<Arc<Provider>> = Vec::new();
+        for own in settings.listeners.iter().cloned() {
+            let (name, kind) = (own.endpoint.name, own.endpoint.listener);
+            let tls = own
+                .tls
+                .map(|tls| Tls::load(&name, tls))
+                .transpose()
+                .map_err(|error| (name.clone(), error))?;
+            let provider = own.oauth.map(|oauth| {
+                providers
+                    .iter()
+                    .find(|known| known.settings == oauth)
+                    .cloned()
+                    .unwrap_or_else(|| providers.push_mut(Arc::new(Provider::new(oauth))).clone())
+            });
+            all.push(Arc::new(Listener {
+                name: name.into(),
+                kind,
+                protocol: own.endpoint.protocol,
+                is_first: own.is_first,
+                transport: match tls {
+                    None => Transport::Plain,
+                    Some(tls)
+                        if kind == Kind::Admin
+                            && settings.admin_plaintext != AdminPlaintext::Refuse =>
+                    {
+                        Transport::Either(tls)
+                    }
+                    Some(tls) => Transport::Tls(tls),
+                },
+                mechanisms: own.mechanisms,
+                reauth_after: own.reauth_after,
+                checks_acls: own.checks_acls,
+                routes_by_sni: own.routes_by_sni,
+                rules: own.rules,
+                jaas_users: own.jaas_users,
+                provider,
+            }));
+        }
+        let listeners = Self {
+            all: all.into(),
+            cluster_id: cluster_id.into(),
+        };
+        for (_, tls) in listeners.with_tls() {
+            tokio::spawn(tls.clone().follow(stop.clone()));
+        }
+        for provider in providers {
+            let stop = stop.clone();
+            tokio::spawn(async move { stop.run_until_cancelled(provider.follow()).await });
+        }
+        Ok(listeners)
+    }
+
+    pub fn named(&self, name: &str) -> Option<&Arc<Listener>> {
+        self.all.iter().find(|listener| *listener.name == *name)
+    }
+
+    pub fn with_tls(&self) -> impl Iterator<Item = (&str, &Tls)> {
+        self.all
+            .iter()
+            .filter_map(|listener| Some((&*listener.name, listener.transport.tls()?)))
+    }
+
+    pub fn peer_tls(&self) -> Option<&Tls> {
+        self.all
+            .iter()
+            .find(|listener| listener.kind == Kind::Peer)?
+            .transport
+            .tls()
+    }
+
+    /// The role of a broker's or the operator's certificate. Only the peer listener's CAs may grant one: the CA of
+    /// ordinary clients may belong to another team.
+    pub fn role_of(&self, client: &http::Client) -> Option<Role> {
+        let certificate = Certificate::parse(client.chain.first()?)?;
+        let mut roles = [Role::Operator, Role::Broker].into_iter();
+        let role = roles.find(|role| certificate.has_uri(&role.uri(&self.cluster_id)))?;
+        self.peer_tls()?.trusts(&client.chain).then_some(role)
+    }
+}

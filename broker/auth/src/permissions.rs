@@ -1,0 +1,129 @@
+//! What the ACLs allow one client. Both protocols ask here about topics, so both get the same decision.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::net::IpAddr;
+
+use machine::access::acl::{Operation, Operations, ResourceType, Subject};
+use machine::metadata::image::Image;
+use machine::metadata::security::principal_of;
+use parking_lot::Mutex;
+
+use super::audit::Event;
+use super::{Login, Origin, Security};
+
+/// Denials of one connection that are remembered, so that a client that retries fills no audit log.
+const REPORTED_MAX: usize = 64;
+
+pub struct Permissions {
+    security: Security,
+    pub origin: Origin,
+    user: String,
+    principal: String,
+    host: String,
+    /// False without an authorizer, on an exempt listener, and for a super user.
+    is_restricted: bool,
+    is_allowed_without_acl: bool,
+    reported: Mutex<Vec<u64>>,
+}
+
+impl Permissions {
+    pub fn new(security: &Security, origin: Origin, login: &Login) -> Self {
+        let principal = principal_of(&login.name);
+        let acls = security.acls().filter(|_| origin.listener.checks_acls);
+        Self {
+            security: security.clone(),
+            user: login.name.clone(),
+            host: java_address(origin.address.ip()),
+            is_restricted: acls.is_some_and(|acls| !acls.super_users.contains(&principal)),
+            is_allowed_without_acl: acls.is_some_and(|acls| acls.is_allowed_without_acl),
+            principal,
+            origin,
+            reported: Mutex::default(),
+        }
+    }
+
+    pub fn principal(&self) -> &str {
+        &self.principal
+    }
+
+    /// False if every check passes.
+    #[inline]
+    pub fn is_restricted(&self) -> bool {
+        self.is_restricted
+    }
+
+    /// For filtering a list: a denial is not reported.
+    pub fn allowed(&self, image: &Image, resource: ResourceType, name: &str) -> Operations {
+        if !self.is_restricted {
+            return Operations::ALL;
+        }
+        image.security.acls.allowed(self.subject(), resource, name)
+    }
+
+    pub fn allows_any(&self, image: &Image, operation: Operation, resource: ResourceType) -> bool {
+        !self.is_restricted
+            || image
+                .security
+                .acls
+                .allows_any(self.subject(), resource, operation)
+    }
+
+    /// For something that the client has asked for: a denial is reported.
+    #[inline]
+    pub fn check(
+        &self,
+        image: &Image,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> bool {
+        let is_allowed =
+            !self.is_restricted || self.allowed(image, resource, name).contains(operation);
+        if !is_allowed {
+            self.report_denial(&format!("{operation:?}"), &format!("{resource:?}:{name}"));
+        }
+        is_allowed
+    }
+
+    /// Counts a denial, and writes it to the audit log unless this connection has met it before.
+    pub fn report_denial(&self, operation: &str, resource: &str) {
+        let mut hasher = DefaultHasher::new();
+        (operation, resource).hash(&mut hasher);
+        let mut reported = self.reported.lock();
+        if reported.contains(&hasher.finish()) {
+            return self.security.count_denial();
+        }
+        if reported.len() == REPORTED_MAX {
+            reported.clear();
+        }
+        reported.push(hasher.finish());
+        self.audit(Event::Denied {
+            operation,
+            resource,
+        });
+    }
+
+    pub fn audit(&self, event: Event<'_>) {
+        self.security.audit(&self.origin, &self.user, event);
+    }
+
+    fn subject(&self) -> Subject<'_> {
+        Subject {
+            principal: &self.principal,
+            address: self.origin.address.ip(),
+            host: &self.host,
+            is_allowed_without_acl: self.is_allowed_without_acl,
+        }
+    }
+}
+
+/// An address as the host of an ACL names it. Java does not shorten IPv6.
+pub fn java_address(address: IpAddr) -> String {
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.to_string(),
+        IpAddr::V6(address) => address
+            .segments()
+            .map(|segment| format!("{segment:x}"))
+            .join(":"),
+    }
+}

@@ -1,0 +1,287 @@
+//! What every front asks: who a client is, and when access has changed.
+
+mod header;
+mod password;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_config::Config;
+use broker_metadata as metadata;
+use broker_net::{Bounds, Certificate, PendingLogins};
+use broker_runtime::telemetry::Telemetry;
+use machine::metadata::image::{Image, Listener as Kind};
+use parking_lot::Mutex;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
+
+use super::audit::{Audit, Event};
+use super::delegation::TokenKey;
+use super::metrics::Metrics;
+use super::settings::{AclSettings, Limits, Settings, TokenSecret};
+use super::throttle::Throttle;
+use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
+
+/// Least delay of a failed login by AMQP or HTTP.
+const FAILURE_DELAY_MIN: Duration = Duration::from_millis(200);
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct Security(Arc<Inner>);
+
+struct Inner {
+    metadata: metadata::Handle,
+    listeners: Listeners,
+    logins: Logins,
+    acls: Option<AclSettings>,
+    limits: Limits,
+    token_key: Option<TokenKey>,
+    audit: Audit,
+    metrics: Metrics,
+    throttle: Mutex<Throttle>,
+    derivations: password::Derivations,
+    changes: watch::Receiver<()>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    Users(#[from] UsersError),
+    #[error(
+        "cannot open the audit log {0}: {1}; make millrace.audit.log a writable file, or stdout"
+    )]
+    Audit(String, std::io::Error),
+    #[error(
+        "cannot read a key from {0}; make millrace.delegation.token.secret.file a readable file that is not empty"
+    )]
+    TokenKey(PathBuf),
+}
+
+impl Security {
+    /// Must be called inside a runtime.
+    ///
+    /// # Errors
+    /// A file that the configuration names cannot be used.
+    pub fn start(
+        config: &Config,
+        settings: &Settings,
+        listeners: Listeners,
+        metadata: metadata::Handle,
+    ) -> Result<Self, StartError> {
+        let metrics = Metrics::default();
+        let open = |target: &String| {
+            let opened = Audit::open(target, config.node_id.0, metrics.audit_dropped.clone());
+            opened.map_err(|error| StartError::Audit(target.clone(), error))
+        };
+        let (changed, changes) = watch::channel(());
+        tokio::spawn(report_changes(metadata.watch(), changed));
+        Ok(Self(Arc::new(Inner {
+            metadata,
+            listeners,
+            logins: Logins::open(config)?,
+            acls: settings.acls.clone(),
+            limits: settings.limits,
+            token_key: settings.token_secret.as_ref().map(token_key).transpose()?,
+            audit: settings
+                .audit_log
+                .as_ref()
+                .map(open)
+                .transpose()?
+                .unwrap_or_default(),
+            metrics,
+            throttle: Mutex::default(),
+            derivations: password::Derivations::default(),
+            changes,
+        })))
+    }
+
+    pub fn register(&self, telemetry: &Telemetry) {
+        self.0.metrics.register(telemetry, &self.0.listeners);
+    }
+
+    pub fn logins(&self) -> &Logins {
+        &self.0.logins
+    }
+
+    pub fn listeners(&self) -> &Listeners {
+        &self.0.listeners
+    }
+
+    pub fn limits(&self) -> &Limits {
+        &self.0.limits
+    }
+
+    /// `None` while delegation tokens are off.
+    pub fn token_key(&self) -> Option<&TokenKey> {
+        self.0.token_key.as_ref()
+    }
+
+    pub fn has_authorizer(&self) -> bool {
+        self.0.acls.is_some()
+    }
+
+    pub(crate) fn acls(&self) -> Option<&AclSettings> {
+        self.0.acls.as_ref()
+    }
+
+    pub(crate) fn image(&self) -> Arc<Image> {
+        self.0.metadata.image()
+    }
+
+    /// Waits until this broker knows every revocation that was answered before now. False if it is cut off.
+    pub async fn is_current(&self) -> bool {
+        let (metadata, now) = (&self.0.metadata, Instant::now());
+        metadata.freshness(now) == metadata::Freshness::Current
+            || Box::pin(metadata.await_freshness(now)).await
+    }
+
+    /// Marked as changed whenever a user, a permission or an ACL has changed. Other metadata wakes no connection.
+    pub fn changes(&self) -> watch::Receiver<()> {
+        self.0.changes.clone()
+    }
+
+    /// For a front with these limits. Pending logins get at most half of its connections, so that they cannot use them up.
+    pub fn pending_logins(&self, bounds: &Bounds) -> PendingLogins {
+        let half = bounds.total_max.min(bounds.per_address_max) / 2;
+        PendingLogins::new(self.0.limits.pending_logins_max.min(half))
+    }
+
+    /// The user that a verified certificate maps to. AMQP and HTTP take only a stored user, as RabbitMQ does.
+    pub async fn log_in_by_certificate(
+        &self,
+        origin: &Origin,
+        certificate: &Certificate,
+    ) -> Option<Login> {
+        let (began, subject) = (Instant::now(), &certificate.subject);
+        let login = match origin.listener.rules.apply(subject) {
+            None => Err("no rule of ssl.principal.mapping.rules matches"),
+            Some(name) => Some(Login::of(&self.image(), &name, Proof::Certificate))
+                .filter(|login| login.is_stored() || origin.listener.kind == Kind::Kafka)
+                .ok_or("no user has the certificate's name"),
+        };
+        self.conclude(origin, "certificate", subject, began, login)
+            .await
+    }
+
+    /// `acting_as` must be the token's user, if it is given.
+    pub async fn log_in_by_token(
+        &self,
+        origin: &Origin,
+        token: &[u8],
+        acting_as: Option<&str>,
+    ) -> Option<Login> {
+        let began = Instant::now();
+        let verified = match &origin.listener.provider {
+            Some(provider) => provider
+                .verify(token)
+                .await
+                .map_err(|rejected| rejected.to_string()),
+            None => Err("the listener takes no tokens".to_owned()),
+        };
+        let login = match &verified {
+            Err(reason) => Err(reason.as_str()),
+            Ok(token) if acting_as.is_some_and(|name| name != token.user) => {
+                Err("the client asks to act as another user")
+            }
+            Ok(token) => {
+                let login = Login::of(&self.image(), &token.user, Proof::Token);
+                Ok(login.until(token.valid_until_s.saturating_mul(1_000)))
+            }
+        };
+        self.conclude(origin, "token", acting_as.unwrap_or_default(), began, login)
+            .await
+    }
+
+    /// Records the outcome. A failure returns after a delay that counts from `began`, which hides how long the check took.
+    pub(crate) async fn conclude(
+        &self,
+        origin: &Origin,
+        mechanism: &str,
+        claimed: &str,
+        began: Instant,
+        outcome: Result<Login, &str>,
+    ) -> Option<Login> {
+        let kind = origin.listener.kind;
+        let reason = match outcome {
+            Ok(login) => {
+                // Every HTTP request is a login.
+                if matches!(kind, Kind::Kafka | Kind::Amqp) {
+                    self.audit(origin, &login.name, Event::Login { mechanism });
+                }
+                return Some(login);
+            }
+            Err(reason) => reason,
+        };
+        tracing::debug!(peer = %origin.address, mechanism, reason, "login refused");
+        self.audit(origin, claimed, Event::LoginFailed { mechanism, reason });
+        self.0
+            .metrics
+            .logins_failed
+            .get_or_create(&[("listener", origin.listener.name.to_string())])
+            .inc();
+        let least = if kind == Kind::Kafka {
+            Duration::ZERO
+        } else {
+            FAILURE_DELAY_MIN
+        };
+        let base = self.0.limits.failure_delay.max(least);
+        let delay = self
+            .0
+            .throttle
+            .lock()
+            .fail(origin.address.ip(), base, began);
+        sleep_until(began + delay).await;
+        None
+    }
+
+    /// Lets a caller skip the work of describing an event.
+    pub fn is_audited(&self) -> bool {
+        self.0.audit.is_on()
+    }
+
+    pub fn audit(&self, origin: &Origin, user: &str, event: Event<'_>) {
+        if matches!(event, Event::Denied { .. }) {
+            self.count_denial();
+        }
+        self.0.audit.record(origin, user, event);
+    }
+
+    pub(crate) fn count_denial(&self) {
+        self.0.metrics.denied.inc();
+    }
+}
+
+fn token_key(secret: &TokenSecret) -> Result<TokenKey, StartError> {
+    match secret {
+        TokenSecret::Inline(key) => Ok(TokenKey(key.expose().as_bytes().into())),
+        TokenSecret::File(path) => match std::fs::read(path).as_deref().map(<[u8]>::trim_ascii) {
+            Ok(key) if !key.is_empty() => Ok(TokenKey(key.into())),
+            _ => Err(StartError::TokenKey(path.clone())),
+        },
+    }
+}
+
+async fn report_changes(mut images: watch::Receiver<Arc<Image>>, changed: watch::Sender<()>) {
+    let mut before = images.borrow_and_update().clone();
+    while images.changed().await.is_ok() && !changed.is_closed() {
+        let after = images.borrow_and_update().clone();
+        if !grants_the_same(&before, &after) {
+            changed.send_replace(());
+        }
+        before = after;
+    }
+}
+
+/// Compares by identity, so it may say false for equal grants.
+fn grants_the_same(before: &Image, after: &Image) -> bool {
+    let has_same_permissions = |(name, vhost): (_, &Arc<machine::metadata::image::Vhost>)| {
+        after
+            .vhosts
+            .get::<Arc<str>>(name)
+            .is_some_and(|now| now.permissions.ptr_eq(&vhost.permissions))
+    };
+    before.security.acls.is_same(&after.security.acls)
+        && before.users.ptr_eq(&after.users)
+        && (before.vhosts.ptr_eq(&after.vhosts) || before.vhosts.iter().all(has_same_permissions))
+}

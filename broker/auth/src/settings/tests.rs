@@ -1,0 +1,189 @@
+use super::*;
+use broker_net::tls::{ClientAuth, Source};
+
+/// `listeners` has the names of the client listeners. Lines of `more` are separated by `|`.
+fn read(listeners: &str, more: &str) -> Result<Settings, String> {
+    let named: String = listeners
+        .split(' ')
+        .map(|name| format!(",{name}://:0"))
+        .collect();
+    let text = format!(
+        "node.id=1\ncluster.id=c\nlog.dirs=/d\ncontroller.quorum.voters=1@a:1\nlisteners=PEER://:1{named}\n{}",
+        more.replace('|', "\n")
+    );
+    let config = Config::parse(&text, &[]).map_err(|invalid| invalid.to_string())?;
+    let mut problems = Vec::new();
+    let settings = Settings::read(&config, &mut problems);
+    problems
+        .first()
+        .map_or(Ok(settings), |problem| Err(problem.to_string()))
+}
+
+#[test]
+fn a_protection_that_would_not_hold_is_refused_with_its_key() {
+    let store = "ssl.keystore.location=/k";
+    let sasl = "ssl.keystore.location=/k|sasl.enabled.mechanisms";
+    let jwks = "sasl.oauthbearer.jwks.endpoint.url";
+    for (listeners, more, expected) in [
+        (
+            "KAFKA",
+            store.to_owned(),
+            "ssl.keystore.location cannot be obeyed: it asks for TLS, and no listener",
+        ),
+        (
+            "KAFKA",
+            "sasl.enabled.mechanisms=PLAIN".into(),
+            "sasl.enabled.mechanisms cannot",
+        ),
+        (
+            "KAFKA",
+            "allow.everyone.if.no.acl.found=false".into(),
+            "no authorizer is set",
+        ),
+        (
+            "KAFKA",
+            "listener.security.protocol.map=KAFAK:SSL".into(),
+            "no listener is named KAFAK",
+        ),
+        (
+            "KAFKA",
+            "listener.security.protocol.map=KAFKA:TLS".into(),
+            "'KAFKA:TLS' is not NAME:PROTOCOL",
+        ),
+        (
+            "KAFKA",
+            "listener.security.protocol.map=KAFKA:PLAINTEXT,KAFKA:SSL".into(),
+            "listed twice",
+        ),
+        (
+            "KAFKA",
+            "listener.security.protocol.map=PEER:SASL_SSL".into(),
+            "map PEER to SSL",
+        ),
+        (
+            "KAFKA",
+            "advertised.listeners=SSL://a:1".into(),
+            "SSL is not among the listeners",
+        ),
+        (
+            "KAFKA",
+            "security.inter.broker.protocol=SSL".into(),
+            "brokers reach each other on the PEER listener",
+        ),
+        (
+            "KAFKA",
+            "millrace.peer.tls.required=true".into(),
+            "the PEER listener has no TLS",
+        ),
+        (
+            "KAFKA",
+            "millrace.sni.listeners=KAFKA".into(),
+            "not a Kafka listener with TLS",
+        ),
+        (
+            "KAFKA",
+            "authorizer.class.name=AclAuthorizer|super.users=admin".into(),
+            "write User:admin",
+        ),
+        (
+            "AMQPS",
+            String::new(),
+            "the listener AMQPS has TLS and no certificate",
+        ),
+        (
+            "SSL",
+            format!("{store}|ssl.keystore.type=JKS"),
+            "only PEM is read",
+        ),
+        (
+            "SSL",
+            format!("{store}|ssl.client.auth=required"),
+            "trusts no CA",
+        ),
+        (
+            "SSL",
+            format!("{store}|ssl.enabled.protocols=TLSv1.1"),
+            "list TLSv1.2 or TLSv1.3",
+        ),
+        (
+            "SSL",
+            format!("{store}|ssl.cipher.suites=TLS_RSA_WITH_RC4_128_MD5"),
+            "none of these suites",
+        ),
+        (
+            "SSL",
+            format!("{store}|ssl.principal.mapping.rules=RULE:(/x/"),
+            "ssl.principal.mapping.rules cannot",
+        ),
+        (
+            "SSL",
+            format!("{store}|listener.name.sls.ssl.client.auth=required"),
+            "listener.name.sls.ssl.client.auth cannot",
+        ),
+        ("SASL_SSL", store.to_owned(), "has SASL and no mechanism"),
+        (
+            "SASL_SSL",
+            format!("{sasl}=GSSAPI"),
+            "GSSAPI is not provided",
+        ),
+        (
+            "SASL_SSL",
+            format!("{sasl}=PLAIN|ssl.client.auth=required"),
+            "ssl.client.auth cannot",
+        ),
+        (
+            "SASL_SSL",
+            format!("{sasl}=PLAIN|sasl.jaas.config=LdapLoginModule required;"),
+            "login module is not provided",
+        ),
+        (
+            "SASL_SSL",
+            format!("{sasl}=OAUTHBEARER"),
+            "needs the keys that sign tokens",
+        ),
+        (
+            "SASL_SSL",
+            format!("{sasl}=OAUTHBEARER|{jwks}=https://a/keys"),
+            "set sasl.oauthbearer.expected.audience",
+        ),
+    ] {
+        let refusal = read(listeners, &more).expect_err(&more);
+        assert!(refusal.contains(expected), "{more}: {refusal}");
+    }
+}
+
+#[test]
+fn a_listeners_own_keys_win_over_the_shared_ones() {
+    let more = "ssl.keystore.location=/all.crt|millrace.ssl.key.location=/all.key|ssl.truststore.location=/ca|\
+                ssl.client.auth=required|listener.name.amqps.ssl.keystore.location=/amqp.pem|\
+                listener.name.amqps.ssl.client.auth=requested";
+    let settings = read("SSL AMQPS", more).unwrap();
+    let tls = |at: usize| {
+        settings.listeners[at]
+            .tls
+            .clone()
+            .map(|tls| (tls.key, tls.client_auth))
+    };
+    assert_eq!(tls(0), None);
+    assert_eq!(
+        tls(1),
+        Some((Source::File("/all.key".into()), ClientAuth::Required))
+    );
+    assert_eq!(
+        tls(2),
+        Some((Source::File("/amqp.pem".into()), ClientAuth::Requested))
+    );
+}
+
+#[test]
+fn jaas_users_are_read_from_continued_lines_and_never_shown() {
+    let more = "sasl.enabled.mechanisms=PLAIN|listener.name.sasl_plaintext.plain.sasl.jaas.config=a.PlainLoginModule required \\|\
+                username=\"x\" user_ann=\"hunter2; user_eve=1\" \\|user_bob=plain;";
+    let settings = read("SASL_PLAINTEXT", more).unwrap();
+    let users = settings.listeners[1].jaas_users.iter();
+    let users: Vec<_> = users
+        .map(|(name, password)| (name.as_str(), password.expose()))
+        .collect();
+    assert_eq!(users, [("ann", "hunter2; user_eve=1"), ("bob", "plain")]);
+    assert!(!format!("{settings:?}").contains("hunter2"));
+}

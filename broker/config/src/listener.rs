@@ -1,0 +1,249 @@
+//! Listeners: their names, what they serve, and their security protocols.
+
+use machine::metadata::image::Listener;
+
+use super::Problem;
+use super::properties::{Settings, host_and_port, invalid};
+
+const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const KINDS: &str = "millrace.listener.kinds";
+
+/// One entry of `listeners` or `advertised.listeners`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamedEndpoint {
+    /// In upper case.
+    pub name: String,
+    pub listener: Listener,
+    pub protocol: Protocol,
+    pub host: String,
+    pub port: u16,
+}
+
+/// Kafka's security protocols.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Protocol {
+    Plaintext,
+    Ssl,
+    SaslPlaintext,
+    SaslSsl,
+}
+
+impl Protocol {
+    pub fn named(name: &str) -> Option<Self> {
+        Some(match name.trim().to_ascii_uppercase().as_str() {
+            "PLAINTEXT" => Self::Plaintext,
+            "SSL" => Self::Ssl,
+            "SASL_PLAINTEXT" => Self::SaslPlaintext,
+            "SASL_SSL" => Self::SaslSsl,
+            _ => return None,
+        })
+    }
+
+    pub fn has_tls(self) -> bool {
+        matches!(self, Self::Ssl | Self::SaslSsl)
+    }
+
+    pub fn has_sasl(self) -> bool {
+        matches!(self, Self::SaslPlaintext | Self::SaslSsl)
+    }
+}
+
+/// Reads one entry of `millrace.advertised.addresses`, `ID/NAME://host:port`.
+pub fn advertised_address(item: &str) -> Option<(i32, String, String, u16)> {
+    let (id, rest) = item.trim().split_once('/')?;
+    let (name, address) = rest.split_once("://")?;
+    let (host, port) =
+        host_and_port(address).filter(|(host, port)| !host.is_empty() && *port > 0)?;
+    Some((id.parse().ok()?, name.to_ascii_uppercase(), host, port))
+}
+
+/// # Errors
+/// The reason why `value` is no value of `millrace.advertised.addresses`.
+pub fn check_advertised_addresses(value: &str) -> Result<(), String> {
+    let mut items = value.split(',').filter(|item| !item.trim().is_empty());
+    match items.find(|item| advertised_address(item).is_none()) {
+        Some(item) => Err(format!("'{item}' is not ID/NAME://host:port")),
+        None => Ok(()),
+    }
+}
+
+impl Settings<'_> {
+    pub(super) fn listeners(&self) -> Result<Vec<NamedEndpoint>, Problem> {
+        let example =
+            "KAFKA://0.0.0.0:9092,AMQP://0.0.0.0:5672,ADMIN://0.0.0.0:9644,PEER://0.0.0.0:7644";
+        let value = self.required("listeners", example)?;
+        self.check_map(
+            PROTOCOL_MAP,
+            "NAME:PROTOCOL with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+            |text| text.is_empty() || Protocol::named(text).is_some(),
+        )?;
+        self.check_map(
+            KINDS,
+            "NAME:KIND with KAFKA, AMQP, MANAGEMENT or ADMIN",
+            |text| kind_named(text).is_some(),
+        )?;
+        let listeners = self.endpoints("listeners", value)?;
+        if !listeners.iter().any(|e| e.listener == Listener::Peer) {
+            let reason = "it has no PEER listener (Kafka's CONTROLLER); add PEER://host:7644";
+            return Err(invalid("listeners", value, reason.into()));
+        }
+        Ok(listeners)
+    }
+
+    /// One for each of `listeners`, in their order. A listener that is not advertised is advertised as it is bound.
+    pub(super) fn advertised(
+        &self,
+        listeners: &[NamedEndpoint],
+    ) -> Result<Vec<NamedEndpoint>, Problem> {
+        let key = "advertised.listeners";
+        let Some(value) = self.optional(key) else {
+            return Ok(listeners.to_vec());
+        };
+        let mut advertised = listeners.to_vec();
+        for given in self.endpoints(key, value)? {
+            // `PLAINTEXT` may advertise `KAFKA`, and `CONTROLLER` may advertise `PEER`.
+            let alike: Vec<usize> = (0..listeners.len())
+                .filter(|at| listeners[*at].listener == given.listener)
+                .collect();
+            let named = listeners.iter().position(|bound| bound.name == given.name);
+            let at = match (named, &alike[..]) {
+                (Some(at), _) => at,
+                (None, [at])
+                    if given.protocol == Protocol::Plaintext
+                        || given.protocol == listeners[*at].protocol =>
+                {
+                    *at
+                }
+                (None, []) if given.protocol == Protocol::Plaintext => {
+                    advertised.push(given);
+                    continue;
+                }
+                (None, _) => {
+                    let reason = format!("{} is not among the listeners; add it there", given.name);
+                    return Err(invalid(key, value, reason));
+                }
+            };
+            (advertised[at].host, advertised[at].port) = (given.host, given.port);
+        }
+        Ok(advertised)
+    }
+
+    fn endpoints(&self, key: &str, value: &str) -> Result<Vec<NamedEndpoint>, Problem> {
+        let mut endpoints: Vec<NamedEndpoint> = Vec::new();
+        for item in value.split(',') {
+            let Some(endpoint) = self.endpoint(item.trim()) else {
+                return Err(invalid(
+                    key,
+                    value,
+                    format!(
+                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), SSL, SASL_SSL, AMQP, AMQPS, ADMIN, PEER (or CONTROLLER), MANAGEMENT, or a name of {PROTOCOL_MAP}"
+                    ),
+                ));
+            };
+            let is_peer = endpoint.listener == Listener::Peer;
+            if endpoints
+                .iter()
+                .any(|e| e.name == endpoint.name || (is_peer && e.listener == Listener::Peer))
+            {
+                let reason = format!(
+                    "'{item}' names a listener twice; give each its own name, and have one PEER listener"
+                );
+                return Err(invalid(key, value, reason));
+            }
+            endpoints.push(endpoint);
+        }
+        Ok(endpoints)
+    }
+
+    fn endpoint(&self, text: &str) -> Option<NamedEndpoint> {
+        let (name, address) = text.split_once("://")?;
+        let (host, port) = host_and_port(address)?;
+        let name = name.to_ascii_uppercase();
+        Some(NamedEndpoint {
+            listener: self.kind_of(&name)?,
+            protocol: self.protocol_of(&name),
+            name,
+            host,
+            port,
+        })
+    }
+
+    /// The security protocol of the listener with that name, which need not be one of `listeners`.
+    pub fn protocol_of(&self, name: &str) -> Protocol {
+        let mapped = self.mapped(PROTOCOL_MAP, name).and_then(Protocol::named);
+        let by_name = if name == "AMQPS" {
+            Some(Protocol::Ssl)
+        } else {
+            Protocol::named(name)
+        };
+        mapped.or(by_name).unwrap_or(Protocol::Plaintext)
+    }
+
+    /// Millrace's names come first. Kafka's controller listener is the peer listener.
+    fn kind_of(&self, name: &str) -> Option<Listener> {
+        if let Some(kind) =
+            kind_named(name).or_else(|| self.mapped(KINDS, name).and_then(kind_named))
+        {
+            return Some(kind);
+        }
+        match name {
+            "" => None,
+            "PEER" | "CONTROLLER" => Some(Listener::Peer),
+            "AMQPS" => Some(Listener::Amqp),
+            _ if self.mapped("controller.listener.names", name).is_some() => Some(Listener::Peer),
+            _ if Protocol::named(name).is_some() || self.mapped(PROTOCOL_MAP, name).is_some() => {
+                Some(Listener::Kafka)
+            }
+            _ => None,
+        }
+    }
+
+    fn pairs(&self, key: &str) -> impl Iterator<Item = (&str, &str)> {
+        let items = self.optional(key).unwrap_or_default().split(',');
+        let items = items.filter(|item| !item.trim().is_empty());
+        items
+            .map(|item| item.split_once(':').unwrap_or((item, "")))
+            .map(|(name, value)| (name.trim(), value.trim()))
+    }
+
+    fn mapped(&self, key: &str, name: &str) -> Option<&str> {
+        Some(
+            self.pairs(key)
+                .find(|(listed, _)| listed.eq_ignore_ascii_case(name))?
+                .1,
+        )
+    }
+
+    /// A name that is listed twice is refused: the entry that loses might be the one that asks for TLS.
+    fn check_map(
+        &self,
+        key: &str,
+        form: &str,
+        is_valid: impl Fn(&str) -> bool,
+    ) -> Result<(), Problem> {
+        for (name, value) in self.pairs(key) {
+            let reason = if !is_valid(value) {
+                format!("'{name}:{value}' is not {form}")
+            } else if self
+                .mapped(key, name)
+                .is_some_and(|first| !first.eq_ignore_ascii_case(value))
+            {
+                format!("{name} is listed twice; keep one entry")
+            } else {
+                continue;
+            };
+            return Err(invalid(key, self.optional(key).unwrap_or_default(), reason));
+        }
+        Ok(())
+    }
+}
+
+fn kind_named(name: &str) -> Option<Listener> {
+    Some(match name.to_ascii_uppercase().as_str() {
+        "KAFKA" => Listener::Kafka,
+        "AMQP" => Listener::Amqp,
+        "ADMIN" => Listener::Admin,
+        "MANAGEMENT" => Listener::Management,
+        _ => return None,
+    })
+}

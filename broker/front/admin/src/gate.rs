@@ -1,0 +1,115 @@
+//! Lets a request through if its listener asks for no login, or if its user has the role. Writes the audit log.
+
+use std::sync::Arc;
+
+use api::admin::ErrorCode;
+use axum::Extension;
+use axum::extract::{Request, State};
+use axum::http::{Method, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+use broker_auth::audit::Event;
+use broker_auth::{AdminPlaintext, Listener, Origin};
+use broker_config::listener::Protocol;
+use broker_net::http::Client;
+
+use super::Opening;
+use super::error::Failure;
+use super::role::Role;
+
+const ANONYMOUS: &str = "ANONYMOUS";
+
+pub(super) async fn check(
+    State(opening): State<Opening>,
+    Extension(listener): Extension<Arc<Listener>>,
+    Extension(client): Extension<Client>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let (method, uri) = (request.method().clone(), request.uri().clone());
+    let needed = Role::needed(&method, uri.path());
+    if needed == Role::Public {
+        return next.run(request).await;
+    }
+    let origin = Origin {
+        listener,
+        address: client.address,
+    };
+    let authorization = request.headers().get(header::AUTHORIZATION).cloned();
+    let (user, role) = match identify(
+        &opening,
+        &origin,
+        &client,
+        authorization.as_ref().map(|value| value.as_bytes()),
+    )
+    .await
+    {
+        Ok(identified) => identified,
+        Err(refusal) => return refusal,
+    };
+    client.admit();
+    let audit = |event| {
+        opening
+            .security()
+            .inspect(|security| security.audit(&origin, &user, event))
+    };
+    let (operation, resource) = (method.as_str(), uri.path());
+    if role < needed {
+        audit(Event::Denied {
+            operation,
+            resource,
+        });
+        let message = format!("this request needs a user with the tag {}", needed.tag());
+        return Failure::new(ErrorCode::Forbidden, message).into_response();
+    }
+    if method == Method::GET {
+        return next.run(request).await;
+    }
+    // Written first: a client that hangs up would otherwise leave no trace of its change.
+    audit(Event::Change {
+        operation,
+        resource,
+        outcome: None,
+    });
+    next.run(request).await
+}
+
+async fn identify(
+    opening: &Opening,
+    origin: &Origin,
+    client: &Client,
+    authorization: Option<&[u8]>,
+) -> Result<(String, Role), Response> {
+    if let Some(role) = opening.listeners().role_of(client) {
+        return Ok((format!("millrace:{}", role.name()), Role::Administrator));
+    }
+    let protocol = origin.listener.protocol;
+    if protocol == Protocol::Plaintext
+        || (protocol.has_tls() && opening.plaintext() == AdminPlaintext::All)
+    {
+        return Ok((ANONYMOUS.to_owned(), Role::Administrator));
+    }
+    if protocol.has_tls() && !client.is_tls {
+        return Err(unauthenticated(
+            "this port serves only probes and metrics without TLS; use https",
+        ));
+    }
+    let Some(security) = opening.security() else {
+        return Err(opening.starting());
+    };
+    if !security.is_current().await {
+        return Err(Failure::from(broker_metadata::Unavailable).into_response());
+    }
+    match security.log_in_by_http(origin, client, authorization).await {
+        Some(Some(login)) => Ok((login.name.clone(), Role::of(&login))),
+        Some(None) => Err(unauthenticated("the login was refused")),
+        None => Err(unauthenticated(
+            "this request needs a login: a user with a password, a token or a client certificate",
+        )),
+    }
+}
+
+fn unauthenticated(message: &str) -> Response {
+    let challenge = [(header::WWW_AUTHENTICATE, "Basic realm=\"Millrace\"")];
+    (challenge, Failure::new(ErrorCode::Unauthenticated, message)).into_response()
+}

@@ -1,0 +1,340 @@
+//! Checks the grants of a user, and converts them between the admin API and the metadata.
+
+use std::sync::Arc;
+
+use api::admin::{self, AclOperation, AclResource, Grants, USER_RULES_MAX, UserSpec};
+use broker_auth::java_address;
+use machine::access::acl::{Acl, Operation, Range, ResourceType, WILDCARD};
+use machine::access::expand;
+use machine::metadata::quota::Bound;
+use machine::metadata::security::{Account, principal_of};
+use machine::metadata::user::{Permission, TopicPermission, User};
+use machine::policy::Pattern;
+use machine::quota::Kind;
+
+use crate::error::Failure;
+
+const NAME_BYTES_MAX: usize = 255;
+const PASSWORD_BYTES_MAX: usize = 1_024;
+const QUOTAS: [Kind; 4] = [Kind::Produce, Kind::Fetch, Kind::Request, Kind::Mutation];
+const LIMITS: [&str; 2] = ["max-connections", "max-channels"];
+
+/// In the order of [`ResourceType::ALL`] and [`Operation::ALL`].
+const RESOURCES: [AclResource; 6] = {
+    use AclResource::*;
+    [
+        Topic,
+        Group,
+        Cluster,
+        TransactionalId,
+        DelegationToken,
+        User,
+    ]
+};
+const OPERATIONS: [AclOperation; 14] = {
+    use AclOperation::*;
+    [
+        All,
+        Read,
+        Write,
+        Create,
+        Delete,
+        Alter,
+        Describe,
+        ClusterAction,
+        DescribeConfigs,
+        AlterConfigs,
+        IdempotentWrite,
+        CreateTokens,
+        DescribeTokens,
+        TwoPhaseCommit,
+    ]
+};
+
+/// The account without its password.
+pub(crate) fn account(name: &str, spec: &UserSpec) -> Result<Account, Failure> {
+    check(name, spec)?;
+    let grants = &spec.grants;
+    let mut account = Account::bare(User {
+        tags: grants
+            .tags
+            .iter()
+            .map(|tag| Arc::from(tag.as_str()))
+            .collect(),
+        limits: grants
+            .limits
+            .iter()
+            .map(|(key, limit)| (Arc::from(key.as_str()), *limit))
+            .collect(),
+        ..User::named(name)
+    });
+    account.user.tags.sort();
+    account.user.tags.dedup();
+    account.acls = grants
+        .acls
+        .iter()
+        .map(|acl| stored(name, acl))
+        .collect::<Result<_, _>>()?;
+    account.acls.sort();
+    account.acls.dedup();
+    account.quotas = grants
+        .quotas
+        .iter()
+        .map(|(key, bound)| (Arc::from(key.as_str()), Bound(*bound)))
+        .collect();
+    for (vhost, given) in &grants.permissions {
+        let pattern = |text| pattern("permissions", text, text);
+        let permission = Permission {
+            configure: pattern(&given.configure)?,
+            write: pattern(&given.write)?,
+            read: pattern(&given.read)?,
+        };
+        account
+            .granted
+            .entry(vhost.as_str().into())
+            .or_default()
+            .permission = Some(Arc::new(permission));
+    }
+    for given in &grants.topic_permissions {
+        let pattern = |text| pattern("topic_permissions", text, &expand(text, name, &given.vhost));
+        let permission = TopicPermission {
+            write: pattern(&given.write)?,
+            read: pattern(&given.read)?,
+        };
+        let granted = account
+            .granted
+            .entry(given.vhost.as_str().into())
+            .or_default();
+        if granted
+            .topics
+            .insert(given.exchange.as_str().into(), Arc::new(permission))
+            .is_some()
+        {
+            return Err(Failure::invalid(
+                "topic_permissions",
+                format!(
+                    "exchange '{}' is listed twice; keep one entry",
+                    given.exchange
+                ),
+            ));
+        }
+    }
+    Ok(account)
+}
+
+fn check(name: &str, spec: &UserSpec) -> Result<(), Failure> {
+    let grants = &spec.grants;
+    // ACLs read `*` as every user.
+    if name.is_empty()
+        || name.len() > NAME_BYTES_MAX
+        || name.contains(char::is_control)
+        || name == WILDCARD
+    {
+        return Err(Failure::invalid(
+            "name",
+            format!(
+                "a name has 1 to {NAME_BYTES_MAX} bytes, has no control character, and is not *"
+            ),
+        ));
+    }
+    let password = spec.password.as_ref().map(|password| password.expose());
+    if password.is_some_and(|password| {
+        password.is_empty() || password.len() > PASSWORD_BYTES_MAX || password.contains('\0')
+    }) {
+        return Err(Failure::invalid(
+            "password",
+            format!("a password has 1 to {PASSWORD_BYTES_MAX} bytes, none of them zero"),
+        ));
+    }
+    let lists = [
+        ("tags", grants.tags.len()),
+        ("acls", grants.acls.len()),
+        ("permissions", grants.permissions.len()),
+        ("topic_permissions", grants.topic_permissions.len()),
+    ];
+    if let Some((field, _)) = lists.iter().find(|(_, len)| *len > USER_RULES_MAX) {
+        return Err(Failure::invalid(
+            field,
+            format!("a user has at most {USER_RULES_MAX} of these; use prefixes or patterns"),
+        ));
+    }
+    let is_quota = |key: &str| QUOTAS.iter().any(|kind| kind.key() == key);
+    if let Some((key, _)) = grants
+        .quotas
+        .iter()
+        .find(|(key, bound)| !is_quota(key) || !bound.is_finite() || **bound <= 0.0)
+    {
+        let known = QUOTAS.map(Kind::key).join(", ");
+        return Err(Failure::invalid(
+            "quotas",
+            format!("{key} must be one of {known}, with a value above 0"),
+        ));
+    }
+    if let Some(key) = grants
+        .limits
+        .keys()
+        .find(|key| !LIMITS.contains(&key.as_str()))
+    {
+        return Err(Failure::invalid(
+            "limits",
+            format!("{key} is not one of {}", LIMITS.join(", ")),
+        ));
+    }
+    Ok(())
+}
+
+fn pattern(field: &str, text: &str, expanded: &str) -> Result<Arc<str>, Failure> {
+    let invalid = |why| {
+        Failure::invalid(
+            field,
+            format!("'{text}' is not a regular expression: {why}"),
+        )
+    };
+    Pattern::new(expanded).map(|_| text.into()).map_err(invalid)
+}
+
+fn stored(user: &str, given: &admin::Acl) -> Result<Acl, Failure> {
+    let invalid =
+        |why: &str| Failure::invalid("acls", format!("the ACL for '{}': {why}", given.name));
+    let host = match given.host.as_deref().unwrap_or(WILDCARD) {
+        host if host == WILDCARD || Range::parse(host).is_some() => host.to_owned(),
+        // A deny with a host name would never match.
+        host => java_address(
+            host.parse()
+                .map_err(|_| invalid("the host is not *, an IP address or a CIDR range"))?,
+        ),
+    };
+    let acl = Acl {
+        resource: paired(given.resource, RESOURCES, ResourceType::ALL)
+            .ok_or_else(|| invalid("unknown resource"))?,
+        is_prefix: given.is_prefix,
+        name: given.name.as_str().into(),
+        principal: principal_of(user).into(),
+        host: host.into(),
+        operation: paired(given.operation, OPERATIONS, Operation::ALL)
+            .ok_or_else(|| invalid("unknown operation"))?,
+        is_deny: given.is_deny,
+    };
+    acl.check().map_err(invalid)?;
+    Ok(acl)
+}
+
+pub(super) fn shown(account: &Account) -> Grants {
+    let acl = |acl: &Acl| {
+        Some(admin::Acl {
+            resource: paired(acl.resource, ResourceType::ALL, RESOURCES)?,
+            name: acl.name.to_string(),
+            is_prefix: acl.is_prefix,
+            operation: paired(acl.operation, Operation::ALL, OPERATIONS)?,
+            is_deny: acl.is_deny,
+            host: Some(acl.host.to_string()).filter(|host| host != WILDCARD),
+        })
+    };
+    let mut grants = Grants {
+        tags: account.user.tags.iter().map(ToString::to_string).collect(),
+        acls: account.acls.iter().filter_map(acl).collect(),
+        quotas: account
+            .quotas
+            .iter()
+            .map(|(key, bound)| (key.to_string(), bound.0))
+            .collect(),
+        limits: account
+            .user
+            .limits
+            .iter()
+            .map(|(key, limit)| (key.to_string(), *limit))
+            .collect(),
+        ..Grants::default()
+    };
+    grants.tags.sort();
+    grants.acls.sort();
+    for (vhost, granted) in &account.granted {
+        grants
+            .permissions
+            .extend(granted.permission.iter().map(|own| {
+                let (configure, write, read) = (
+                    own.configure.to_string(),
+                    own.write.to_string(),
+                    own.read.to_string(),
+                );
+                (
+                    vhost.to_string(),
+                    admin::Permission {
+                        configure,
+                        write,
+                        read,
+                    },
+                )
+            }));
+        grants
+            .topic_permissions
+            .extend(
+                granted
+                    .topics
+                    .iter()
+                    .map(|(exchange, own)| admin::TopicPermission {
+                        vhost: vhost.to_string(),
+                        exchange: exchange.to_string(),
+                        write: own.write.to_string(),
+                        read: own.read.to_string(),
+                    }),
+            );
+    }
+    grants
+}
+
+fn paired<A: PartialEq, B, const N: usize>(value: A, from: [A; N], to: [B; N]) -> Option<B> {
+    Some(
+        from.into_iter()
+            .zip(to)
+            .find(|(candidate, _)| *candidate == value)?
+            .1,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_sides_list_resources_and_operations_in_one_order() {
+        assert_eq!(format!("{RESOURCES:?}"), format!("{:?}", ResourceType::ALL));
+        assert_eq!(format!("{OPERATIONS:?}"), format!("{:?}", Operation::ALL));
+    }
+
+    #[test]
+    fn a_bad_grant_is_refused_with_its_field() {
+        for (name, spec, field) in [
+            ("*", "{}", "name"),
+            ("ann", r#"{"password": ""}"#, "password"),
+            (
+                "ann",
+                r#"{"grants": {"quotas": {"producer_byte_rate": 0}}}"#,
+                "quotas",
+            ),
+            (
+                "ann",
+                r#"{"grants": {"limits": {"max-queues": 1}}}"#,
+                "limits",
+            ),
+            (
+                "ann",
+                r#"{"grants": {"permissions": {"/": {"configure": "(", "write": "", "read": ""}}}}"#,
+                "permissions",
+            ),
+            (
+                "ann",
+                r#"{"grants": {"acls": [{"resource": "cluster", "name": "main", "operation": "all"}]}}"#,
+                "acls",
+            ),
+            (
+                "ann",
+                r#"{"grants": {"acls": [{"resource": "topic", "name": "a", "operation": "all", "host": "app.local"}]}}"#,
+                "acls",
+            ),
+        ] {
+            let refusal = account(name, &serde_json::from_str(spec).unwrap()).unwrap_err();
+            assert_eq!(refusal.0.field.as_deref(), Some(field), "{spec}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The identity of one connection, and whether it may still be served.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_auth::audit::Event;
+use broker_auth::sasl::Mechanism;
+use broker_auth::{Listener, Login, Origin, Permissions, Proof};
+
+use machine::access::acl::{CLUSTER, Operation, Operations, ResourceType};
+use machine::metadata::image::Image;
+use tokio::time::Instant;
+
+use super::Front;
+
+pub(crate) struct Session {
+    pub(crate) login: Login,
+    pub(crate) permissions: Permissions,
+    /// Of a SASL login.
+    pub(crate) mechanism: Option<Mechanism>,
+    /// After this the client must log in again (KIP-368).
+    pub(crate) expires: Option<Instant>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Ended {
+    #[error("the user or its credential was deleted")]
+    Revoked,
+    #[error("this broker is cut off from the metadata quorum, and would not learn of a revocation")]
+    CutOff,
+}
+
+/// The ACLs of one session at one moment.
+pub(crate) struct Rights {
+    pub(crate) session: Arc<Session>,
+    pub(crate) image: Arc<Image>,
+}
+
+impl Session {
+    pub(crate) fn new(
+        front: &Front,
+        origin: Origin,
+        login: Login,
+        mechanism: Option<Mechanism>,
+    ) -> Arc<Self> {
+        let reauth = origin.listener.reauth_after.filter(|_| mechanism.is_some());
+        let reauth = reauth.and_then(|after| Instant::now().checked_add(after));
+        Arc::new(Self {
+            permissions: Permissions::new(&front.security, origin, &login),
+            expires: login.ends.into_iter().chain(reauth).min(),
+            login,
+            mechanism,
+        })
+    }
+
+    pub(crate) fn listener(&self) -> &Listener {
+        &self.permissions.origin.listener
+    }
+
+    /// Zero if the session has no end.
+    pub(crate) fn lifetime(&self) -> Duration {
+        let left = |at: Instant| {
+            at.saturating_duration_since(Instant::now())
+                .max(Duration::from_millis(1))
+        };
+        self.expires.map_or(Duration::ZERO, left)
+    }
+
+    /// Whether the metadata can take anything away from this client.
+    #[inline]
+    pub(crate) fn is_revocable(&self) -> bool {
+        self.login.proof != Proof::None || self.permissions.is_restricted()
+    }
+
+    /// Waits until the broker's image has every revocation that was answered before now.
+    pub(crate) async fn confirm(&self, front: &Front) -> Result<(), Ended> {
+        if !front.security.is_current().await {
+            return Err(Ended::CutOff);
+        }
+        let image = front.metadata.image();
+        if self.login.is_revoked(&image) || self.login.has_lost_password(&image) {
+            return Err(Ended::Revoked);
+        }
+        Ok(())
+    }
+}
+
+impl Rights {
+    /// A denial is reported.
+    pub(crate) fn may(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.session
+            .permissions
+            .check(&self.image, operation, resource, name)
+    }
+
+    pub(crate) fn may_on_cluster(&self, operation: Operation) -> bool {
+        self.may(operation, ResourceType::Cluster, CLUSTER)
+    }
+
+    /// For lists, and for the first of two ways to be allowed: a denial is not reported.
+    pub(crate) fn has(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
+        self.operations(resource, name).contains(operation)
+    }
+
+    pub(crate) fn has_on_cluster(&self, operation: Operation) -> bool {
+        self.has(operation, ResourceType::Cluster, CLUSTER)
+    }
+
+    /// The operations on a resource that the client may do, as a response lists them (KIP-430).
+    pub(crate) fn listed(&self, resource: ResourceType, name: &str) -> i32 {
+        let supported = match resource {
+            ResourceType::Topic => 0b1101_1111_1000,
+            ResourceType::Group => 0b1101_0100_1000,
+            _ if self.has_on_cluster(Operation::Describe) => 0b1_1111_1010_0000,
+            _ => 0,
+        };
+        self.operations(resource, name).0 & supported
+    }
+
+    /// Writes an allowed change to the audit log.
+    pub(crate) fn audit(&self, operation: &str, resource: &str, outcome: Option<&str>) {
+        self.session.permissions.audit(Event::Change {
+            operation,
+            resource,
+            outcome,
+        });
+    }
+
+    fn operations(&self, resource: ResourceType, name: &str) -> Operations {
+        self.session
+            .permissions
+            .allowed(&self.image, resource, name)
+    }
+}

@@ -1,0 +1,196 @@
+//! ACLs, credentials, delegation tokens, and the addresses of Kafka listeners. Every request needs level 9.
+
+mod account;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use model::BrokerId;
+use serde::{Deserialize, Serialize};
+
+use super::command::{Refusal, Reply};
+use super::credential::{Credentials, DelegationToken, Mechanism, Scram};
+use super::image::Image;
+use crate::access::acl::{ACLS_MAX, Acl, Acls};
+pub use account::{Account, principal_of};
+
+/// From this level on the requests may be logged.
+pub const LEVEL: super::feature::Level = super::feature::Level(9);
+
+/// Delegation tokens in one cluster.
+pub const TOKENS_MAX: usize = 10_000;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Security {
+    pub acls: Acls,
+    /// By user.
+    pub credentials: OrdMap<Arc<str>, Arc<Credentials>>,
+    /// By id.
+    pub tokens: OrdMap<Arc<str>, Arc<DelegationToken>>,
+    /// A broker whose only Kafka listener is plain has no entry: its registration has the address.
+    pub listeners: OrdMap<BrokerId, Arc<[Advertised]>>,
+}
+
+/// The address of one Kafka listener of a broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Advertised {
+    pub listener: Arc<str>,
+    pub host: String,
+    pub port: u16,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Request {
+    CreateAcls(Vec<Acl>),
+    DeleteAcls(Vec<Acl>),
+    /// Kafka's `AlterUserScramCredentials` for one user. `None` deletes.
+    AlterScram {
+        user: String,
+        changes: Vec<(Mechanism, Option<Scram>)>,
+    },
+    /// Adds the SCRAM keys of a password that was just set. Does nothing if the user's hash has changed since.
+    DeriveScram {
+        user: String,
+        password_hash: Arc<str>,
+        scram: OrdMap<Mechanism, Scram>,
+    },
+    /// Replaces a user with all its grants.
+    PutAccount(Box<Account>),
+    DeleteAccount {
+        user: String,
+    },
+    CreateToken(Box<DelegationToken>),
+    /// `None` deletes the token.
+    SetTokenExpiry {
+        id: Arc<str>,
+        expiry_ms: Option<i64>,
+    },
+    /// An empty list removes the entry.
+    Advertise {
+        broker: BrokerId,
+        epoch: i64,
+        listeners: Vec<Advertised>,
+    },
+}
+
+impl Security {
+    pub(super) fn is_unused(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The credentials of a user must not outlive the password that they belong to.
+    pub(super) fn forget_credentials(&mut self, user: &str) {
+        if self.credentials.contains_key(user) {
+            self.credentials.remove(user);
+        }
+    }
+
+    /// A token would let a deleted user log in.
+    pub(super) fn forget_user(&mut self, user: &str) {
+        self.forget_credentials(user);
+        let principal = principal_of(user);
+        self.drop_tokens(|token| *token.owner == principal);
+    }
+
+    fn drop_tokens(&mut self, is_over: impl Fn(&DelegationToken) -> bool) {
+        for (id, token) in self.tokens.clone() {
+            if is_over(&token) {
+                self.tokens.remove(&id);
+            }
+        }
+    }
+
+    fn create_acls(&mut self, acls: Vec<Acl>) -> Result<(), Refusal> {
+        let mut after = self.acls.clone();
+        acls.into_iter().for_each(|acl| after.insert(acl));
+        if after.len() > ACLS_MAX {
+            return Err(Refusal::InvalidArgument(format!(
+                "a cluster has at most {ACLS_MAX} ACLs; delete some, or use prefixes"
+            )));
+        }
+        self.acls = after;
+        Ok(())
+    }
+}
+
+pub(super) fn carry_out(
+    image: &mut Image,
+    request: Request,
+    now_ms: i64,
+) -> Result<Reply, Refusal> {
+    let security = &mut image.security;
+    match request {
+        Request::CreateAcls(acls) => security.create_acls(acls)?,
+        Request::DeleteAcls(acls) => acls.iter().for_each(|acl| security.acls.remove(acl)),
+        Request::AlterScram { user, changes } => account::alter_scram(image, &user, changes)?,
+        Request::DeriveScram {
+            user,
+            password_hash,
+            scram,
+        } => {
+            if image
+                .users
+                .get(&*user)
+                .is_some_and(|known| known.password_hash == password_hash)
+            {
+                let credentials = Credentials {
+                    scram,
+                    is_derived: true,
+                    previous: None,
+                };
+                security
+                    .credentials
+                    .insert(user.into(), Arc::new(credentials));
+            }
+        }
+        Request::PutAccount(account) => return account::put(image, *account),
+        Request::DeleteAccount { user } => account::delete(image, &user)?,
+        Request::CreateToken(token) => {
+            let live = security
+                .tokens
+                .values()
+                .filter(|known| known.expiry_ms >= now_ms);
+            if live.count() >= TOKENS_MAX {
+                return Err(Refusal::InvalidArgument(format!(
+                    "a cluster has at most {TOKENS_MAX} delegation tokens; expire some"
+                )));
+            }
+            security.drop_tokens(|known| known.expiry_ms < now_ms);
+            security.tokens.insert(token.id.clone(), token.into());
+        }
+        Request::SetTokenExpiry { id, expiry_ms } => {
+            let token = security
+                .tokens
+                .remove(&id)
+                .ok_or_else(|| Refusal::NotFound(id.clone()))?;
+            if let Some(expiry_ms) = expiry_ms {
+                let token = DelegationToken {
+                    expiry_ms,
+                    ..Arc::unwrap_or_clone(token)
+                };
+                security.tokens.insert(id, Arc::new(token));
+            }
+        }
+        Request::Advertise {
+            broker,
+            epoch,
+            listeners,
+        } => {
+            if image
+                .brokers
+                .get(&broker)
+                .is_none_or(|known| known.epoch != epoch)
+            {
+                return Err(Refusal::StaleBrokerEpoch);
+            }
+            if listeners.is_empty() {
+                security.listeners.remove(&broker);
+            } else {
+                security.listeners.insert(broker, listeners.into());
+            }
+        }
+    }
+    Ok(Reply::Done)
+}
