@@ -22,12 +22,17 @@ descriptions:
   millrace_amqp_messages_returned_total: Mandatory messages returned to the publisher as unroutable.
   millrace_amqp_messages_unroutable_total: Messages that were routed to no queue, whether returned or dropped.
   millrace_amqp_replies_dropped_total: Direct replies dropped because the requester had disconnected or had too many replies waiting.
+  millrace_access_denied_total: Requests that an ACL, a permission or a role denied.
+  millrace_audit_events_dropped_total: Audit events that were not written, because the audit log was too slow or failed.
+  millrace_logins_failed_total: Logins that were refused.
   millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
   millrace_broker_unfenced: 1 while the named broker is registered and not fenced. Every broker reports all brokers.
   millrace_brokers_cordoned: Brokers that are being emptied, or have been. Only the controller reports it.
   millrace_controller_active: 1 on the broker that is the controller, and 0 on the others.
   millrace_dead_letter_queue_messages_total: Messages that a queue dead-lettered. `reason` is `rejected`, `expired`, `maxlen` or `delivery_limit`.
   millrace_dead_letter_topic_records_total: End offset of a partition of a dead-letter topic. The topic key `millrace.dead.letter` says which topics count.
+  millrace_certificate_expiry_timestamp_seconds: When the certificate that a listener uses expires, in seconds since 1970. Only a listener with TLS has it.
+  millrace_certificate_unusable: 1 while the certificate files of a listener cannot be used, or its certificate has expired.
   millrace_disk_free_bytes: Bytes available to the broker on the file system of `log.dirs`.
   millrace_disk_refuses_producers: 1 while Kafka producers are refused because free space is below `millrace.disk.free.limit.bytes`.
   millrace_disk_total_bytes: Size of the file system of `log.dirs`.
@@ -137,6 +142,10 @@ operator:
     type: gauge
     labels: [cluster, namespace]
     meaning: Brokers that the roll under way has not finished. 0 without a roll, and while it is paused.
+  millrace_cluster_certificate_problem:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: 1 while the condition CertificatesHealthy has the reason Unusable.
   millrace_cluster_roll_healthy:
     type: gauge
     labels: [cluster, namespace]
