@@ -142,7 +142,7 @@ func scramRemovalOf(user string, mechanism int8) *kmsg.AlterUserSCRAMCredentials
 
 func scramCredentials(p *Probe) {
 	user := p.Name("user")
-	door := p.doorFor(user)
+	identity := p.identityCheckFor(user)
 	change := func(step string, req kmsg.Request) {
 		p.Ask(step, req)
 		p.applied()
@@ -150,11 +150,11 @@ func scramCredentials(p *Probe) {
 	}
 	change("create", upsertionOf(user, "first", scram256))
 	change("second mechanism", upsertionOf(user, "other", scram512))
-	door.Login("each mechanism has its password", scram(scram512, user, "other"))
-	door.Login("password of the other mechanism", scram(scram512, user, "first"))
+	identity.Login("each mechanism has its password", scram(scram512, user, "other"))
+	identity.Login("password of the other mechanism", scram(scram512, user, "first"))
 	change("replace", upsertionOf(user, "second", scram256))
-	door.Login("old password", scram(scram256, user, "first"))
-	door.Login("new password", scram(scram256, user, "second"))
+	identity.Login("old password", scram(scram256, user, "first"))
+	identity.Login("new password", scram(scram256, user, "second"))
 	all := p.quietly(scramOf()).(*kmsg.DescribeUserSCRAMCredentialsResponse)
 	var users []string
 	for _, result := range all.Results {
@@ -163,11 +163,11 @@ func scramCredentials(p *Probe) {
 	p.Own("all users", all.ErrorCode, users)
 	p.Ask("known, unknown and twice", scramOf(user, p.Name("nobody"), p.Name("twice"), p.Name("twice")))
 	change("delete one", scramRemovalOf(user, scram256.number))
-	door.Login("deleted mechanism", scram(scram256, user, "second"))
-	door.Login("remaining mechanism", scram(scram512, user, "other"))
+	identity.Login("deleted mechanism", scram(scram256, user, "second"))
+	identity.Login("remaining mechanism", scram(scram512, user, "other"))
 	change("delete again", scramRemovalOf(user, scram256.number))
 	change("delete the last", scramRemovalOf(user, scram512.number))
-	door.Login("deleted user", scram(scram512, user, "other"))
+	identity.Login("deleted user", scram(scram512, user, "other"))
 }
 
 func scramErrors(p *Probe) {
@@ -270,14 +270,14 @@ func describeTokens(p *Probe) {
 }
 
 func tokenLife(p *Probe) {
-	door, owner, renewer := p.doorFor(p.Name("owner")), p.User("owner"), p.User("renewer")
+	identity, owner, renewer := p.identityCheckFor(p.Name("owner")), p.User("owner"), p.User("renewer")
 	admin := p.connect(usualSource, byPlain("admin", "admin-secret"))
 	token := p.NewToken(owner, "create", tokenFor("", p.Name("renewer")))
 	p.applied()
-	door.Login("SCRAM-SHA-256", byToken(scram256, token))
-	door.Login("SCRAM-SHA-512", byToken(scram512, token))
-	door.Login("without the extension", scram(scram256, token.TokenID, base64.StdEncoding.EncodeToString(token.HMAC)))
-	door.Login("wrong HMAC", byToken(scram256, &kmsg.CreateDelegationTokenResponse{TokenID: token.TokenID, HMAC: []byte("wrong")}))
+	identity.Login("SCRAM-SHA-256", byToken(scram256, token))
+	identity.Login("SCRAM-SHA-512", byToken(scram512, token))
+	identity.Login("without the extension", scram(scram256, token.TokenID, base64.StdEncoding.EncodeToString(token.HMAC)))
+	identity.Login("wrong HMAC", byToken(scram256, &kmsg.CreateDelegationTokenResponse{TokenID: token.TokenID, HMAC: []byte("wrong")}))
 	left := func(step string, code int16, expiry int64) {
 		if code != 0 {
 			p.Note(step, fmt.Sprint("error ", code))
@@ -311,6 +311,6 @@ func tokenLife(p *Probe) {
 	expire(renewer, "in ten minutes", token.HMAC, 10*time.Minute)
 	p.Note("the session ends with the token", roughly(p.beforeLogin().login(byToken(scram256, token)).lifetimeMs))
 	expire(owner, "at once", token.HMAC, -time.Millisecond)
-	door.Login("expired", byToken(scram256, token))
+	identity.Login("expired", byToken(scram256, token))
 	renew(owner, "after the expiry", token.HMAC, time.Hour)
 }

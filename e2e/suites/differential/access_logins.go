@@ -22,33 +22,35 @@ func init() {
 	accessCases["logins/certificates"] = certificateLogins
 }
 
-// A Door is a topic that only some users may describe. It shows as whom a connection is served.
-type Door struct {
+// An IdentityCheck is a topic that only some users may describe. It shows as whom a connection is served.
+type IdentityCheck struct {
 	*Probe
 	topic string
 }
 
-func (p *Probe) doorFor(users ...string) Door {
-	door := Door{p, p.Topic("door", 1)}
+func (p *Probe) identityCheckFor(users ...string) IdentityCheck {
+	identity := IdentityCheck{p, p.Topic("identity", 1)}
 	for _, user := range users {
-		p.grant(allow(opDescribe, onTopic, door.topic).to(user))
+		p.grant(allow(opDescribe, onTopic, identity.topic).to(user))
 	}
-	return door
+	return identity
 }
 
-func (d Door) try(c *Conn) string { return d.codesOn(c, metadataOf(d.topic)) }
+func (i IdentityCheck) try(c *Conn) string { return i.codesOn(c, metadataOf(i.topic)) }
 
 // Login logs in on a new connection, and writes down the outcome and the answer to a request after it.
-func (d Door) Login(step string, m Mechanism) Login { return d.LoginOn(d.beforeLogin(), step, m) }
+func (i IdentityCheck) Login(step string, m Mechanism) Login {
+	return i.LoginOn(i.beforeLogin(), step, m)
+}
 
-func (d Door) LoginOn(c *Conn, step string, m Mechanism) Login {
+func (i IdentityCheck) LoginOn(c *Conn, step string, m Mechanism) Login {
 	login := c.login(m)
-	d.Note(step, login.outcome+", then "+d.try(c))
+	i.Note(step, login.outcome+", then "+i.try(c))
 	return login
 }
 
 func handshakes(p *Probe) {
-	door := p.doorFor("plain")
+	identity := p.identityCheckFor("plain")
 	shake := func(c *Conn, step, mechanism string) {
 		resp, err := c.call(handshakeOf(1, mechanism), answerWithin)
 		outcome := p.codes(resp, err)
@@ -60,19 +62,19 @@ func handshakes(p *Probe) {
 	for _, mechanism := range []string{"GSSAPI", "plain", ""} {
 		c := p.beforeLogin()
 		shake(c, fmt.Sprintf("mechanism %q", mechanism), mechanism)
-		p.Note(fmt.Sprintf("after mechanism %q", mechanism), door.try(c))
+		p.Note(fmt.Sprintf("after mechanism %q", mechanism), identity.try(c))
 	}
 	c := p.beforeLogin()
 	shake(c, "PLAIN", "PLAIN")
-	p.Note("a request in place of the password", door.try(c))
-	p.Note("a second request", door.try(c))
+	p.Note("a request in place of the password", identity.try(c))
+	p.Note("a second request", identity.try(c))
 	c = p.beforeLogin()
 	shake(c, "first of two", "PLAIN")
 	shake(c, "second of two", "PLAIN")
 	shake(p.withCertificate("client"), "on a listener without SASL", "PLAIN")
 	c = p.beforeLogin()
 	p.Codes(c, "versions first", table[kmsg.ApiVersions].request(nil))
-	door.LoginOn(c, "after the versions", byPlain("plain", "plain-secret"))
+	identity.LoginOn(c, "after the versions", byPlain("plain", "plain-secret"))
 	p.Raw("without TLS", 10, []byte{0, 18, 0, 0, 0, 0, 0, 1, 0xff, 0xff}, answerWithin)
 	// A TLS alert may come back, but no answer of the Kafka protocol.
 	if last := &p.seen[len(p.seen)-1]; last.end != "answered" {
@@ -81,10 +83,10 @@ func handshakes(p *Probe) {
 }
 
 func plainLogins(p *Probe) {
-	door := p.doorFor("plain")
-	door.Login("right", byPlain("plain", "plain-secret"))
-	wrong := door.Login("wrong password", byPlain("plain", "admin-secret"))
-	unknown := door.Login("unknown user", byPlain("nobody", "plain-secret"))
+	identity := p.identityCheckFor("plain")
+	identity.Login("right", byPlain("plain", "plain-secret"))
+	wrong := identity.Login("wrong password", byPlain("plain", "admin-secret"))
+	unknown := identity.Login("unknown user", byPlain("nobody", "plain-secret"))
 	p.Note("one message for both", wrong.message == unknown.message)
 	for _, c := range [][2]string{
 		{"as itself", "plain\x00plain\x00plain-secret"},
@@ -98,28 +100,28 @@ func plainLogins(p *Probe) {
 		{"empty", ""},
 		{"no UTF-8", "\x00\xff\x00\xff"},
 	} {
-		door.Login(c[0], oneMessage("PLAIN", c[1]))
+		identity.Login(c[0], oneMessage("PLAIN", c[1]))
 	}
 }
 
 func scramLogins(p *Probe) {
 	user, odd, single := p.Name("user"), p.Name("a=b,c"), p.Name("single")
-	door := p.doorFor(user, odd, single)
+	identity := p.identityCheckFor(user, odd, single)
 	p.scramUser(user, "secret", scram256, scram512)
 	p.scramUser(odd, "pässword", scram256)
 	p.scramUser(single, "secret", scram256)
 	for _, kind := range []scramKind{scram256, scram512} {
-		door.Login(kind.name, scram(kind, user, "secret"))
-		wrong := door.Login(kind.name+" wrong password", scram(kind, user, "wrong"))
-		unknown := door.Login(kind.name+" unknown user", scram(kind, p.Name("nobody"), "secret"))
+		identity.Login(kind.name, scram(kind, user, "secret"))
+		wrong := identity.Login(kind.name+" wrong password", scram(kind, user, "wrong"))
+		unknown := identity.Login(kind.name+" unknown user", scram(kind, p.Name("nobody"), "secret"))
 		p.Note(kind.name+" one message for both", wrong.message == unknown.message)
 	}
-	door.Login("escaped name", scram(scram256, odd, "pässword"))
-	door.Login("no credential for the mechanism", scram(scram512, single, "secret"))
+	identity.Login("escaped name", scram(scram256, odd, "pässword"))
+	identity.Login("no credential for the mechanism", scram(scram512, single, "secret"))
 	changed := func(step string, change func(*scramLogin)) {
 		login := scramLogin{kind: scram256, user: user, password: "secret"}
 		change(&login)
-		door.Login(step, login.mechanism())
+		identity.Login(step, login.mechanism())
 	}
 	changed("as itself", func(l *scramLogin) { l.authorizeAs = user })
 	changed("as another user", func(l *scramLogin) { l.authorizeAs = "admin" })
@@ -130,13 +132,13 @@ func scramLogins(p *Probe) {
 	for _, c := range [][2]string{
 		{"empty", ""}, {"no nonce", "n,,n=" + user}, {"channel binding", "p=tls-unique,,n=" + user + ",r=abc"}, {"bad escape", "n,,n=a=b,r=abc"},
 	} {
-		door.Login(c[0], oneMessage(scram256.name, c[1]))
+		identity.Login(c[0], oneMessage(scram256.name, c[1]))
 	}
 }
 
 func bearerLogins(p *Probe) {
 	user := p.Name("user")
-	door, sign, hour := p.doorFor(user), p.target.credentials.sign, time.Hour
+	identity, sign, hour := p.identityCheckFor(user), p.target.credentials.sign, time.Hour
 	for _, c := range []struct {
 		step   string
 		change func(*JWT)
@@ -163,7 +165,7 @@ func bearerLogins(p *Probe) {
 	} {
 		token := tokenOf(user, hour)
 		c.change(&token)
-		door.Login(c.step, bearer(sign(token)))
+		identity.Login(c.step, bearer(sign(token)))
 	}
 	for _, c := range [][2]string{
 		{"as itself", "n,a=" + user + ",\x01auth=Bearer TOKEN\x01\x01"},
@@ -174,13 +176,13 @@ func bearerLogins(p *Probe) {
 		{"token alone", "TOKEN"},
 		{"no token", "n,,\x01auth=Bearer abc\x01\x01"},
 	} {
-		door.Login(c[0], bearerMessage(strings.Replace(c[1], "TOKEN", sign(tokenOf(user, hour)), 1)))
+		identity.Login(c[0], bearerMessage(strings.Replace(c[1], "TOKEN", sign(tokenOf(user, hour)), 1)))
 	}
 }
 
 func loginVersions(p *Probe) {
 	user := p.Name("user")
-	door := p.doorFor("plain", user)
+	identity := p.identityCheckFor("plain", user)
 	p.scramUser(user, "secret", scram512)
 	for _, v := range [][2]int16{{0, 0}, {1, 0}, {1, 1}, {1, 2}} {
 		for _, c := range []struct {
@@ -195,7 +197,7 @@ func loginVersions(p *Probe) {
 			conn := p.beforeLogin()
 			login := conn.loginIn(v[0], v[1], c.m)
 			p.Note(fmt.Sprintf("handshake v%d authenticate v%d %s", v[0], v[1], c.name),
-				fmt.Sprintf("%s for %s, then %s", login.outcome, roughly(login.lifetimeMs), door.try(conn)))
+				fmt.Sprintf("%s for %s, then %s", login.outcome, roughly(login.lifetimeMs), identity.try(conn)))
 		}
 	}
 }
@@ -207,7 +209,7 @@ func roughly(ms int64) time.Duration {
 
 func reauthentication(p *Probe) {
 	user := p.Name("user")
-	door := p.doorFor("plain", user)
+	identity := p.identityCheckFor("plain", user)
 	p.scramUser(user, "secret", scram256)
 	byPassword, byScram := byPlain("plain", "plain-secret"), scram(scram256, user, "secret")
 	for _, c := range []struct {
@@ -221,34 +223,34 @@ func reauthentication(p *Probe) {
 		{"another user", byPassword, byPlain("admin", "admin-secret")},
 		{"another mechanism", byScram, p.bearerOf(user, time.Hour)},
 	} {
-		door.LoginOn(p.connect(unusedSource(), c.first), c.step, c.second)
+		identity.LoginOn(p.connect(unusedSource(), c.first), c.step, c.second)
 	}
 	c := p.connect(unusedSource(), byPassword)
 	p.Codes(c, "handshake", handshakeOf(1, "PLAIN"))
-	p.Note("a request in place of the password", door.try(c))
+	p.Note("a request in place of the password", identity.try(c))
 }
 
 func sessionExpiry(p *Probe) {
 	user := p.Name("user")
-	door := p.doorFor(user)
+	identity := p.identityCheckFor(user)
 	renewed := p.connect(usualSource, p.bearerOf(user, 5*time.Second))
-	door.LoginOn(renewed, "renewed", p.bearerOf(user, time.Hour))
+	identity.LoginOn(renewed, "renewed", p.bearerOf(user, time.Hour))
 	expiring := p.connect(usualSource, p.bearerOf(user, 5*time.Second))
-	last := door.try(expiring)
+	last := identity.try(expiring)
 	p.Note("before the expiry", last)
 	p.await("the end of a session", func() bool {
-		last = door.try(expiring)
+		last = identity.try(expiring)
 		return last != noErrors
 	})
 	p.Note("after the expiry", last)
-	p.Note("the renewed session", door.try(renewed))
+	p.Note("the renewed session", identity.try(renewed))
 }
 
 func certificateLogins(p *Probe) {
-	door := p.doorFor("certified")
+	identity := p.identityCheckFor("certified")
 	for _, name := range []string{"client", "", "stranger", "expired"} {
-		p.Note(fmt.Sprintf("certificate %q", name), door.try(p.withCertificate(name)))
+		p.Note(fmt.Sprintf("certificate %q", name), identity.try(p.withCertificate(name)))
 	}
-	p.Note("a certificate in place of SASL", door.try(p.open(p.target.addresses[0], unusedSource(), "client")))
+	p.Note("a certificate in place of SASL", identity.try(p.open(p.target.addresses[0], unusedSource(), "client")))
 	p.NewToken(p.withCertificate("client"), "delegation token by certificate", tokenFor(""))
 }

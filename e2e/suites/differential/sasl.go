@@ -92,7 +92,9 @@ func oneMessage(mechanism, message string) Mechanism {
 	}}
 }
 
-func byPlain(user, password string) Mechanism { return oneMessage("PLAIN", "\x00"+user+"\x00"+password) }
+func byPlain(user, password string) Mechanism {
+	return oneMessage("PLAIN", "\x00"+user+"\x00"+password)
+}
 
 func bearer(token string) Mechanism { return bearerMessage("n,,\x01auth=Bearer " + token + "\x01\x01") }
 
