@@ -8,12 +8,14 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, bail};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use crds::broker_cluster::{BrokerCluster, BrokerClusterSpec};
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::api::ListParams;
 use kube::config::KubeConfigOptions;
 use kube::{Api, Client, Config};
+use tokio::fs::File;
+use tokio::io::AsyncReadExt as _;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
@@ -28,6 +30,7 @@ use crate::parsed::Parsed;
 
 const VIEW_AGE_MAX: Duration = Duration::from_secs(2);
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
+const FILE_BYTES_MAX: u64 = 1 << 20;
 
 pub(super) struct Remote {
     client: Client,
@@ -161,6 +164,13 @@ impl Remote {
 }
 
 async fn read_file(path: &Path) -> Result<String> {
-    let text = tokio::fs::read_to_string(path).await;
-    text.with_context(|| format!("cannot read {}", path.display()))
+    let mut text = String::new();
+    let read = async {
+        let mut file = File::open(path).await?.take(FILE_BYTES_MAX + 1);
+        file.read_to_string(&mut text).await?;
+        ensure!(file.limit() > 0, "it has more than {FILE_BYTES_MAX} bytes");
+        Ok(())
+    };
+    (read.await).with_context(|| format!("cannot read the PEM file {}", path.display()))?;
+    Ok(text)
 }
