@@ -5357,15 +5357,15 @@ spec:
                       - Deny
                       type: string
                     host:
-                      description: 'The IP address of the client. Absent or *: every
-                        address.'
-                      maxLength: 45
+                      description: 'The IP address of the client, or a CIDR range.
+                        Absent or *: every address.'
+                      maxLength: 49
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: host is one IP address or *, not a name and not a
-                          range
-                        rule: self.matches('^([*]|([0-9]{1,3}[.]){3}[0-9]{1,3}|[0-9a-fA-F]*:[0-9a-fA-F:.]+)$')
+                      - message: host is an IP address, a CIDR range or *, not a host
+                          name
+                        rule: self.matches('^([*]|[0-9a-fA-F]*[.:][0-9a-fA-F:.]+(/[0-9]+)?)$')
                     name:
                       description: The name of the resource, or its prefix. The literal
                         name * matches every resource of the type.
@@ -5562,6 +5562,8 @@ spec:
                 x-kubernetes-validations:
                 - message: 'write the name without the prefix User:'
                   rule: '!self.startsWith(''User:'')'
+                - message: '* stands for every user in an ACL, so it cannot be a name'
+                  rule: self != '*'
               password:
                 description: 'The source and the rotation of the password. Absent:
                   it is generated once.'
@@ -5774,10 +5776,10 @@ spec:
               rule: '!has(self.certificate) || self.authentication in [''Certificate'',
                 ''PasswordAndCertificate'']'
             - fieldPath: .name
-              message: the names * and ANONYMOUS, and a name with a colon, need authentication
+              message: the name ANONYMOUS and names with a colon need authentication
                 External
               rule: '!has(self.name) || self.authentication == ''External'' || !(self.name
-                in [''*'', ''ANONYMOUS''] || self.name.contains('':''))'
+                == ''ANONYMOUS'' || self.name.contains('':''))'
             - fieldPath: .secret
               message: secret.name is immutable
               rule: '(has(self.secret) && has(self.secret.name) ? self.secret.name

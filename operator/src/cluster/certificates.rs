@@ -2,7 +2,7 @@
 //!
 //! The step reads the spec without validating it, so certificates are renewed while an edit is refused.
 
-use crds::broker_cluster::{CertificatesStatus, IssuedCertificate, Rotation, RotationPhase};
+use crds::broker_cluster::IssuedCertificate;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
@@ -12,10 +12,9 @@ use super::deployed::Deployed;
 use super::pass::{Pass, Work};
 use super::view::View;
 use super::{build, client_access};
-use crate::desk::Note;
 use crate::directory::is_ready;
 use crate::error::{Doing, Error};
-use crate::pki::{self, Certificate};
+use crate::pki;
 
 mod authority;
 mod cert_manager;
@@ -24,16 +23,17 @@ pub(super) mod file;
 mod given;
 mod health;
 mod keystores;
+mod rotation;
 mod sources;
+mod status;
 mod store;
 mod wanted;
 
-use authority::{Ca, Situation};
+use authority::Situation;
 use file::Files;
 use health::Behind;
 use keystores::Inputs;
 use store::Stored;
-use wanted::{Server, Source};
 
 /// On a pod: the version of the Secret that its broker was found to lack. Any change of a pod makes the kubelet update
 /// its mounts at once, and not within a minute.
@@ -107,9 +107,16 @@ async fn renew(pass: &mut Pass<'_>, view: &View, deployed: &Deployed) -> Result<
             client_access::ca_secret(name)
         ),
     };
-    let (ca, note) = next_ca(&secrets, &inputs, at, view, deployed).map_err(unusable)?;
-    let held = secrets.brokers.files().unwrap_or_default();
-    let plan = keystores::plan(&ca, &held, &inputs).map_err(unusable)?;
+    let seen = rotation::Observed {
+        cluster_id: &deployed.cluster_id,
+        ca: secrets.ca.files(),
+        brokers: secrets.brokers.files().unwrap_or_default(),
+        bundle: secrets.bundle.files().unwrap_or_default(),
+        answers: &view.answers,
+        replicas: deployed.replicas,
+    };
+    let (ca, note) = rotation::next(&seen, &inputs, at).map_err(unusable)?;
+    let plan = keystores::plan(&ca, &seen.brokers, &inputs).map_err(unusable)?;
 
     // In this order nothing is signed by a key that is not stored, or that clients cannot find.
     let own = build::owned(object, name);
@@ -127,9 +134,9 @@ async fn renew(pass: &mut Pass<'_>, view: &View, deployed: &Deployed) -> Result<
     } else {
         mark(pass, view, &behind, &secrets.brokers.version()).await?;
     }
-    let issued = issued(name, &inputs.servers, &plan.brokers);
+    let issued = status::issued(name, &inputs.servers, &plan.brokers);
     withdraw_requests(pass, &issued).await?;
-    pass.status.certificates = Some(status(&ca, &secrets, issued, &behind, at.grace));
+    pass.status.certificates = Some(status::of(&ca, name, issued, &behind, at.grace));
     if plan.is_incomplete {
         pass.working("AwaitingCertificate", plan.problems.join("; "));
     }
@@ -146,48 +153,6 @@ async fn renew(pass: &mut Pass<'_>, view: &View, deployed: &Deployed) -> Result<
         problems,
         is_loading,
     })
-}
-
-/// The CA after this reconcile, and the event for a step of its rotation.
-fn next_ca(
-    secrets: &Secrets,
-    inputs: &Inputs,
-    mut at: Situation<'_>,
-    view: &View,
-    deployed: &Deployed,
-) -> Result<(Ca, Option<Note>), pki::Error> {
-    let held = secrets.brokers.files().unwrap_or_default();
-    let Some(files) = secrets.ca.files() else {
-        let lost = held
-            .get(file::CA)
-            .filter(|pem| Certificate::parse(pem).is_ok());
-        let message = format!(
-            "Secret {} was gone; clients need the new CA",
-            secrets.ca.name()
-        );
-        let note = lost.map(|_| Note::warning("CaReplaced", message));
-        return Ok((
-            Ca::generate(&deployed.cluster_id, &at, lost.cloned())?,
-            note,
-        ));
-    };
-    let mut ca = Ca::read(&files)?;
-    ca.cluster_id.clone_from(&deployed.cluster_id);
-    let phase = |ca: &Ca| ca.rotation.as_ref().map(authority::Rotation::phase);
-    let before = phase(&ca);
-    at.is_loaded = before.is_some()
-        && keystores::plan(&ca, &held, inputs)
-            .is_ok_and(|plan| plan.brokers == held && Some(plan.bundle) == secrets.bundle.files())
-        && Behind::of(&held, &view.answers, deployed.replicas) == Behind::default();
-    let ca = ca.advance(&at)?;
-    let (reason, message) = match phase(&ca) {
-        after if after == before => return Ok((ca, None)),
-        Some(RotationPhase::TrustBoth) => ("CaAdded", "added a new CA beside the old one"),
-        Some(RotationPhase::Reissue) => ("CaSwitched", "the new CA signs from now on"),
-        Some(RotationPhase::DropOld) => ("CaDropped", "removed the old CA"),
-        None => ("CaRotated", "every broker trusts only the new CA"),
-    };
-    Ok((ca, Some(Note::normal(reason, message))))
 }
 
 /// A ready broker that is silent may refuse the operator because it lacks the new CA.
@@ -215,21 +180,6 @@ async fn mark(pass: &Pass<'_>, view: &View, behind: &Behind, version: &str) -> R
     Ok(())
 }
 
-fn issued(cluster: &str, servers: &[Server], files: &Files) -> Vec<IssuedCertificate> {
-    let servers = servers.iter();
-    let servers = servers.map(|s| (s.name.as_str(), matches!(s.source, Source::Issuer(_))));
-    let describe = |(name, is_requested): (&str, bool)| {
-        let certificate = Certificate::parse(files.get(&file::keystore(name))?).ok()?;
-        Some(IssuedCertificate {
-            name: name.to_owned(),
-            not_after: health::time(certificate.not_after),
-            request: is_requested.then(|| cert_manager::name(cluster, name)),
-        })
-    };
-    let all = [(file::INTERNAL, false)].into_iter().chain(servers);
-    all.filter_map(describe).collect()
-}
-
 /// Deletes the Certificates that the status records and the spec no longer needs.
 async fn withdraw_requests(pass: &Pass<'_>, issued: &[IssuedCertificate]) -> Result<(), Error> {
     let recorded = pass.status.certificates.iter().flat_map(|s| &s.issued);
@@ -239,32 +189,4 @@ async fn withdraw_requests(pass: &Pass<'_>, issued: &[IssuedCertificate]) -> Res
         cert_manager::withdraw(&pass.desk.client, pass.object, name).await?;
     }
     Ok(())
-}
-
-fn status(
-    ca: &Ca,
-    secrets: &Secrets,
-    issued: Vec<IssuedCertificate>,
-    behind: &Behind,
-    grace: i64,
-) -> CertificatesStatus {
-    let rotation = ca.rotation.as_ref().map(|rotation| {
-        let end = rotation.loaded.map(|time| time.saturating_add(grace));
-        let clients = end.map(|end| format!("clients have until {}", health::date(end)));
-        let waiting_for = behind.describe().or(clients);
-        Rotation {
-            phase: rotation.phase(),
-            since: health::time(rotation.since),
-            waiting_for: waiting_for.unwrap_or_else(|| "the brokers are being asked".to_owned()),
-        }
-    });
-    let signer = ca.signer.certificate();
-    CertificatesStatus {
-        ca_bundle_secret: secrets.bundle.name().to_owned(),
-        ca_fingerprint: signer.fingerprint.clone(),
-        ca_not_after: health::time(signer.not_after),
-        rotated: ca.rotated.clone(),
-        rotation,
-        issued,
-    }
 }

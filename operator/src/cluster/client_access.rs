@@ -1,6 +1,6 @@
 //! How clients reach a cluster, and the Secrets that hold its CA. Pure.
 
-use crds::broker_cluster::{BrokerCluster, ListenerStatus};
+use crds::broker_cluster::{ADMIN_PORT, BrokerCluster, ListenerStatus};
 use kube::ResourceExt;
 
 /// Key of [`ca_bundle_secret`] with the CAs that clients trust. It is absent if only public CAs sign the
@@ -21,12 +21,14 @@ pub(crate) struct ClientAccess {
     pub(crate) host: String,
     /// For a client with a password.
     pub(crate) kafka_bootstrap: String,
-    /// `security.protocol` at `kafka_bootstrap`: `PLAINTEXT` or `SASL_SSL`.
-    pub(crate) security_protocol: &'static str,
+    /// Absent if `kafka_bootstrap` is plain text. Otherwise it is `SASL_SSL`.
     pub(crate) sasl_mechanism: Option<&'static str>,
     /// For a client with a certificate, with `security.protocol=SSL`. Absent if the cluster takes none.
     pub(crate) kafka_certificate_bootstrap: Option<String>,
     pub(crate) amqp_port: i32,
+    pub(crate) admin_uri: String,
+    /// Absent if the management API is not served.
+    pub(crate) management_uri: Option<String>,
     /// The external listeners whose address is known.
     pub(crate) external: Vec<ListenerStatus>,
     /// In the cluster's namespace. Absent if clients use no TLS.
@@ -43,9 +45,13 @@ pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
     let kafka_port = security.map_or(spec.listeners.kafka.port, |s| s.ports.kafka);
     let listeners = cluster.status.iter().flat_map(|status| &status.listeners);
     let external = listeners.filter(|listener| listener.external && listener.address.is_some());
+    let http = security.map_or("http", |_| "https");
+    let management = spec.listeners.management.as_ref();
+    let management = management.map(|plain| security.map_or(plain.port, |s| s.ports.management));
     ClientAccess {
+        admin_uri: format!("{http}://{host}:{ADMIN_PORT}"),
+        management_uri: management.map(|port| format!("{http}://{host}:{port}")),
         kafka_bootstrap: format!("{host}:{kafka_port}"),
-        security_protocol: security.map_or("PLAINTEXT", |_| "SASL_SSL"),
         sasl_mechanism: security.and_then(|s| Some(s.mechanisms.first()?.name())),
         kafka_certificate_bootstrap: with_certificates
             .map(|s| format!("{host}:{}", s.ports.kafka_certificates)),

@@ -34,6 +34,7 @@ pub(super) struct Deployed {
     pub(super) amqp_port: Option<i32>,
     /// The pod template was made from a spec with `security`.
     pub(super) is_secured: bool,
+    pub(super) has_plain_listeners: bool,
     pub(super) requires_peer_tls: bool,
     pub(super) users_secret: Option<String>,
     /// Name of the ConfigMap in the pod template.
@@ -83,6 +84,7 @@ impl Deployed {
             kafka_port: port("kafka").or_else(|| port(KAFKA_TLS_PORT)),
             amqp_port: port("amqp").or_else(|| port("amqp-tls")),
             is_secured: port(KAFKA_TLS_PORT).is_some(),
+            has_plain_listeners: port("kafka").is_some(),
             requires_peer_tls: tls::requires_peer_tls(&pod),
             users_secret: volume("users").and_then(|v| v.secret.as_ref()?.secret_name.clone()),
             config_map: config_map::mounted(&pod).map(str::to_owned),

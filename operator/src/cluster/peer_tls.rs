@@ -29,7 +29,7 @@ pub(super) fn is_required(before: Option<&Deployed>, known: Option<PeerTls>, vie
 
 /// The pod was created by an earlier operator, and its image can use a certificate.
 pub(super) fn needs_restart(pod: &Pod, answer: Option<&Answer>) -> bool {
-    !has_certificate(pod) && matches!(answer, Some(Answer::Told(_)))
+    !has_certificate(pod) && matches!(answer, Some(Answer::Security(_)))
 }
 
 /// `known` holds until every broker has answered, or one has no TLS.
@@ -86,7 +86,7 @@ mod tests {
     use crate::cluster::build::statefulset;
     use crate::cluster::validated::tests::validated;
 
-    /// One character a broker: `r` requires TLS, `o` offers it, `p` is released, `-` is silent.
+    /// One character a broker: `r` requires TLS, `o` offers it, `p` has no TLS, `-` is silent.
     fn answers(brokers: &str) -> Answers {
         let certificate = ListenerCertificate {
             listener: "PEER".to_owned(),
@@ -97,8 +97,8 @@ mod tests {
             problem: None,
         };
         let answer = |state| match state {
-            'p' => Answer::Released,
-            _ => Answer::Told(Security {
+            'p' => Answer::WithoutTls,
+            _ => Answer::Security(Security {
                 certificates: vec![certificate.clone()],
                 requires_peer_tls: state == 'r',
                 ..Security::default()
@@ -119,7 +119,7 @@ mod tests {
             (false, Some(Optional), "rrr", Some(Required), true),
             (true, Some(Required), "r--", Some(Required), true),
             (true, None, "---", None, true),
-            // A new cluster whose spec pins the released image.
+            // A new cluster whose spec pins release 0.1.0.
             (true, None, "p--", Some(Off), false),
         ] {
             let mut cluster = validated(serde_json::json!({}));

@@ -21,16 +21,16 @@ pub(super) type Answers = BTreeMap<i32, Answer>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Answer {
-    /// Its image lacks the route, and TLS too.
-    Released,
-    Told(Security),
+    /// A broker of release 0.1.0 lacks the route, and TLS too.
+    WithoutTls,
+    Security(Security),
 }
 
 impl Answer {
     pub(super) fn certificates(&self) -> &[ListenerCertificate] {
         match self {
-            Self::Released => &[],
-            Self::Told(security) => &security.certificates,
+            Self::WithoutTls => &[],
+            Self::Security(security) => &security.certificates,
         }
     }
 
@@ -39,7 +39,7 @@ impl Answer {
     }
 
     pub(super) fn requires_peer_tls(&self) -> bool {
-        matches!(self, Self::Told(security) if security.requires_peer_tls)
+        matches!(self, Self::Security(security) if security.requires_peer_tls)
     }
 }
 
@@ -61,8 +61,8 @@ async fn one(pod: &Pod, tls: Option<&Tls>) -> Option<(i32, Answer)> {
         let access = Access { tls, login: None };
         let admin = Admin::with_access([admin_address(pod, scheme)?], access).ok()?;
         match tokio::time::timeout(TIMEOUT, admin.security()).await.ok()? {
-            Ok(security) => return Some((id, Answer::Told(security))),
-            Err(error) if error.is_not_found() => return Some((id, Answer::Released)),
+            Ok(security) => return Some((id, Answer::Security(security))),
+            Err(error) if error.is_not_found() => return Some((id, Answer::WithoutTls)),
             Err(error) => tracing::debug!(%error, "a broker does not tell its certificates"),
         }
     }

@@ -22,6 +22,9 @@ const KINDS: &str = "millrace.listener.kinds";
 const SNI: &str = "millrace.sni.listeners";
 const TOKEN_FILE: &str = "millrace.delegation.token.secret.file";
 
+/// PEER and ADMIN have their own TLS settings, so that a setting for clients cannot cut the brokers off.
+const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
+
 /// The operator's value for these is a default, which `spec.config` replaces.
 pub(crate) const DEFAULTS: [&str; 2] = [AUDIT_LOG, MAPPING_RULES];
 /// Only the operator sets these, also when it leaves them out.
@@ -36,7 +39,9 @@ const RESERVED: [&str; 8] = [
     "delegation.token.secret.key",
 ];
 /// Takes the first common name. A comma after a backslash is part of a value, and starts no attribute.
-pub(crate) const COMMON_NAME: &str = r"RULE:^(?:.*?[^\x5c],)??CN=([^,\x5c]+)(?:,.*)?$/$1/,DEFAULT";
+/// The range `Z-^` holds the backslash, which a properties file cannot have without a warning.
+pub(crate) const COMMON_NAME: &str =
+    "RULE:^(?:.*?(?:[^Z-^]|Z),)??CN=((?:[^,Z-^]|Z)+)(?:,.*)?$/$1/,DEFAULT";
 
 /// Whether the spec has only what release 0.1.0 can serve. The configuration file of such a cluster has none of
 /// these keys, since that release refuses some of them.
@@ -56,6 +61,9 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
     for (name, client_auth) in [("PEER", "required"), ("ADMIN", "requested")] {
         keys.keystore(name, &file::keystore(file::INTERNAL));
         keys.truststore(name, file::CA, client_auth);
+        keys.of_listener(name, "ssl.enabled.protocols", "TLSv1.3");
+        keys.of_listener(name, "ssl.cipher.suites", INTERNAL_SUITES);
+        keys.of_listener(name, MAPPING_RULES, "DEFAULT");
     }
     let plaintext = if needs_admin_login(spec) {
         "probes"
@@ -65,8 +73,11 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
     keys.set(ADMIN_PLAINTEXT, plaintext);
     if let Some(security) = &spec.security {
         keys.client_tls(security, &listeners);
-        keys.logins(security);
-        keys.acls(security, &listeners);
+        let (jwks_ca, token_key) = (file::path(file::JWKS_CA), file::path(file::TOKEN_KEY));
+        keys.0
+            .extend(logins_and_acls(security, &jwks_ca, &token_key));
+        let kept = (listeners.iter()).filter(|l| !l.has_tls() && security.keeps_plain_listeners());
+        keys.list(EXEMPT, kept.map(|listener| listener.name.clone()));
         keys.set(AUDIT_LOG, "stdout");
     }
     let external = spec.listeners.external.iter();
@@ -78,6 +89,14 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
     keys.0
 }
 
+/// The keys that do not depend on listeners. Local mode shares them. The last two arguments are paths.
+pub(crate) fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &str) -> Properties {
+    let mut keys = Keys::default();
+    keys.logins(security, jwks_ca, token_key);
+    keys.acls(security);
+    keys.0
+}
+
 pub(super) fn needs_admin_login(spec: &BrokerClusterSpec) -> bool {
     let security = spec.security.as_ref();
     security.is_some_and(|security| !security.keeps_plain_listeners())
@@ -86,14 +105,22 @@ pub(super) fn needs_admin_login(spec: &BrokerClusterSpec) -> bool {
 /// # Errors
 /// `spec.config` has a key that the operator would override, or that asks for a protection past `spec.security`.
 pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
-    let own = of(spec);
+    let (own, listeners) = (of(spec), listeners::of(spec));
     for (key, value) in &spec.config {
         let value = value.to_string();
         let asked = protection::asked_for(key, &value);
         let tunes_acls = key == "allow.everyone.if.no.acl.found" && spec.security.is_some();
         // Release 0.1.0 ignored a map without TLS, so it is only warned about.
         let is_tolerated = key == PROTOCOL_MAP && is_basic(spec) && asked.is_none();
+        let admits_guest =
+            key == "millrace.amqp.guest.loopback" && value.trim().eq_ignore_ascii_case("true");
         let message = match (own.get(key), asked) {
+            _ if admits_guest && spec.security.is_some() => {
+                format!("{key} lets guest log in past spec.security: remove it")
+            }
+            (None, None) if names_no_listener(key, &listeners) => {
+                format!("{key} names no listener of this cluster: remove it")
+            }
             _ if tunes_acls || is_tolerated => continue,
             (Some(own), _) if *own == value && !is_basic(spec) => continue,
             (None, Some(protection)) => {
@@ -119,6 +146,17 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
         });
     }
     Ok(())
+}
+
+/// A broker with TLS does not start with a TLS or SASL key for a listener that it lacks.
+fn names_no_listener(key: &str, listeners: &[Listener]) -> bool {
+    let Some((name, rest)) = (key.strip_prefix("listener.name.")).and_then(|k| k.split_once('.'))
+    else {
+        return false;
+    };
+    let ports = listeners::ports(listeners);
+    rest.split('.').any(|part| matches!(part, "ssl" | "sasl"))
+        && ports.iter().all(|port| !port.0.eq_ignore_ascii_case(name))
 }
 
 /// The entry of a listener whose name does not tell its kind.
@@ -178,10 +216,11 @@ impl Keys {
         }
         if takes_certificates {
             self.set(MAPPING_RULES, COMMON_NAME);
+            self.of_listener("ADMIN", MAPPING_RULES, COMMON_NAME);
         }
     }
 
-    fn logins(&mut self, security: &Security) {
+    fn logins(&mut self, security: &Security, jwks_ca: &str, token_key: &str) {
         let passwords = security.mechanisms.iter().map(|m| m.name());
         let tokens = security.oauth.as_ref().map(|_| "OAUTHBEARER");
         let mechanisms = passwords.chain(tokens).map(str::to_owned);
@@ -194,17 +233,15 @@ impl Keys {
                 self.set("sasl.oauthbearer.sub.claim.name", claim);
             }
             if oauth.ca_secret_name.is_some() {
-                let path = file::path(file::JWKS_CA);
-                self.set("millrace.oauthbearer.jwks.truststore.location", &path);
+                self.set("millrace.oauthbearer.jwks.truststore.location", jwks_ca);
             }
         }
         if security.delegation_tokens {
-            self.set(TOKEN_FILE, &file::path(file::TOKEN_KEY));
+            self.set(TOKEN_FILE, token_key);
         }
     }
 
-    /// An external listener without TLS is never exempt: its clients are `User:ANONYMOUS`.
-    fn acls(&mut self, security: &Security, listeners: &[Listener]) {
+    fn acls(&mut self, security: &Security) {
         let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
         self.set("authorizer.class.name", class);
         if !security.super_users.is_empty() {
@@ -212,7 +249,5 @@ impl Keys {
             let principals: Vec<String> = names.map(|name| format!("User:{name}")).collect();
             self.set("super.users", &principals.join(";"));
         }
-        let kept = (listeners.iter()).filter(|l| !l.has_tls() && l.external.is_none());
-        self.list(EXEMPT, kept.map(|listener| listener.name.clone()));
     }
 }

@@ -7,7 +7,7 @@ use super::security_config;
 use crate::plan::{NEEDS_LEVEL, Refusal};
 
 /// The first feature level with ACLs, SCRAM users and several Kafka listeners.
-pub(super) const LEVEL: i32 = 9;
+pub(super) const LEVEL: i32 = crate::user::LEVEL as i32;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Gate {
@@ -28,6 +28,14 @@ pub(super) fn judge(spec: &BrokerClusterSpec, before: &Deployed, level: Option<i
             field: "security",
             reason: "PlainListenersInUse",
             message: "it would close the plain listeners of a running cluster: set keepPlainListeners to true while clients move, or to false to close them now".to_owned(),
+        });
+    }
+    // The API server's rule does not see a resource that was deleted without its objects and created again.
+    if security.is_none() && !before.has_plain_listeners {
+        return Gate::Refused(Refusal {
+            field: "security",
+            reason: "SecurityRemoved",
+            message: "without it a secured cluster would be open to everybody: restore it, or first apply it with keepPlainListeners: true".to_owned(),
         });
     }
     // Only new brokers require TLS, and a new cluster starts at the newest level.
@@ -77,6 +85,8 @@ mod tests {
             (&plain, &closing, Some(9), "open"),
             (&keeping, &secured, Some(9), "open"),
             (&secured, &secured, None, "open"),
+            (&secured, &plain, Some(9), "SecurityRemoved"),
+            (&keeping, &plain, Some(9), "open"),
             (&plain, &keeping, Some(8), "NeedsFeatureLevel"),
             (&plain, &keeping, None, "NeedsFeatureLevel"),
             (&plain, &raising, Some(8), "waits"),

@@ -53,7 +53,7 @@ pub(super) struct Cluster {
     pub(super) listeners: Vec<Listener>,
     pub(super) external: Vec<ExternalListener>,
     pub(super) needs_admin_login: bool,
-    /// Keys for the TLS of PEER and ADMIN that are not in `properties`, because a released image would refuse them.
+    /// Keys for the TLS of PEER and ADMIN that are not in `properties`, because release 0.1.0 would refuse them.
     pub(super) internal_tls: BTreeMap<String, String>,
     /// A new pod refuses brokers without TLS from its start.
     pub(super) requires_peer_tls: bool,

@@ -22,7 +22,7 @@ pub(crate) fn has_certificate(pod: &Pod) -> bool {
 
 /// The schemes that the operator may use with `pod`, the better one first.
 ///
-/// A released image ignores its certificate. A secured pod never gets plain text, since requests carry passwords.
+/// An image of release 0.1.0 ignores its certificate. A secured pod never gets plain text, since requests carry passwords.
 pub(crate) fn schemes(pod: &Pod) -> &'static [Scheme] {
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
     let mut ports = containers.flat_map(|container| container.ports.iter().flatten());

@@ -15,7 +15,7 @@ use crate::error::{Doing, Error};
 const GROUP: &str = "cert-manager.io";
 const KIND: &str = "Certificate";
 
-/// Of the Certificate, and of the Secret that cert-manager writes for it.
+/// The name of the Certificate, and of the Secret that cert-manager writes for it.
 pub(super) fn name(cluster: &str, certificate: &str) -> String {
     format!("{cluster}-{certificate}-certificate")
 }

@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 
 use super::authority::Ca;
 use super::store::Stored;
-use super::{keystores, wanted};
+use super::wanted;
 use crate::cluster::client_access;
 use crate::desk::Desk;
 use crate::pki;
@@ -38,7 +38,9 @@ pub(super) fn renew(
     );
     let held = desk.directory.credentials(namespace, cluster);
     let identity = match held.and_then(|tls| tls.identity) {
-        Some(held) if (ca.signer).is_current(&keystores::identity(held.expose()), &leaf, now) => {
+        Some(held)
+            if (ca.signer).is_current(&pki::Identity::from_keystore(held.expose()), &leaf, now) =>
+        {
             held
         }
         _ => ca.signer.issue(&leaf, now, LIFETIME)?.keystore(),

@@ -19,7 +19,7 @@ pub(in crate::cluster) fn secret(cluster: &str) -> String {
     format!("{cluster}-brokers-tls")
 }
 
-/// Of an external listener, or else of the client listeners inside Kubernetes.
+/// The name of an external listener's certificate, or else of the one for the client listeners inside Kubernetes.
 pub(in crate::cluster) fn certificate_name(external: Option<&str>) -> String {
     external.map_or_else(|| "clients".to_owned(), |name| format!("external-{name}"))
 }
@@ -29,7 +29,7 @@ pub(in crate::cluster) fn keystore(certificate: &str) -> String {
     format!("{certificate}.pem")
 }
 
-/// The last good CAs that a user's Secret has given for `name`. Empty for a certificate of a public CA.
+/// The last good CAs for `name` from a Secret that the spec names. Empty for a certificate of a public CA.
 pub(super) fn given_ca(name: &str) -> String {
     format!("{name}.given")
 }

@@ -1,4 +1,4 @@
-//! Checks the certificates and CAs of users' Secrets before a broker gets them. Pure.
+//! Checks the certificates and CAs in the Secrets that a spec names, before a broker gets them. Pure.
 
 use std::net::IpAddr;
 
@@ -9,7 +9,7 @@ use super::file::Files;
 use super::health::date;
 use crate::pki::Certificate;
 
-/// Of one key. The brokers' Secret holds up to twenty such texts, and may have 1 MiB.
+/// The limit for one key. The brokers' Secret holds up to twenty such texts, and may have 1 MiB.
 const BYTES_MAX: usize = 32 * 1024;
 
 /// A certificate that brokers can use.

@@ -1,12 +1,11 @@
 //! The contents of the brokers' Secret and of the clients' CA bundle. Pure, apart from new keys.
 //!
-//! A certificate from a user's Secret is copied once it has passed its checks. So the last good one survives a broken
+//! A certificate from a Secret that the spec names is copied once it has passed its checks. So the last good one survives a broken
 //! Secret, also in a new pod. Until the first good one, the built-in CA signs a substitute, so that brokers can start.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use api::secret::Secret;
 use uuid::Uuid;
 
 use super::authority::Ca;
@@ -20,7 +19,7 @@ use crate::pki::{self, Certificate, Identity, Leaf};
 #[cfg(test)]
 mod tests;
 
-/// A user's Secret.
+/// A Secret that the spec names.
 pub(super) struct Supplied {
     /// Starts a sentence about it.
     pub(super) subject: String,
@@ -75,7 +74,7 @@ pub(super) fn plan(ca: &Ca, held: &Files, inputs: &Inputs) -> Result<Keystores, 
         plan.put(file::JWKS_CA, of_issuer.unwrap_or_else(|| built_in.clone()));
     }
     let mut trusted = Vec::new();
-    for server in &inputs.servers {
+    for server in inputs.servers.iter().chain(&leaving(held, inputs)) {
         let ca = plan.server(server)?.unwrap_or_else(|| built_in.clone());
         if !trusted.contains(&ca) {
             trusted.push(ca);
@@ -89,12 +88,22 @@ pub(super) fn plan(ca: &Ca, held: &Files, inputs: &Inputs) -> Result<Keystores, 
     Ok(out)
 }
 
-/// A keystore as the certificate and the key in it. Each reader skips the other's PEM block.
-pub(super) fn identity(keystore: &str) -> Identity {
-    Identity {
-        certificate: keystore.to_owned(),
-        key: Secret::new(keystore),
-    }
+/// The servers that the spec no longer has, and that a pod still runs. They keep their names and their CA.
+fn leaving(held: &Files, inputs: &Inputs) -> Vec<Server> {
+    let server = |(key, keystore): (&String, &String)| {
+        let name = key.strip_suffix(&file::keystore(""))?;
+        let is_wanted = name == file::INTERNAL || inputs.servers.iter().any(|s| s.name == name);
+        if is_wanted || !inputs.in_use.contains(&file::path(key)) {
+            return None;
+        }
+        Some(Server {
+            name: name.to_owned(),
+            source: Source::Held,
+            hosts: Certificate::parse(keystore).ok()?.leaf.hosts,
+            advertised: Vec::new(),
+        })
+    };
+    held.iter().filter_map(server).collect()
 }
 
 /// 244 random bits from the operating system.
@@ -117,7 +126,9 @@ impl Plan<'_> {
     fn issue(&mut self, name: &str, leaf: &Leaf) -> Result<(), pki::Error> {
         let (signer, now, name) = (&self.ca.signer, self.inputs.now, file::keystore(name));
         let keystore = match self.held.get(&name) {
-            Some(held) if signer.is_current(&identity(held), leaf, now) => held.clone(),
+            Some(held) if signer.is_current(&Identity::from_keystore(held), leaf, now) => {
+                held.clone()
+            }
             _ => {
                 let issued = signer.issue(leaf, now, self.inputs.lifetime)?;
                 issued.keystore().expose().to_owned()

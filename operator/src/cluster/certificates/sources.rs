@@ -1,4 +1,4 @@
-//! Reads the Secrets of users and of cert-manager that a spec names.
+//! Reads the Secrets that a spec names, and those that cert-manager writes.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub(super) async fn read(
     let mut named = Vec::new();
     for server in servers {
         match &server.source {
-            Source::BuiltIn => {}
+            Source::BuiltIn | Source::Held => {}
             Source::Secret(secret) => named.push((server.name.as_str(), secret.clone(), None)),
             Source::Issuer(issuer) => {
                 let requested = cert_manager::request(client, cluster, server, issuer).await;

@@ -33,10 +33,6 @@ impl Stored {
         Ok(Self { api, name, secret })
     }
 
-    pub(super) fn name(&self) -> &str {
-        &self.name
-    }
-
     pub(super) fn files(&self) -> Option<Files> {
         self.secret.as_ref().map(files)
     }
@@ -67,7 +63,7 @@ impl Stored {
     }
 }
 
-/// The contents of a user's Secret.
+/// Returns the contents of a Secret that the spec names.
 pub(super) async fn given(
     client: &Client,
     namespace: &str,

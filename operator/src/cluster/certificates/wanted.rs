@@ -22,6 +22,8 @@ pub(super) struct Server {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     BuiltIn,
+    /// The copy in the brokers' Secret, or else the built-in CA.
+    Held,
     Secret(String),
     Issuer(IssuerRef),
 }

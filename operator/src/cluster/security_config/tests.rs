@@ -49,9 +49,12 @@ fn an_empty_block_leaves_no_listener_without_tls_and_a_login() {
 }
 
 #[test]
-fn only_the_kept_listeners_are_exempt_from_acls() {
+fn plain_listeners_are_exempt_from_acls_only_while_they_are_kept() {
+    let mut closed = everything();
+    closed["security"]["keepPlainListeners"] = json!(false);
+    assert!(!validated(closed).properties.contains_key(EXEMPT));
     let file = validated(everything()).properties;
-    assert_eq!(file[EXEMPT], "KAFKA,AMQP,MANAGEMENT");
+    assert_eq!(file[EXEMPT], "KAFKA,AMQP,MANAGEMENT,EXTERNAL_OLD");
     assert_eq!(file[SNI], "EXTERNAL_ONE");
     assert_eq!(
         file[KINDS],
@@ -69,6 +72,25 @@ fn a_security_key_in_the_config_is_obeyed_or_refused() {
         (&secured, "ssl.enabled.protocols", "TLSv1.3", true),
         (&secured, "allow.everyone.if.no.acl.found", "false", true),
         (&secured, ADMIN_PLAINTEXT, "all", false),
+        (&secured, "millrace.amqp.guest.loopback", "true", false),
+        (
+            &secured,
+            "listener.name.kafka_tls.ssl.enabled.protocols",
+            "TLSv1.3",
+            true,
+        ),
+        (
+            &secured,
+            "listener.name.peer.ssl.enabled.protocols",
+            "TLSv1.2",
+            false,
+        ),
+        (
+            &Value::Null,
+            "listener.name.gone.ssl.client.auth",
+            "none",
+            false,
+        ),
         (&secured, EXEMPT, "KAFKA_TLS", false),
         (&secured, "authorizer.class.name", "", false),
         (&secured, "super.users", "User:b", false),

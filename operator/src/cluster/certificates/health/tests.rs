@@ -10,7 +10,7 @@ use crate::pki::{Authority, Leaf};
 const NOW: i64 = 1_800_000_000;
 
 fn answer(fingerprint: &str, trusted: &[&str], problem: Option<&str>) -> Answer {
-    Answer::Told(Security {
+    Answer::Security(Security {
         certificates: vec![ListenerCertificate {
             listener: "PEER".to_owned(),
             subject: String::new(),
@@ -41,7 +41,7 @@ fn a_broker_is_behind_until_it_has_the_certificate_and_exactly_the_cas() {
     );
     let answers = [
         answer(leaf, &[ca], None),
-        Answer::Released,
+        Answer::WithoutTls,
         answer("earlier", &[ca], None),
         answer(leaf, &["old"], None),
         answer(leaf, &[ca, "old"], None),

@@ -163,3 +163,15 @@ fn a_given_certificate_that_lacks_an_advertised_name_is_reported() {
         [format!("the certificate clients lacks the names {names}")]
     );
 }
+
+#[test]
+fn clients_trust_the_ca_of_a_removed_listener_while_a_pod_serves_it() {
+    let (ca, corporate) = (ca(), ca());
+    let files = secret(&corporate, &ALL_NAMES, NOW);
+    let before = plan(&ca, &Files::new(), &given(Ok(files))).unwrap();
+    let mut removed = inputs(&Value::Null);
+    removed.in_use = vec![file::path("clients.pem")];
+    let after = plan(&ca, &before.brokers, &removed).unwrap();
+    assert_eq!(after.bundle[CA_BUNDLE_KEY], corporate.bundle());
+    assert_eq!(changed(&after.brokers, &before.brokers), [""; 0]);
+}
