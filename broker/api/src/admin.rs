@@ -101,7 +101,7 @@ pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, ReplicationFactor, Topic, TopicPlacement, TopicSpec};
 pub use user::{
     Acl, AclOperation, AclResource, Grants, Permission, TopicPermission, USER_RULES_MAX, User,
-    UserSpec,
+    UserSpec, java_address,
 };
 pub use vhost::{
     Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec,

@@ -10,9 +10,3 @@ pub const ADMIN: u16 = 9644;
 pub const MANAGEMENT: u16 = 15672;
 /// Broker to broker: Raft, replication, remote queues.
 pub const PEER: u16 = 7644;
-/// Kafka with TLS.
-pub const KAFKA_TLS: u16 = 9093;
-/// AMQP with TLS, its registered port.
-pub const AMQP_TLS: u16 = 5671;
-/// The management API with TLS, as in RabbitMQ.
-pub const MANAGEMENT_TLS: u16 = 15671;

@@ -37,12 +37,44 @@ pub enum Event<'a> {
         operation: &'a str,
         resource: &'a str,
     },
-    /// The client was allowed to ask for it. `outcome` is `None` if the event is written before the change is made.
+    /// The client was allowed to ask for it. `outcome` is `None` where it is not known.
     Change {
         operation: &'a str,
         resource: &'a str,
         outcome: Option<&'a str>,
     },
+}
+
+/// A change that a client has asked for. It is written when this is dropped, so a client that hangs up leaves its line too.
+pub struct PendingChange {
+    pub(crate) audit: Audit,
+    pub(crate) origin: Origin,
+    pub(crate) user: String,
+    pub(crate) operation: String,
+    pub(crate) resource: String,
+    pub(crate) outcome: Option<String>,
+}
+
+impl PendingChange {
+    pub fn finish(mut self, outcome: &str) {
+        self.outcome = Some(outcome.to_owned());
+    }
+
+    /// Writes no line, because the request has changed nothing.
+    pub fn discard(mut self) {
+        self.audit = Audit::default();
+    }
+}
+
+impl Drop for PendingChange {
+    fn drop(&mut self) {
+        let event = Event::Change {
+            operation: &self.operation,
+            resource: &self.resource,
+            outcome: self.outcome.as_deref(),
+        };
+        self.audit.record(&self.origin, &self.user, event);
+    }
 }
 
 /// The default writes nothing. Cheap to clone.

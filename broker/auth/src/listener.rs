@@ -26,9 +26,9 @@ pub struct Listener {
     /// The first of its kind: its address is the one in the broker's registration.
     pub is_first: bool,
     pub transport: Transport,
-    /// Of a Kafka listener with SASL.
+    /// The SASL mechanisms. Empty unless this is a Kafka listener with SASL.
     pub mechanisms: Vec<Mechanism>,
-    pub reauth_after: Option<Duration>,
+    reauth_after: Vec<(Mechanism, Duration)>,
     pub checks_acls: bool,
     pub routes_by_sni: bool,
     pub(crate) rules: Rules,
@@ -59,6 +59,16 @@ impl Listener {
         self.checks_acls || self.protocol != Protocol::Plaintext
     }
 
+    /// `connections.max.reauth.ms`.
+    pub fn reauth_after(&self, mechanism: Mechanism) -> Option<Duration> {
+        Some(
+            self.reauth_after
+                .iter()
+                .find(|(limited, _)| *limited == mechanism)?
+                .1,
+        )
+    }
+
     /// Without TLS, SASL or ACLs.
     pub fn plain(kind: Kind) -> Arc<Self> {
         Arc::new(Self {
@@ -68,7 +78,7 @@ impl Listener {
             is_first: true,
             transport: Transport::Plain,
             mechanisms: Vec::new(),
-            reauth_after: None,
+            reauth_after: Vec::new(),
             checks_acls: false,
             routes_by_sni: false,
             rules: Rules::default(),

@@ -1,14 +1,14 @@
-//! What the ACLs allow one client. Both protocols ask here about topics, so both get the same decision.
+//! The ACL checks of one client. Kafka and AMQP both check topics here, so both get the same decision.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::net::IpAddr;
 
+use api::admin::java_address;
 use machine::access::acl::{Operation, Operations, ResourceType, Subject};
 use machine::metadata::image::Image;
 use machine::metadata::security::principal_of;
 use parking_lot::Mutex;
 
-use super::audit::Event;
+use super::audit::{Event, PendingChange};
 use super::{Login, Origin, Security};
 
 /// Denials of one connection that are remembered, so that a client that retries fills no audit log.
@@ -29,12 +29,13 @@ pub struct Permissions {
 impl Permissions {
     pub fn new(security: &Security, origin: Origin, login: &Login) -> Self {
         let principal = principal_of(&login.name);
-        let acls = security.acls().filter(|_| origin.listener.checks_acls);
+        let acls = security.acls();
         Self {
             security: security.clone(),
             user: login.name.clone(),
             host: java_address(origin.address.ip()),
-            is_restricted: acls.is_some_and(|acls| !acls.super_users.contains(&principal)),
+            is_restricted: origin.listener.checks_acls
+                && acls.is_some_and(|acls| !acls.super_users.contains(&principal)),
             is_allowed_without_acl: acls.is_some_and(|acls| acls.is_allowed_without_acl),
             principal,
             origin,
@@ -107,6 +108,36 @@ impl Permissions {
         self.security.audit(&self.origin, &self.user, event);
     }
 
+    pub fn begin_change(&self, operation: &str, resource: &str) -> PendingChange {
+        self.security
+            .begin_change(&self.origin, &self.user, operation, resource)
+    }
+
+    /// As [`Self::check`], for a change of ACLs or credentials. An exempt listener does not waive it, because the change would
+    /// outlast the exemption.
+    pub fn check_unexempted(
+        &self,
+        image: &Image,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> bool {
+        let is_free = self
+            .security
+            .acls()
+            .is_none_or(|acls| acls.super_users.contains(&self.principal));
+        let is_allowed = is_free
+            || image
+                .security
+                .acls
+                .allowed(self.subject(), resource, name)
+                .contains(operation);
+        if !is_allowed {
+            self.report_denial(&format!("{operation:?}"), &format!("{resource:?}:{name}"));
+        }
+        is_allowed
+    }
+
     fn subject(&self) -> Subject<'_> {
         Subject {
             principal: &self.principal,
@@ -114,16 +145,5 @@ impl Permissions {
             host: &self.host,
             is_allowed_without_acl: self.is_allowed_without_acl,
         }
-    }
-}
-
-/// An address as the host of an ACL names it. Java does not shorten IPv6.
-pub fn java_address(address: IpAddr) -> String {
-    match address.to_canonical() {
-        IpAddr::V4(address) => address.to_string(),
-        IpAddr::V6(address) => address
-            .segments()
-            .map(|segment| format!("{segment:x}"))
-            .join(":"),
     }
 }

@@ -153,7 +153,7 @@ impl Exchange {
 
 fn challenge(security: &Security, hash: credential::Mechanism, first: ClientFirst) -> Challenge {
     let (image, nonce) = (security.image(), scram::random_text());
-    // Every broker has the same origin, and no client before its login.
+    // `image.origin` keys the decoy salt. It is equal on all brokers, and a client cannot read it before its login.
     let secret = format!("{:?}{}", image.origin, first.is_token);
     let decoy = scram::decoy_salt(secret.as_bytes(), hash, &first.user);
     match keys_of(security, &image, hash, &first).first() {

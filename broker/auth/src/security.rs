@@ -1,5 +1,6 @@
-//! What every front asks: who a client is, and when access has changed.
+//! Authenticates the clients of every front, and signals changes of access.
 
+mod changes;
 mod header;
 mod password;
 
@@ -16,12 +17,14 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::audit::{Audit, Event};
+use super::audit::{Audit, Event, PendingChange};
 use super::delegation::TokenKey;
 use super::metrics::Metrics;
 use super::settings::{AclSettings, Limits, Settings, TokenSecret};
 use super::throttle::Throttle;
 use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
+
+pub use header::Unauthenticated;
 
 /// Least delay of a failed login by AMQP or HTTP.
 const FAILURE_DELAY_MIN: Duration = Duration::from_millis(200);
@@ -75,7 +78,7 @@ impl Security {
             opened.map_err(|error| StartError::Audit(target.clone(), error))
         };
         let (changed, changes) = watch::channel(());
-        tokio::spawn(report_changes(metadata.watch(), changed));
+        tokio::spawn(changes::report(metadata.watch(), changed));
         Ok(Self(Arc::new(Inner {
             metadata,
             listeners,
@@ -141,10 +144,9 @@ impl Security {
         self.0.changes.clone()
     }
 
-    /// For a front with these limits. Pending logins get at most half of its connections, so that they cannot use them up.
+    /// For a front with these limits.
     pub fn pending_logins(&self, bounds: &Bounds) -> PendingLogins {
-        let half = bounds.total_max.min(bounds.per_address_max) / 2;
-        PendingLogins::new(self.0.limits.pending_logins_max.min(half))
+        PendingLogins::within(self.0.limits.pending_logins_max, bounds)
     }
 
     /// The user that a verified certificate maps to. AMQP and HTTP take only a stored user, as RabbitMQ does.
@@ -247,6 +249,23 @@ impl Security {
         self.0.audit.record(origin, user, event);
     }
 
+    pub fn begin_change(
+        &self,
+        origin: &Origin,
+        user: &str,
+        operation: &str,
+        resource: &str,
+    ) -> PendingChange {
+        PendingChange {
+            audit: self.0.audit.clone(),
+            origin: origin.clone(),
+            user: user.to_owned(),
+            operation: operation.to_owned(),
+            resource: resource.to_owned(),
+            outcome: None,
+        }
+    }
+
     pub(crate) fn count_denial(&self) {
         self.0.metrics.denied.inc();
     }
@@ -260,28 +279,4 @@ fn token_key(secret: &TokenSecret) -> Result<TokenKey, StartError> {
             _ => Err(StartError::TokenKey(path.clone())),
         },
     }
-}
-
-async fn report_changes(mut images: watch::Receiver<Arc<Image>>, changed: watch::Sender<()>) {
-    let mut before = images.borrow_and_update().clone();
-    while images.changed().await.is_ok() && !changed.is_closed() {
-        let after = images.borrow_and_update().clone();
-        if !grants_the_same(&before, &after) {
-            changed.send_replace(());
-        }
-        before = after;
-    }
-}
-
-/// Compares by identity, so it may say false for equal grants.
-fn grants_the_same(before: &Image, after: &Image) -> bool {
-    let has_same_permissions = |(name, vhost): (_, &Arc<machine::metadata::image::Vhost>)| {
-        after
-            .vhosts
-            .get::<Arc<str>>(name)
-            .is_some_and(|now| now.permissions.ptr_eq(&vhost.permissions))
-    };
-    before.security.acls.is_same(&after.security.acls)
-        && before.users.ptr_eq(&after.users)
-        && (before.vhosts.ptr_eq(&after.vhosts) || before.vhosts.iter().all(has_same_permissions))
 }

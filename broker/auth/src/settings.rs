@@ -206,6 +206,29 @@ fn check_names(config: &Config, problems: &mut Vec<Problem>) {
             }
         }
     }
+    // A broker without a secured client listener ignores such keys, as release 0.1.0 does.
+    let is_secured = config.listeners.iter().any(|e| {
+        e.listener != Kind::Peer && e.listener != Kind::Admin && e.protocol != Protocol::Plaintext
+    });
+    for key in config
+        .settings
+        .keys()
+        .filter(|key| is_secured && protection::unprefixed(key).is_some())
+    {
+        if let Some((name, _)) = key
+            .strip_prefix("listener.name.")
+            .and_then(|rest| rest.split_once('.'))
+            && !config
+                .listeners
+                .iter()
+                .any(|e| e.name.to_ascii_lowercase() == name)
+        {
+            problems.push(refused(
+                key,
+                format!("no listener is named {name}; write a listener's name in lower case"),
+            ));
+        }
+    }
     let key = "millrace.advertised.addresses";
     if let Err(reason) = check_advertised_addresses(config.setting(key).unwrap_or_default()) {
         problems.push(refused(key, reason));

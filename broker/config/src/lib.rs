@@ -93,7 +93,14 @@ impl Config {
             .0
             .iter()
             .filter(|(key, value)| protection::asked_for(key, value).is_some());
-        if asking.any(|(key, _)| plain.0.get(key).is_none_or(|value| value.ends_with('\\'))) {
+        let has_escaped_principal = java.0.contains_key("authorizer.class.name")
+            && plain
+                .0
+                .get("super.users")
+                .is_some_and(|users| users.contains("\\:"));
+        if has_escaped_principal
+            || asking.any(|(key, _)| plain.0.get(key).is_none_or(|value| value.ends_with('\\')))
+        {
             return complete(java);
         }
         complete(plain).or_else(|_| complete(java))

@@ -67,6 +67,27 @@ pub fn check_advertised_addresses(value: &str) -> Result<(), String> {
     }
 }
 
+/// Checks a dynamic value of a key that concerns listeners. Other keys pass.
+///
+/// # Errors
+/// The reason why this broker could not obey it.
+pub fn check_dynamic(config: &super::Config, key: &str, value: &str) -> Result<(), String> {
+    let has_peer_tls = config
+        .listener(Listener::Peer)
+        .is_some_and(|peer| peer.protocol.has_tls());
+    match key {
+        "millrace.advertised.addresses" => check_advertised_addresses(value),
+        "millrace.peer.tls.required"
+            if !has_peer_tls && value.trim().eq_ignore_ascii_case("true") =>
+        {
+            Err(format!(
+                "{key} needs TLS on the PEER listener of every broker; restart them with it first"
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
 impl Settings<'_> {
     pub(super) fn listeners(&self) -> Result<Vec<NamedEndpoint>, Problem> {
         let example =

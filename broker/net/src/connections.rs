@@ -46,7 +46,7 @@ impl Bounds {
             .map_err(str::to_owned)
     }
 
-    fn of(&self, address: IpAddr) -> usize {
+    pub(crate) fn of(&self, address: IpAddr) -> usize {
         let own = self.overrides.get(&address).copied();
         own.unwrap_or(self.per_address_max)
     }

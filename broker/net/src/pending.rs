@@ -11,6 +11,11 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
+use super::Bounds;
+
+/// An honest host opens this many connections at once. A lower limit for its address refuses connections instead.
+const PER_ADDRESS_MIN: usize = 32;
+
 /// The pending logins of one front. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct PendingLogins(Arc<Mutex<Waiting>>);
@@ -18,6 +23,7 @@ pub struct PendingLogins(Arc<Mutex<Waiting>>);
 #[derive(Debug)]
 struct Waiting {
     max: usize,
+    bounds: Bounds,
     total: usize,
     /// Counts arrivals and steps, and so orders connections by their last sign of life.
     clock: u64,
@@ -36,8 +42,21 @@ pub struct PendingLogin {
 
 impl PendingLogins {
     pub fn new(max: usize) -> Self {
+        Self::within(
+            max,
+            &Bounds {
+                total_max: usize::MAX,
+                per_address_max: usize::MAX,
+                ..Bounds::default()
+            },
+        )
+    }
+
+    /// For a front with these limits. Pending logins get at most half of its connections, so that they cannot use them up.
+    pub fn within(max: usize, bounds: &Bounds) -> Self {
         Self(Arc::new(Mutex::new(Waiting {
-            max: max.max(1),
+            max: max.min(bounds.total_max / 2).max(1),
+            bounds: bounds.clone(),
             total: 0,
             clock: 0,
             by_address: HashMap::new(),
@@ -46,8 +65,11 @@ impl PendingLogins {
 
     pub fn enter(&self, address: IpAddr) -> PendingLogin {
         let mut waiting = self.0.lock();
-        if waiting.total >= waiting.max {
-            waiting.evict();
+        let own = waiting.by_address.get(&address).map_or(0, BTreeMap::len);
+        if own >= (waiting.bounds.of(address) / 2).max(PER_ADDRESS_MIN) {
+            waiting.evict(|candidate| candidate == address);
+        } else if waiting.total >= waiting.max {
+            waiting.evict(|_| true);
         }
         let evicted = CancellationToken::new();
         PendingLogin {
@@ -78,11 +100,15 @@ impl Waiting {
         Some(removed)
     }
 
-    fn evict(&mut self) {
-        let oldest = self.by_address.iter().filter_map(|(address, places)| {
-            let (since, _) = places.first_key_value()?;
-            Some((std::cmp::Reverse(places.len()), *since, *address))
-        });
+    fn evict(&mut self, may_lose: impl Fn(IpAddr) -> bool) {
+        let oldest = self
+            .by_address
+            .iter()
+            .filter(|(address, _)| may_lose(**address))
+            .filter_map(|(address, places)| {
+                let (since, _) = places.first_key_value()?;
+                Some((std::cmp::Reverse(places.len()), *since, *address))
+            });
         if let Some((_, since, address)) = oldest.min()
             && let Some(evicted) = self.remove(address, since)
         {
@@ -150,6 +176,24 @@ mod tests {
         active.progress();
         let _next = all.enter(address(1));
         assert_eq!(evicted([&active, &silent]), [false, true]);
+    }
+
+    #[test]
+    fn the_limit_of_one_address_does_not_shrink_the_pool_of_all() {
+        let all = PendingLogins::within(
+            512,
+            &Bounds {
+                total_max: 10_000,
+                per_address_max: 100,
+                ..Bounds::default()
+            },
+        );
+        let others: Vec<_> = (2..200).map(|last| all.enter(address(last))).collect();
+        let own: Vec<_> = (0..51).map(|_| all.enter(address(1))).collect();
+        assert_eq!(
+            evicted([&others[0], &own[0], &own[1]]),
+            [false, true, false]
+        );
     }
 
     #[test]

@@ -4,6 +4,7 @@ mod amqp_methods;
 mod flood;
 mod http_routes;
 mod identity;
+mod open_listeners;
 mod revocation;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};

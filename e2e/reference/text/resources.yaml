@@ -65,7 +65,7 @@ descriptions:
 # The text of a schema, and the text that replaces it. Remove an entry once the schema has the new text.
 rewordings:
   "Who may log in by AMQP.": "Authentication of AMQP clients."
-  "Secret of this namespace with the users. Without one nobody can log in by AMQP.": "Secret in this namespace that holds the users file. Without it, no AMQP client can log in. `millrace amqp-user` prints a line of that file."
+  "Secret of this namespace with the users. Without one nobody can log in by AMQP.": "Secret in this namespace that holds the users file. `User` resources are the other source of users. `millrace amqp-user` prints a line of that file."
   "What topics get that do not say.": "Defaults for topics that do not set these values."
   "Where a broker's rack comes from, over which replicas are spread.": "Source of each broker's rack. Replicas are spread over racks."
   "Taints of nodes that the brokers run on all the same.": "Tolerations of the broker pods."

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Of the broker that answers, not of the cluster. A broker that is still starting answers too.
+/// The TLS state of the broker that answers. A broker that is still starting answers too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Security {
     pub broker: i32,

@@ -1,6 +1,7 @@
 //! Users, with everything that they are granted. Changes need feature level 9.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
@@ -58,7 +59,7 @@ pub struct Acl {
     pub operation: AclOperation,
     #[serde(default)]
     pub is_deny: bool,
-    /// An IP address. `None` is every address.
+    /// An IP address or a CIDR range. `None` is every address.
     #[serde(default)]
     pub host: Option<String>,
 }
@@ -110,4 +111,15 @@ pub struct TopicPermission {
     pub exchange: String,
     pub write: String,
     pub read: String,
+}
+
+/// An address as the host of an ACL names it. Java does not shorten IPv6.
+pub fn java_address(address: IpAddr) -> String {
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.to_string(),
+        IpAddr::V6(address) => address
+            .segments()
+            .map(|segment| format!("{segment:x}"))
+            .join(":"),
+    }
 }

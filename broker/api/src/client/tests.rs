@@ -30,7 +30,7 @@ fn one_answer(status: &'static str, body: &'static str) -> (String, thread::Join
 #[test]
 fn slash_vhost_travels_as_one_segment() {
     let url = join(
-        &parse_address("localhost:9644").unwrap(),
+        &parse_address("localhost:9644", "http").unwrap(),
         &["v1", "vhosts", "/", "queues", "a b"],
     );
     assert_eq!(

@@ -77,6 +77,7 @@ impl<'a> Scoped<'a> {
         let candidates = of_mechanism
             .into_iter()
             .chain([self.prefixed(key), key.to_owned()]);
+        // Reads every candidate, so that a key which a more specific one overrides still counts as read.
         let set: Vec<_> = candidates
             .filter_map(|key| Some((self.keys.get(&key)?, key)))
             .collect();

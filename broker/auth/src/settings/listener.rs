@@ -27,7 +27,7 @@ pub(crate) struct ListenerSettings {
     pub(crate) mechanisms: Vec<Mechanism>,
     pub(crate) jaas_users: Vec<(String, Secret)>,
     pub(crate) oauth: Option<OAuth>,
-    pub(crate) reauth_after: Option<Duration>,
+    pub(crate) reauth_after: Vec<(Mechanism, Duration)>,
     pub(crate) checks_acls: bool,
     pub(crate) routes_by_sni: bool,
 }
@@ -93,9 +93,14 @@ impl ListenerSettings {
             .filter(|_| tls.is_some())
             .map(Rules::parse)
             .transpose();
-        let reauth_ms = own
-            .get("connections.max.reauth.ms")
-            .and_then(|ms| ms.parse().ok());
+        let reauth_after = |mechanism: &Mechanism| {
+            let ms = own
+                .for_mechanism(mechanism.name())
+                .get("connections.max.reauth.ms")?
+                .parse()
+                .ok();
+            Some((*mechanism, Duration::from_millis(ms.filter(|ms| *ms > 0)?)))
+        };
         Ok(Self {
             endpoint: endpoint.clone(),
             is_first,
@@ -104,9 +109,9 @@ impl ListenerSettings {
                 .unwrap_or_default(),
             tls,
             jaas_users: jaas_users(own, &mechanisms)?,
+            reauth_after: mechanisms.iter().filter_map(reauth_after).collect(),
             mechanisms,
             oauth,
-            reauth_after: reauth_ms.filter(|ms| *ms > 0).map(Duration::from_millis),
             checks_acls: has_authorizer
                 && !keys.lists("millrace.authorizer.exempt.listeners", name),
             routes_by_sni,

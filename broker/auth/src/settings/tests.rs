@@ -122,6 +122,11 @@ fn a_protection_that_would_not_hold_is_refused_with_its_key() {
         ),
         ("SASL_SSL", store.to_owned(), "has SASL and no mechanism"),
         (
+            "SSL",
+            format!("{store}|listener.name.sls.ssl.enabled.protocols=TLSv1.3"),
+            "no listener is named sls",
+        ),
+        (
             "SASL_SSL",
             format!("{sasl}=GSSAPI"),
             "GSSAPI is not provided",
@@ -186,4 +191,24 @@ fn jaas_users_are_read_from_continued_lines_and_never_shown() {
         .collect();
     assert_eq!(users, [("ann", "hunter2; user_eve=1"), ("bob", "plain")]);
     assert!(!format!("{settings:?}").contains("hunter2"));
+}
+
+#[test]
+fn a_mechanism_may_have_its_own_session_length() {
+    let more = "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512|listener.name.sasl_plaintext.plain.connections.max.reauth.ms=1000";
+    let settings = read("SASL_PLAINTEXT", more).unwrap();
+    assert_eq!(
+        settings.listeners[1].reauth_after,
+        [(crate::sasl::Mechanism::Plain, Duration::from_secs(1))]
+    );
+}
+
+#[test]
+fn super_users_may_be_escaped_as_java_writes_them() {
+    let settings = read(
+        "KAFKA",
+        r"authorizer.class.name=AclAuthorizer|super.users=User\:CN\=admin",
+    )
+    .unwrap();
+    assert_eq!(settings.acls.unwrap().super_users, ["User:CN=admin"]);
 }

@@ -105,7 +105,7 @@ pub(super) async fn alter_configs(
     Body(changes): Body<ConfigChanges>,
 ) -> Result<Json<Configs>, Failure> {
     for (key, value) in &changes.configs {
-        check(key, value.as_deref())?;
+        check(&api.parts.config, key, value.as_deref())?;
     }
     let command = Command::AlterConfigs {
         resource: ConfigResource::BrokerDefault,
@@ -115,7 +115,7 @@ pub(super) async fn alter_configs(
     Ok(Json(cluster_configs(&api.image())))
 }
 
-fn check(key: &str, value: Option<&str>) -> Result<(), Failure> {
+fn check(config: &Config, key: &str, value: Option<&str>) -> Result<(), Failure> {
     let invalid = |message: String| Failure::invalid(&format!("configs.{key}"), message);
     let catalogue = catalogue(Scope::Broker);
     let definition = match value {
@@ -127,10 +127,8 @@ fn check(key: &str, value: Option<&str>) -> Result<(), Failure> {
             None => return Err(invalid(format!("Unknown broker config name: {key}"))),
         },
     };
-    if key == "millrace.advertised.addresses" {
-        broker_config::listener::check_advertised_addresses(value.unwrap_or_default())
-            .map_err(invalid)?;
-    }
+    broker_config::listener::check_dynamic(config, key, value.unwrap_or_default())
+        .map_err(invalid)?;
     match definition.update_mode {
         UpdateMode::ClusterWide => Ok(()),
         _ => Err(invalid(format!(

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use api::admin::ErrorCode;
+use api::admin::{ErrorCode, Outcome};
 use axum::Extension;
 use axum::extract::{Request, State};
-use axum::http::{Method, header};
+use axum::http::header;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use broker_auth::audit::Event;
-use broker_auth::{AdminPlaintext, Listener, Origin};
+use broker_auth::{AdminPlaintext, Listener, Origin, Unauthenticated};
 use broker_config::listener::Protocol;
 use broker_net::http::Client;
 
@@ -62,16 +62,21 @@ pub(super) async fn check(
         let message = format!("this request needs a user with the tag {}", needed.tag());
         return Failure::new(ErrorCode::Forbidden, message).into_response();
     }
-    if method == Method::GET {
+    if method.is_safe() {
         return next.run(request).await;
     }
-    // Written first: a client that hangs up would otherwise leave no trace of its change.
-    audit(Event::Change {
-        operation,
-        resource,
-        outcome: None,
-    });
-    next.run(request).await
+    let audited = opening
+        .security()
+        .map(|security| security.begin_change(&origin, &user, operation, resource));
+    let response = next.run(request).await;
+    match audited {
+        Some(audited) if response.extensions().get() == Some(&Outcome::Unchanged) => {
+            audited.discard()
+        }
+        Some(audited) => audited.finish(response.status().as_str()),
+        None => {}
+    }
+    response
 }
 
 async fn identify(
@@ -101,9 +106,9 @@ async fn identify(
         return Err(Failure::from(broker_metadata::Unavailable).into_response());
     }
     match security.log_in_by_http(origin, client, authorization).await {
-        Some(Some(login)) => Ok((login.name.clone(), Role::of(&login))),
-        Some(None) => Err(unauthenticated("the login was refused")),
-        None => Err(unauthenticated(
+        Ok(login) => Ok((login.name.clone(), Role::of(&login))),
+        Err(Unauthenticated::Refused(_)) => Err(unauthenticated("the login was refused")),
+        Err(Unauthenticated::NoCredential) => Err(unauthenticated(
             "this request needs a login: a user with a password, a token or a client certificate",
         )),
     }

@@ -3,9 +3,9 @@
 pub(super) mod grants;
 
 use api::admin::{ErrorCode, Outcome, Put, User, UserSpec};
-use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
+use axum::{Extension, Json};
 use broker_auth::password;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::command::Command;
@@ -40,7 +40,7 @@ pub(super) async fn put(
     State(api): State<Api>,
     Path(name): Path<String>,
     Body(spec): Body<UserSpec>,
-) -> Result<Json<Put<User>>, Failure> {
+) -> Result<(Extension<Outcome>, Json<Put<User>>), Failure> {
     let image = api.image();
     let mut wanted = grants::account(&name, &spec)?;
     if let Some(vhost) = wanted
@@ -89,7 +89,8 @@ pub(super) async fn put(
         api.submit(Command::Security(Request::PutAccount(Box::new(wanted))))
             .await?;
     }
-    Ok(Json(Put { outcome, object }))
+    // The extension keeps a PUT that changes nothing out of the audit log.
+    Ok((Extension(outcome), Json(Put { outcome, object })))
 }
 
 pub(super) async fn delete(

@@ -53,7 +53,7 @@ use events::Pending;
 use handshake::Opened;
 pub(super) use operation::Queued;
 use operation::{Operation, Over, Waiting};
-use revocation::Standing;
+use revocation::AccessState;
 use slow::Contents;
 use socket::{Read, Socket};
 
@@ -125,7 +125,7 @@ async fn open(
     let tracked = tracked::track(&opened, peer, opened.local);
     let contents = Contents::new(opened.client.front.contents.claim());
     let connection = Connection {
-        standing: Standing::new(&opened.client, access_changes),
+        access_state: AccessState::new(&opened.client, access_changes),
         wire: opened.wire,
         socket: opened.socket,
         contents,
@@ -165,7 +165,7 @@ struct Connection {
     /// How the client takes the output.
     unread: Progress,
     client: Arc<Client>,
-    standing: Standing,
+    access_state: AccessState,
     session: Session,
     routes: routing::Cache,
     channels: BTreeMap<u16, Box<Channel>>,
@@ -249,7 +249,7 @@ impl Connection {
             {
                 return Ok(closed);
             }
-            if self.standing.has_new_secret() {
+            if self.access_state.has_new_secret() {
                 Box::pin(self.check_secret()).await;
             }
             self.tell_pressure();
@@ -279,11 +279,11 @@ impl Connection {
                 close_by.get_or_insert_with(|| tokio::time::Instant::now() + CLOSE_TIMEOUT);
             }
             let deadline = self.wire.deadline_ms().map(|ms| self.clock.at(ms));
-            let token = self.standing.deadline().filter(|_| !self.is_ending());
+            let token = self.access_state.deadline().filter(|_| !self.is_ending());
             let deadlines = [close_by, deadline, self.slow_deadline(), token];
             let deadline = deadlines.into_iter().flatten().min();
             let woken = self.wait(events, stop, deadline).await;
-            let is_watched = self.standing.is_watched() && !self.is_ending();
+            let is_watched = self.access_state.is_watched() && !self.is_ending();
             if is_watched && !self.keeps_access().await && !matches!(woken, Woken::Operation(_)) {
                 continue;
             }
@@ -362,7 +362,7 @@ impl Connection {
     /// Nothing waits for the socket, so queues may hand out more: asking them again states that
     /// everything they gave is written.
     fn can_deliver(&mut self) -> bool {
-        self.pending.is_empty() && self.wire.output().is_empty() && !self.standing.is_lost()
+        self.pending.is_empty() && self.wire.output().is_empty() && !self.access_state.is_lost()
     }
 
     /// Is the socket read, as far as that is not up to the client's own reading?
@@ -433,7 +433,7 @@ impl Connection {
             () = self.session.capacity(), if !capacity || left => Woken::Capacity,
             () = self.contents.admit(), if !contents => Woken::Capacity,
             _ = lease, if self.awaits_lease => Woken::Capacity,
-            Ok(()) = self.standing.changes.changed(), if !ending => Woken::Access,
+            Ok(()) = self.access_state.changes.changed(), if !ending => Woken::Access,
             () = timer => Woken::Deadline,
             () = stop.cancelled(), if !ending => Woken::Stop,
         }

@@ -106,15 +106,16 @@ impl Client {
     }
 
     async fn submit(&self, command: Command) -> Result<Reply, Error> {
-        let audited = audit::described(&command).filter(|_| self.front.security.is_audited());
+        let described = audit::described(&command).filter(|_| self.front.security.is_audited());
+        let audited = described.map(|(method, name)| self.begin_change(method, &name));
         let reply = self.front.metadata.submit(command).await;
-        if let Some((method, name)) = audited {
+        if let Some(audited) = audited {
             let outcome = match &reply {
                 Ok(Reply::Refused(_)) => "refused",
                 Ok(_) => "ok",
                 Err(_) => "unknown",
             };
-            self.audit(method, &name, Some(outcome));
+            audited.finish(outcome);
         }
         match reply? {
             Reply::Refused(refusal) => Err(Error::Refused(refusal)),

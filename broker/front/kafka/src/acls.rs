@@ -166,15 +166,15 @@ async fn change(
     request: fn(Vec<Acl>) -> Request,
 ) -> Result<(), Failure> {
     for acls in acls.chunks(ACLS_PER_COMMAND) {
+        let permissions = &call.client.session.permissions;
+        let audited: Vec<_> = acls
+            .iter()
+            .map(|acl| permissions.begin_change(operation, &wire::text(acl)))
+            .collect();
         let changed = call.change_access(request(acls.to_vec())).await;
-        let rights = call.rights();
-        for acl in acls {
-            rights.audit(
-                operation,
-                &wire::text(acl),
-                Some(Failure::outcome(&changed)),
-            );
-        }
+        audited
+            .into_iter()
+            .for_each(|line| line.finish(Failure::outcome(&changed)));
         changed?;
     }
     Ok(())

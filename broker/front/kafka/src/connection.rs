@@ -75,9 +75,12 @@ pub(super) async fn serve(stream: TcpStream, origin: Origin, front: Arc<Front>) 
         }
         return;
     }
+    // Followed from before the login, so that no change is missed.
+    let mut access_changes = front.security.changes();
+    access_changes.mark_unchanged();
     let ended = match Box::pin(opening::open(stream, origin, &front)).await {
         Ok(Opened::Here(frames, writer, session)) => {
-            converse(*frames, writer, session, &front).await
+            converse(*frames, writer, session, access_changes, &front).await
         }
         Ok(Opened::Forwarded(client, broker)) => {
             let relayed = front
@@ -97,6 +100,7 @@ async fn converse(
     mut frames: Frames,
     mut writing: Writer,
     session: Arc<Session>,
+    mut access_changes: tokio::sync::watch::Receiver<()>,
     front: &Arc<Front>,
 ) -> Result<(), Closed> {
     let limits = front.limits.load_full();
@@ -163,6 +167,11 @@ async fn converse(
                 None => return Ok(()),
             },
             () = front.stop.cancelled(), if !draining => draining = true,
+            // An idle connection must end too, or it would serve the next user with the same name.
+            Ok(()) = access_changes.changed(), if is_revocable => {
+                pipeline.client.session.clone().confirm(front).await?;
+                continue;
+            }
             _ = unread.tick(), if !outbox.is_empty() => {
                 // What it has begun to send holds memory too while it does not read.
                 let in_the_way =

@@ -74,7 +74,7 @@ async fn issue(
 ) -> Result<(DelegationToken, Vec<u8>), ErrorCode> {
     let (key, rights) = (key(call)?, call.rights());
     let requester = rights.session.permissions.principal();
-    if owner != requester && !rights.may(Operation::CreateTokens, ResourceType::User, owner) {
+    if owner != requester && !rights.may_grant(Operation::CreateTokens, ResourceType::User, owner) {
         return Err(ErrorCode::DelegationTokenAuthorizationFailed);
     }
     if !owner.starts_with("User:")
@@ -137,7 +137,7 @@ impl Serve for renew::Request {
             call.front.security.limits().token_expiry_ms,
         );
         let (error_code, expiry_timestamp_ms) =
-            told(set_expiry(&call, "RenewDelegationToken", &self.hmac, period_ms).await);
+            code_and_expiry(set_expiry(&call, "RenewDelegationToken", &self.hmac, period_ms).await);
         renew::Response {
             error_code,
             expiry_timestamp_ms,
@@ -157,7 +157,7 @@ impl Serve for expire::Request {
             &self.hmac,
             self.expiry_time_period_ms,
         );
-        let (error_code, expiry_timestamp_ms) = told(set.await);
+        let (error_code, expiry_timestamp_ms) = code_and_expiry(set.await);
         expire::Response {
             error_code,
             expiry_timestamp_ms,
@@ -301,10 +301,14 @@ async fn change(
     token: &DelegationToken,
     request: Request,
 ) -> Result<(), ErrorCode> {
-    let changed = call.change_access(request).await;
     let resource = format!("DelegationToken:{} of {}", token.id, token.owner);
-    call.rights()
-        .audit(operation, &resource, Some(Failure::outcome(&changed)));
+    let audited = call
+        .client
+        .session
+        .permissions
+        .begin_change(operation, &resource);
+    let changed = call.change_access(request).await;
+    audited.finish(Failure::outcome(&changed));
     changed.map_err(|failure| match failure.code {
         ErrorCode::ResourceNotFound => ErrorCode::DelegationTokenNotFound,
         code => code,
@@ -320,7 +324,7 @@ fn at_most(asked_ms: i64, max_ms: i64) -> i64 {
     }
 }
 
-fn told(expiry_ms: Result<i64, ErrorCode>) -> (i16, i64) {
+fn code_and_expiry(expiry_ms: Result<i64, ErrorCode>) -> (i16, i64) {
     expiry_ms.map_or_else(|code| (code.code(), 0), |expiry_ms| (0, expiry_ms))
 }
 

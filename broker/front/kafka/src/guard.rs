@@ -85,10 +85,6 @@ impl Rights {
     }
 
     fn audit_change<R: Request>(&self, resource: ResourceType, name: &str) {
-        self.audit(
-            &format!("{:?}", R::KEY),
-            &format!("{resource:?}:{name}"),
-            None,
-        );
+        self.audit(&format!("{:?}", R::KEY), &format!("{resource:?}:{name}"));
     }
 }

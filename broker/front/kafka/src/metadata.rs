@@ -182,7 +182,7 @@ fn find(
     }
     // The first answer is that there is none; it appears a moment later, and clients ask again.
     if create && topics::create_on_first_use(&call.front, name) {
-        rights.audit("CreateTopics", &format!("Topic:{name}"), None);
+        rights.audit("CreateTopics", &format!("Topic:{name}"));
     }
     failed(ErrorCode::UnknownTopicOrPartition, Some(name))
 }

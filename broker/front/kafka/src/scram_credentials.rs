@@ -138,6 +138,12 @@ async fn apply(call: &Call, user: &str, change: Change) -> Result<(), Failure> {
     } else {
         "DeleteScramCredential"
     };
+    check_not_taken_over(call, user).await?;
+    let audited = call
+        .client
+        .session
+        .permissions
+        .begin_change(operation, &format!("User:{user}"));
     let request = Request::AlterScram {
         user: user.to_owned(),
         changes: vec![change],
@@ -152,12 +158,35 @@ async fn apply(call: &Call, user: &str, change: Change) -> Result<(), Failure> {
             ),
             _ => failure,
         });
-    call.rights().audit(
-        operation,
-        &format!("User:{user}"),
-        Some(Failure::outcome(&applied)),
-    );
+    audited.finish(Failure::outcome(&applied));
     applied
+}
+
+/// Without an authorizer every Kafka client may set SCRAM credentials, as in Kafka. That must not hand it a user who has
+/// rights on AMQP or the HTTP APIs.
+async fn check_not_taken_over(call: &Call, user: &str) -> Result<(), Failure> {
+    let (security, session) = (&call.front.security, &call.client.session);
+    if security.has_authorizer() || session.login.has_tag("administrator") {
+        return Ok(());
+    }
+    let of_file = security.logins().users().await.entries();
+    call.front.metadata.catch_up().await?;
+    let account = call.front.metadata.image().account(user);
+    let has_rights = account.is_some_and(|known| {
+        !(known.user.tags.is_empty()
+            && known.granted.is_empty()
+            && known.user.password_hash.is_empty())
+    });
+    if !has_rights && of_file.iter().all(|(name, _)| name != user) {
+        return Ok(());
+    }
+    session
+        .permissions
+        .report_denial("AlterUserScramCredentials", &format!("User:{user}"));
+    Err(Failure::new(
+        ErrorCode::ClusterAuthorizationFailed,
+        "This user is also one of AMQP. Without an authorizer, log in as a user with the tag administrator to change it.",
+    ))
 }
 
 fn mechanism(user: &str, given: i8) -> Result<Mechanism, Failure> {

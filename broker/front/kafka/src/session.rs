@@ -16,7 +16,7 @@ use super::Front;
 pub(crate) struct Session {
     pub(crate) login: Login,
     pub(crate) permissions: Permissions,
-    /// Of a SASL login.
+    /// The SASL mechanism of the login.
     pub(crate) mechanism: Option<Mechanism>,
     /// After this the client must log in again (KIP-368).
     pub(crate) expires: Option<Instant>,
@@ -43,7 +43,7 @@ impl Session {
         login: Login,
         mechanism: Option<Mechanism>,
     ) -> Arc<Self> {
-        let reauth = origin.listener.reauth_after.filter(|_| mechanism.is_some());
+        let reauth = mechanism.and_then(|mechanism| origin.listener.reauth_after(mechanism));
         let reauth = reauth.and_then(|after| Instant::now().checked_add(after));
         Arc::new(Self {
             permissions: Permissions::new(&front.security, origin, &login),
@@ -97,6 +97,18 @@ impl Rights {
         self.may(operation, ResourceType::Cluster, CLUSTER)
     }
 
+    /// For a change of ACLs, credentials or another user's tokens, which no exemption covers.
+    pub(crate) fn may_grant(
+        &self,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> bool {
+        self.session
+            .permissions
+            .check_unexempted(&self.image, operation, resource, name)
+    }
+
     /// For lists, and for the first of two ways to be allowed: a denial is not reported.
     pub(crate) fn has(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
         self.operations(resource, name).contains(operation)
@@ -108,21 +120,47 @@ impl Rights {
 
     /// The operations on a resource that the client may do, as a response lists them (KIP-430).
     pub(crate) fn listed(&self, resource: ResourceType, name: &str) -> i32 {
-        let supported = match resource {
-            ResourceType::Topic => 0b1101_1111_1000,
-            ResourceType::Group => 0b1101_0100_1000,
-            _ if self.has_on_cluster(Operation::Describe) => 0b1_1111_1010_0000,
-            _ => 0,
+        use Operation::*;
+        let supported: &[Operation] = match resource {
+            ResourceType::Topic => &[
+                Read,
+                Write,
+                Create,
+                Delete,
+                Alter,
+                Describe,
+                DescribeConfigs,
+                AlterConfigs,
+            ],
+            ResourceType::Group => &[Read, Delete, Describe, DescribeConfigs, AlterConfigs],
+            _ if self.has_on_cluster(Describe) => &[
+                Create,
+                Alter,
+                Describe,
+                ClusterAction,
+                DescribeConfigs,
+                AlterConfigs,
+                IdempotentWrite,
+            ],
+            _ => &[],
         };
-        self.operations(resource, name).0 & supported
+        let allowed = self.operations(resource, name);
+        let listed = supported
+            .iter()
+            .filter(|operation| allowed.contains(**operation));
+        listed
+            .fold(Operations::NONE, |all, operation| {
+                all.with(Operations::of(*operation))
+            })
+            .0
     }
 
     /// Writes an allowed change to the audit log.
-    pub(crate) fn audit(&self, operation: &str, resource: &str, outcome: Option<&str>) {
+    pub(crate) fn audit(&self, operation: &str, resource: &str) {
         self.session.permissions.audit(Event::Change {
             operation,
             resource,
-            outcome,
+            outcome: None,
         });
     }
 

@@ -1,4 +1,4 @@
-//! Who asks: the users of AMQP, by basic authentication, a token or a client certificate.
+//! Authenticates a request as an AMQP user, by basic authentication, a token or a client certificate.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use axum::http::header;
 use axum::http::request::Parts;
 use axum::routing::get;
 use axum::{Json, Router};
-use broker_auth::{Listener, Login, Origin};
+use broker_auth::{Listener, Login, Origin, Unauthenticated};
 use broker_net::http::Client;
 use machine::metadata::image::Image;
 use serde_json::{Value, json};
 
-use super::audit::Asker;
+use super::audit::AuthenticatedUser;
 use super::role::Role;
 use super::{Api, Failure};
 
@@ -71,14 +71,19 @@ impl FromRequestParts<Api> for Visitor {
             .security
             .log_in_by_http(&origin, client, given)
             .await;
-        let attempt = attempt.ok_or_else(Failure::login_refused)?;
-        api.front.metrics.attempts.count("http", attempt.is_some());
-        let Some(login) = attempt else {
-            tracing::warn!(from = %client.address.ip(), "login to the management API refused");
-            return Err(Failure::login_refused());
+        let login = match attempt {
+            Ok(login) => login,
+            Err(Unauthenticated::NoCredential) => return Err(Failure::login_refused()),
+            Err(Unauthenticated::Refused(user)) => {
+                api.front.metrics.attempts.count("http", false);
+                let from = client.address.ip();
+                tracing::warn!(%from, %user, "login to the management API refused");
+                return Err(Failure::login_refused());
+            }
         };
-        if let Some(Asker(asker)) = parts.extensions.get() {
-            asker.get_or_init(|| (origin.clone(), login.name.clone()));
+        api.front.metrics.attempts.count("http", true);
+        if let Some(AuthenticatedUser(authenticated)) = parts.extensions.get() {
+            authenticated.get_or_init(|| (origin.clone(), login.name.clone()));
         }
         let visitor = Self {
             name: login.name.clone(),

@@ -116,32 +116,40 @@ impl Loaded {
             leaf.ok_or_else(|| Unusable::NoCertificate(settings.chain.clone()))?;
         let key = private_key(&material.key, &settings.key)?;
         let own = CertifiedKey::from_der(chain.clone(), key, &provider);
-        let own = Arc::new(SingleCertAndKey::from(own.map_err(|cause| {
-            Unusable::Mismatch {
-                key: settings.key.clone(),
-                chain: settings.chain.clone(),
-                cause,
-            }
-        })?));
+        let own = own.map_err(|cause| Unusable::Mismatch {
+            key: settings.key.clone(),
+            chain: settings.chain.clone(),
+            cause,
+        })?;
+        let algorithm = own.key.algorithm();
+        if !provider
+            .cipher_suites
+            .iter()
+            .any(|suite| suite.usable_for_signature_algorithm(algorithm))
+        {
+            return Err(Unusable::Settings(format!(
+                "no suite of ssl.cipher.suites fits the {algorithm:?} key in {}; add one",
+                settings.key
+            )));
+        }
+        let own = Arc::new(SingleCertAndKey::from(own));
 
         let (mut client, mut verifier, mut trusted) = (None, None, Vec::new());
         if let Some(source) = &settings.trust {
             let authorities = certificates(&material.trust, source)?;
             trusted = authorities.iter().map(fingerprint).collect();
             let roots = root_store(authorities, source)?;
-            verifier = Some(client_verifier(&roots, &provider, settings.client_auth)?);
-            client = Some(client_config(
-                AnyHost::new(roots, &provider),
-                &provider,
-                own.clone(),
-            )?);
-        }
-        if let Some(uri) = &settings.required_uri {
-            if !certificate.has_uri(uri) {
-                return Err(Unusable::NoUri(settings.chain.clone(), uri.clone()));
+            let of_clients = client_verifier(&roots, &provider, settings.client_auth)?;
+            let of_servers = AnyHost::new(roots, &provider);
+            if let Some(uri) = &settings.required_uri {
+                if !certificate.has_uri(uri) {
+                    return Err(Unusable::NoUri(settings.chain.clone(), uri.clone()));
+                }
+                check_own_chain(&chain, &certificate, &*of_clients, &of_servers)
+                    .map_err(|cause| Unusable::Untrusted(settings.chain.clone(), cause))?;
             }
-            check_own_chain(&chain, &certificate, verifier.as_deref())
-                .map_err(|cause| Unusable::Untrusted(settings.chain.clone(), cause))?;
+            verifier = Some(of_clients);
+            client = Some(client_config(of_servers, &provider, own.clone())?);
         }
         let asked = verifier
             .clone()
@@ -178,9 +186,10 @@ impl Loaded {
 fn check_own_chain(
     chain: &[CertificateDer<'static>],
     certificate: &Certificate,
-    verifier: Option<&dyn ClientCertVerifier>,
+    of_clients: &dyn ClientCertVerifier,
+    of_servers: &AnyHost,
 ) -> Result<(), rustls::Error> {
-    let (Some(verifier), Some((leaf, rest))) = (verifier, chain.split_first()) else {
+    let Some((leaf, rest)) = chain.split_first() else {
         return Err(rustls::Error::NoCertificatesPresented);
     };
     let at = super::now()
@@ -188,7 +197,8 @@ fn check_own_chain(
         .max(certificate.not_before);
     let at = std::time::Duration::from_secs(u64::try_from(at).unwrap_or_default());
     let at = rustls::pki_types::UnixTime::since_unix_epoch(at);
-    verifier.verify_client_cert(leaf, rest, at).map(drop)
+    of_clients.verify_client_cert(leaf, rest, at)?;
+    of_servers.verify_chain(leaf, rest, at)
 }
 
 fn certificates(text: &[u8], source: &Source) -> Result<Vec<CertificateDer<'static>>, Unusable> {

@@ -109,6 +109,25 @@ async fn bad_material_is_reported_and_the_last_good_certificate_stays() {
 }
 
 #[test]
+fn cipher_suites_that_do_not_fit_the_key_are_refused() {
+    let fixture = Fixture::new();
+    let cipher_suites = vec!["TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384".to_owned()];
+    let refused = Tls::load(
+        "SSL",
+        Settings {
+            cipher_suites,
+            ..fixture.settings(ClientAuth::None)
+        },
+    );
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("fits the ECDSA key")
+    );
+}
+
+#[test]
 fn inline_pem_may_have_lost_its_line_breaks() {
     let fixture = Fixture::new();
     for separator in [" ", "", "\\n", "\r\n"] {

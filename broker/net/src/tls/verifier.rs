@@ -22,6 +22,22 @@ impl AnyHost {
         let algorithms = provider.signature_verification_algorithms;
         Self { roots, algorithms }
     }
+
+    pub(super) fn verify_chain(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let (leaf, algorithms) = (ParsedCertificate::try_from(leaf)?, self.algorithms.all);
+        verify_server_cert_signed_by_trust_anchor(
+            &leaf,
+            &self.roots,
+            intermediates,
+            now,
+            algorithms,
+        )
+    }
 }
 
 impl ServerCertVerifier for AnyHost {
@@ -33,14 +49,7 @@ impl ServerCertVerifier for AnyHost {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let (leaf, algorithms) = (ParsedCertificate::try_from(leaf)?, self.algorithms.all);
-        verify_server_cert_signed_by_trust_anchor(
-            &leaf,
-            &self.roots,
-            intermediates,
-            now,
-            algorithms,
-        )?;
+        self.verify_chain(leaf, intermediates, now)?;
         Ok(ServerCertVerified::assertion())
     }
 

@@ -228,6 +228,10 @@ async fn the_audit_log_has_logins_denials_and_changes_and_no_secret() {
     secured
         .user("ann", json!({"permissions": everything()}))
         .await;
+    // The same again changes nothing, and gets no line.
+    secured
+        .user("ann", json!({"permissions": everything()}))
+        .await;
     assert!(
         secured
             .kafka_with(0, "eve\n{\"audit\":\"forged\"}", "guessed")

@@ -145,16 +145,11 @@ async fn removed_grants_stop_open_consumers_and_publishers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_deleted_user_loses_its_connections() {
+async fn a_deleted_user_loses_even_its_idle_connections() {
     let secured = Secured::start(3, &[]).await;
-    let mut busy = busy(&secured).await;
+    let busy = busy(&secured).await;
     secured.operator().delete_user("ann").await.unwrap();
-    drop(
-        busy.producer
-            .try_send(9, &produce("t", 1, Some(batch(&["b"]))))
-            .await,
-    );
-    assert_eq!(busy.root.produce("t", batch(&["c"])).await.base_offset, 1);
+
     busy.all_are_closed(320).await;
 }
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use api::admin::{self, AclOperation, AclResource, Grants, USER_RULES_MAX, UserSpec};
-use broker_auth::java_address;
+use api::admin::{self, AclOperation, AclResource, Grants, USER_RULES_MAX, UserSpec, java_address};
+
 use machine::access::acl::{Acl, Operation, Range, ResourceType, WILDCARD};
 use machine::access::expand;
 use machine::metadata::quota::Bound;
@@ -19,37 +19,23 @@ const PASSWORD_BYTES_MAX: usize = 1_024;
 const QUOTAS: [Kind; 4] = [Kind::Produce, Kind::Fetch, Kind::Request, Kind::Mutation];
 const LIMITS: [&str; 2] = ["max-connections", "max-channels"];
 
-/// In the order of [`ResourceType::ALL`] and [`Operation::ALL`].
-const RESOURCES: [AclResource; 6] = {
-    use AclResource::*;
-    [
-        Topic,
-        Group,
-        Cluster,
-        TransactionalId,
-        DelegationToken,
-        User,
-    ]
-};
-const OPERATIONS: [AclOperation; 14] = {
-    use AclOperation::*;
-    [
-        All,
-        Read,
-        Write,
-        Create,
-        Delete,
-        Alter,
-        Describe,
-        ClusterAction,
-        DescribeConfigs,
-        AlterConfigs,
-        IdempotentWrite,
-        CreateTokens,
-        DescribeTokens,
-        TwoPhaseCommit,
-    ]
-};
+/// Converts both ways between an enum of the admin API and the stored enum with the same variants.
+macro_rules! same_variants {
+    ($stored_fn:ident, $shown_fn:ident, $shown:ident, $stored:ident: $($variant:ident)+) => {
+        fn $stored_fn(shown: $shown) -> $stored {
+            match shown { $($shown::$variant => $stored::$variant),+ }
+        }
+        fn $shown_fn(stored: $stored) -> $shown {
+            match stored { $($stored::$variant => $shown::$variant),+ }
+        }
+    };
+}
+
+same_variants!(stored_resource, shown_resource, AclResource, ResourceType:
+    Topic Group Cluster TransactionalId DelegationToken User);
+same_variants!(stored_operation, shown_operation, AclOperation, Operation:
+    All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs AlterConfigs
+    IdempotentWrite CreateTokens DescribeTokens TwoPhaseCommit);
 
 /// The account without its password.
 pub(crate) fn account(name: &str, spec: &UserSpec) -> Result<Account, Failure> {
@@ -205,14 +191,12 @@ fn stored(user: &str, given: &admin::Acl) -> Result<Acl, Failure> {
         ),
     };
     let acl = Acl {
-        resource: paired(given.resource, RESOURCES, ResourceType::ALL)
-            .ok_or_else(|| invalid("unknown resource"))?,
+        resource: stored_resource(given.resource),
         is_prefix: given.is_prefix,
         name: given.name.as_str().into(),
         principal: principal_of(user).into(),
         host: host.into(),
-        operation: paired(given.operation, OPERATIONS, Operation::ALL)
-            .ok_or_else(|| invalid("unknown operation"))?,
+        operation: stored_operation(given.operation),
         is_deny: given.is_deny,
     };
     acl.check().map_err(invalid)?;
@@ -220,19 +204,17 @@ fn stored(user: &str, given: &admin::Acl) -> Result<Acl, Failure> {
 }
 
 pub(super) fn shown(account: &Account) -> Grants {
-    let acl = |acl: &Acl| {
-        Some(admin::Acl {
-            resource: paired(acl.resource, ResourceType::ALL, RESOURCES)?,
-            name: acl.name.to_string(),
-            is_prefix: acl.is_prefix,
-            operation: paired(acl.operation, Operation::ALL, OPERATIONS)?,
-            is_deny: acl.is_deny,
-            host: Some(acl.host.to_string()).filter(|host| host != WILDCARD),
-        })
+    let acl = |acl: &Acl| admin::Acl {
+        resource: shown_resource(acl.resource),
+        name: acl.name.to_string(),
+        is_prefix: acl.is_prefix,
+        operation: shown_operation(acl.operation),
+        is_deny: acl.is_deny,
+        host: Some(acl.host.to_string()).filter(|host| host != WILDCARD),
     };
     let mut grants = Grants {
         tags: account.user.tags.iter().map(ToString::to_string).collect(),
-        acls: account.acls.iter().filter_map(acl).collect(),
+        acls: account.acls.iter().map(acl).collect(),
         quotas: account
             .quotas
             .iter()
@@ -283,24 +265,9 @@ pub(super) fn shown(account: &Account) -> Grants {
     grants
 }
 
-fn paired<A: PartialEq, B, const N: usize>(value: A, from: [A; N], to: [B; N]) -> Option<B> {
-    Some(
-        from.into_iter()
-            .zip(to)
-            .find(|(candidate, _)| *candidate == value)?
-            .1,
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn both_sides_list_resources_and_operations_in_one_order() {
-        assert_eq!(format!("{RESOURCES:?}"), format!("{:?}", ResourceType::ALL));
-        assert_eq!(format!("{OPERATIONS:?}"), format!("{:?}", Operation::ALL));
-    }
 
     #[test]
     fn a_bad_grant_is_refused_with_its_field() {

@@ -155,7 +155,7 @@ async fn log_in(
     front.metrics.attempts.count("amqp091", login.is_some());
     if login.is_none() {
         front.metrics.logins_refused.inc();
-        tracing::warn!(peer = %origin.address, user, "AMQP login refused");
+        tracing::warn!(peer = %origin.address, %user, "AMQP login refused");
     }
     login
 }

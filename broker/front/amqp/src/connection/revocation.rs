@@ -18,17 +18,17 @@ use crate::channel::{Channel, Mode};
 use crate::reply_code::Error;
 use crate::topology::Client;
 
-pub(super) struct Standing {
+pub(super) struct AccessState {
     pub(super) changes: watch::Receiver<()>,
     needs_lease: bool,
     token_expires: Option<Instant>,
-    /// Of `connection.update-secret`, until it is checked.
+    /// The token from `connection.update-secret`, until it is checked.
     new_secret: Option<Bytes>,
     /// The connection is being closed, and gets no further delivery.
     is_lost: bool,
 }
 
-impl Standing {
+impl AccessState {
     pub(super) fn new(client: &Client, changes: watch::Receiver<()>) -> Self {
         let listener = &client.access.permissions.origin.listener;
         Self {
@@ -65,19 +65,19 @@ impl Connection {
     /// False if the connection is being closed now.
     pub(super) async fn keeps_access(&mut self) -> bool {
         if self
-            .standing
+            .access_state
             .token_expires
             .take_if(|at| *at <= Instant::now())
             .is_some()
         {
-            self.shut_out(ReplyCode::ConnectionForced, "credential expired");
-        } else if self.standing.needs_lease && !self.client.front.security.is_current().await {
-            self.shut_out(
+            self.close_with(ReplyCode::ConnectionForced, "credential expired");
+        } else if self.access_state.needs_lease && !self.client.front.security.is_current().await {
+            self.close_with(
                 ReplyCode::ConnectionForced,
                 "this broker is cut off from the cluster; connect to another one",
             );
         }
-        !self.standing.is_lost
+        !self.access_state.is_lost
     }
 
     /// Closes each channel that consumes, or holds an uncommitted publish, without the right to.
@@ -85,7 +85,7 @@ impl Connection {
         let image = self.client.front.metadata.image();
         if self.client.access.login.is_revoked(&image) {
             let text = format!("user '{}' is deleted", self.client.user);
-            return self.shut_out(ReplyCode::ConnectionForced, &text);
+            return self.close_with(ReplyCode::ConnectionForced, &text);
         }
         // The deletion of a virtual host closes its connections with a reason of its own.
         if !image.vhosts.contains_key(&self.client.vhost) {
@@ -105,7 +105,7 @@ impl Connection {
     /// Only a token has a secret to update. After any other login the request changes nothing, as in RabbitMQ.
     pub(super) fn update_secret(&mut self, secret: Bytes) {
         if self.client.access.login.proof != Proof::Token
-            || self.standing.new_secret.replace(secret).is_some()
+            || self.access_state.new_secret.replace(secret).is_some()
         {
             self.wire.send(0, &UpdateSecretOk {});
         }
@@ -114,7 +114,7 @@ impl Connection {
     pub(super) async fn check_secret(&mut self) {
         let (client, token) = (
             self.client.clone(),
-            self.standing.new_secret.take().unwrap_or_default(),
+            self.access_state.new_secret.take().unwrap_or_default(),
         );
         let origin = &client.access.permissions.origin;
         match client
@@ -124,18 +124,18 @@ impl Connection {
             .await
         {
             Some(login) => {
-                self.standing.token_expires = login.ends;
+                self.access_state.token_expires = login.ends;
                 self.wire.send(0, &UpdateSecretOk {});
             }
-            None => self.shut_out(
+            None => self.close_with(
                 ReplyCode::NotAllowed,
                 "New secret was refused by one of the backends",
             ),
         }
     }
 
-    fn shut_out(&mut self, code: ReplyCode, text: &str) {
-        (self.standing.is_lost, self.standing.token_expires) = (true, None);
+    fn close_with(&mut self, code: ReplyCode, text: &str) {
+        (self.access_state.is_lost, self.access_state.token_expires) = (true, None);
         self.pending.clear();
         self.wire.fail(0, Exception::new(code, text));
     }

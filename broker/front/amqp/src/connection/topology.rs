@@ -101,7 +101,7 @@ impl Connection {
                 self.client.may(Action::Read, Resource::Queue(&name))?;
                 let queue = self.client.queue(&name)?;
                 stream::refuse(&queue, stream::Error::Purge)?;
-                self.client.audit("queue.purge", &name, None);
+                drop(self.client.begin_change("queue.purge", &name));
                 let (no_wait, hosts) = (purge.no_wait, self.session.caller());
                 let late = Outage::late(&queue, topology::queue::PURGING);
                 self.begin(number, (50, 30), late, async move {

@@ -1,19 +1,15 @@
 //! Changes of the topology, for the audit log.
 
-use broker_auth::audit::Event;
+use broker_auth::audit::PendingChange;
 use machine::metadata::command::Command;
 use machine::metadata::image::Destination;
 
 use super::Client;
 
 impl Client {
-    pub(crate) fn audit(&self, method: &str, name: &str, outcome: Option<&str>) {
-        let resource = &format!("'{name}' in vhost '{}'", self.vhost);
-        self.access.permissions.audit(Event::Change {
-            operation: method,
-            resource,
-            outcome,
-        });
+    pub(crate) fn begin_change(&self, method: &str, name: &str) -> PendingChange {
+        let resource = format!("'{name}' in vhost '{}'", self.vhost);
+        self.access.permissions.begin_change(method, &resource)
     }
 }
 

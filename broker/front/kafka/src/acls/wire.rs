@@ -54,7 +54,7 @@ pub(super) fn created(given: &create_acls::AclCreation) -> Result<Acl, Failure> 
     Ok(acl)
 }
 
-/// `None` if a number is unknown; so for [`deleted`].
+/// `None` if the request has an unknown enum value. The same holds for [`deleted`].
 pub(super) fn described(given: &describe_acls::Request) -> Option<Filter<'_>> {
     Some(Filter {
         name: given.resource_name_filter.as_deref(),

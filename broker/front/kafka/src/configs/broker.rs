@@ -41,6 +41,7 @@ pub(super) fn check(front: &Front, id: &ConfigResource, changes: &[Change]) -> R
     )?;
     for (name, value) in &set {
         check_value(keys, name, value)?;
+        broker_config::listener::check_dynamic(&front.config, name, value).map_err(refused)?;
     }
     let of_each_broker = |key: &&Definition| key.update_mode == UpdateMode::PerBroker;
     if for_all {
@@ -94,9 +95,6 @@ fn check_value(keys: &Catalogue, name: &str, value: &str) -> Result<(), Failure>
     }
     key.check(value)
         .map_err(|wrong| refused(wrong.to_string()))?;
-    if name == "millrace.advertised.addresses" {
-        broker_config::listener::check_advertised_addresses(value).map_err(refused)?;
-    }
     if name == "max.connections.per.ip.overrides" {
         broker_net::Bounds::overrides(value)
             .map_err(|item| refused(format!(

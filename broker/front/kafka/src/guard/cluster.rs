@@ -69,7 +69,10 @@ impl Guard for init_producer_id::Request {
 
 impl Guard for create_acls::Request {
     async fn guard(self, call: Call) -> Answer<Self::Response> {
-        if call.rights().may_on_cluster(Operation::Alter) {
+        if call
+            .rights()
+            .may_grant(Operation::Alter, ResourceType::Cluster, CLUSTER)
+        {
             return self.serve(call).await;
         }
         let result = create_acls::AclCreationResult {
@@ -86,7 +89,10 @@ impl Guard for create_acls::Request {
 
 impl Guard for delete_acls::Request {
     async fn guard(self, call: Call) -> Answer<Self::Response> {
-        if call.rights().may_on_cluster(Operation::Alter) {
+        if call
+            .rights()
+            .may_grant(Operation::Alter, ResourceType::Cluster, CLUSTER)
+        {
             return self.serve(call).await;
         }
         let result = delete_acls::DeleteAclsFilterResult {
@@ -127,7 +133,10 @@ impl Guard for describe_user_scram_credentials::Request {
 
 impl Guard for alter_user_scram_credentials::Request {
     async fn guard(self, call: Call) -> Answer<Self::Response> {
-        if call.rights().may_on_cluster(Operation::Alter) {
+        if call
+            .rights()
+            .may_grant(Operation::Alter, ResourceType::Cluster, CLUSTER)
+        {
             return self.serve(call).await;
         }
         let deleted = self.deletions.into_iter().map(|deletion| deletion.name);

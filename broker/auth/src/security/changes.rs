@@ -1,0 +1,30 @@
+//! Signals changes of users, permissions and ACLs.
+
+use std::sync::Arc;
+
+use machine::metadata::image::{Image, Vhost};
+use tokio::sync::watch;
+
+pub(super) async fn report(mut images: watch::Receiver<Arc<Image>>, changed: watch::Sender<()>) {
+    let mut before = images.borrow_and_update().clone();
+    while images.changed().await.is_ok() && !changed.is_closed() {
+        let after = images.borrow_and_update().clone();
+        if !grants_the_same(&before, &after) {
+            changed.send_replace(());
+        }
+        before = after;
+    }
+}
+
+/// Compares by identity, so it may say false for equal grants.
+fn grants_the_same(before: &Image, after: &Image) -> bool {
+    let has_same_permissions = |(name, vhost): (_, &Arc<Vhost>)| {
+        after
+            .vhosts
+            .get::<Arc<str>>(name)
+            .is_some_and(|now| now.permissions.ptr_eq(&vhost.permissions))
+    };
+    before.security.acls.is_same(&after.security.acls)
+        && before.users.ptr_eq(&after.users)
+        && (before.vhosts.ptr_eq(&after.vhosts) || before.vhosts.iter().all(has_same_permissions))
+}
