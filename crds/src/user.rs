@@ -76,8 +76,8 @@ pub const ACLS_NOT_ENFORCED: &str = "AclsNotEnforced";
         .message("password needs authentication Password or PasswordAndCertificate").field_path(".password"),
     validation = Rule::new("!has(self.certificate) || self.authentication in ['Certificate', 'PasswordAndCertificate']")
         .message("certificate needs authentication Certificate or PasswordAndCertificate").field_path(".certificate"),
-    validation = Rule::new("!has(self.name) || self.authentication == 'External' || !(self.name in ['*', 'ANONYMOUS'] || self.name.contains(':'))")
-        .message("the names * and ANONYMOUS, and a name with a colon, need authentication External").field_path(".name"),
+    validation = Rule::new("!has(self.name) || self.authentication == 'External' || !(self.name == 'ANONYMOUS' || self.name.contains(':'))")
+        .message("the name ANONYMOUS and names with a colon need authentication External").field_path(".name"),
     validation = Rule::new("(has(self.secret) && has(self.secret.name) ? self.secret.name : '') == (has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name : '')")
         .message("secret.name is immutable").field_path(".secret")
 )]
@@ -90,7 +90,9 @@ pub struct UserSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     #[x_kube(validation = Rule::new("!self.startsWith('User:')")
-        .message("write the name without the prefix User:"))]
+        .message("write the name without the prefix User:"),
+        validation = Rule::new("self != '*'")
+        .message("* stands for every user in an ACL, so it cannot be a name"))]
     pub name: Option<String>,
     /// The credentials that the operator provides. External provides none: the user logs in with a token, or with a
     /// certificate of another CA.
@@ -135,11 +137,11 @@ pub struct UserSpec {
     #[x_kube(validation = Rule::new("self in ['Delete', 'Retain']")
         .message("the deletionPolicy of a User is Delete or Retain"))]
     pub deletion_policy: DeletionPolicy,
-    /// What to do with a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
+    /// The treatment of a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
     /// if nothing has to change; setting a password is a change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adoption_policy: Option<AdoptionPolicy>,
-    /// What to do when the user's rights are changed, or the user is deleted, directly in the brokers. Correct: undo that.
+    /// The response to a change of the user's rights, or a deletion of the user, directly in the brokers. Correct: undo that.
     /// Report: set the condition Drifted until the next edit of the spec. Absent: Correct.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drift_policy: Option<DriftPolicy>,

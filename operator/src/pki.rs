@@ -59,6 +59,15 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
+    /// Reads the form of [`Self::keystore`].
+    pub(crate) fn from_keystore(pem: &str) -> Self {
+        let key = pem.split("-----BEGIN CERTIFICATE").next();
+        Self {
+            certificate: certificates_only(pem),
+            key: Secret::new(key.unwrap_or_default()),
+        }
+    }
+
     /// Reads the first certificate, and checks that the key belongs to it.
     pub(crate) fn inspect(&self) -> Result<Certificate, Error> {
         let certificate = Certificate::parse(&self.certificate)?;

@@ -7,30 +7,26 @@
 //! The brokers come first, so the Secret never shows a password that does not work yet. Local mode shares every step
 //! but the Secrets.
 
-use api::admin::{self, Grants, Outcome, OwnedKind};
+use api::admin::{self, Outcome, OwnedKind};
 use api::client::Admin;
 use crds::broker_cluster::BrokerCluster;
 use crds::cluster_ref::ClusterRef;
-use crds::condition::{Finding, Summary};
+use crds::condition::Summary;
 use crds::policy::{AdoptionPolicy, DriftPolicy};
 use crds::user::{User, UserStatus};
-use k8s_openapi::api::core::v1::Secret;
-use k8s_openapi::jiff::Timestamp;
-use kube::api::PostParams;
-use kube::{Api, ResourceExt};
 
-use crate::MANAGER;
 use crate::declared::{
     Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report, Surroundings,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
-use crate::plan::{self, Facts, NEEDS_LEVEL, Refusal};
+use crate::plan::{Facts, NEEDS_LEVEL, Refusal};
 
 pub(crate) mod change;
 pub(crate) mod credentials;
 pub(crate) mod entries;
+mod intent;
 mod report;
 mod secret;
 mod sources;
@@ -41,10 +37,10 @@ pub(crate) mod testing;
 mod tests;
 
 use change::Change;
-use credentials::Credentials;
+use intent::Intent;
 pub(crate) use report::summary;
 pub(crate) use sources::no_certificates;
-use sources::{Failure, Obstacle, Sources};
+use sources::{Failure, Obstacle};
 
 /// The feature level from which brokers store users with their ACLs.
 pub(crate) const LEVEL: i16 = 9;
@@ -53,21 +49,6 @@ pub(crate) struct Seen {
     user: Option<admin::User>,
     /// `None` while the resource is being deleted.
     intent: Option<Intent>,
-}
-
-/// The state that the user and its Secret are to have.
-struct Intent {
-    grants: Grants,
-    has_secret: bool,
-    /// The credentials in the Secret.
-    held: Credentials,
-    next: Credentials,
-    /// The Secret, if it has to be written.
-    unwritten: Option<Secret>,
-    /// The credentials stay as they are for this reason. Rights are still applied, so that a revocation does not wait.
-    obstacle: Option<Obstacle>,
-    warning: Option<Finding>,
-    secrets: Api<Secret>,
 }
 
 impl Declared for User {
@@ -130,7 +111,7 @@ impl Declared for User {
             );
             return Ok(Some(Cause::new(NEEDS_LEVEL, message).stalled()));
         }
-        match intend(self, cluster, seen.user.is_some(), &around).await {
+        match Intent::of(self, cluster, seen.user.as_ref(), &around).await {
             Ok(intent) => seen.intent = Some(intent),
             Err(Failure::Error(error)) => return Err(error),
             Err(Failure::Obstacle(Obstacle::Waiting(cause))) => {
@@ -165,6 +146,11 @@ impl Declared for User {
             .intent
             .as_mut()
             .ok_or(Error::Incomplete("credentials"))?;
+        if intent.is_refused {
+            intent.write_secret(false).await?;
+            intent.published();
+            return Ok(intent.applied(Vec::new()));
+        }
         let is_rotation = intent.next.password_text() != intent.held.password_text();
         if is_rotation {
             // A password that cannot be published must not reach the brokers.
@@ -174,14 +160,24 @@ impl Declared for User {
         let keeps_drift = self.policies().drift == DriftPolicy::Report
             && self.history().applied_generation == self.metadata.generation;
         let drifted = seen.user.as_ref().filter(|_| keeps_drift);
-        let change = Change {
+        let mut change = Change {
             user: self,
             observed: seen.user.as_ref(),
             grants: drifted.map_or(&intent.grants, |user| &user.grants),
             published: intent.held.password_text(),
             password: intent.next.password_text(),
         };
-        let put = change.send(brokers).await.doing("set the user")?;
+        let put = match (change.send(brokers).await, &seen.user) {
+            // A right that the brokers refuse does not hold back the credentials.
+            (Err(error), Some(observed)) => {
+                let refusal = Refusal::by_brokers("permissions", error).doing("set the user")?;
+                intent.obstacle = Some(Obstacle::Refused(refusal));
+                change.grants = &observed.grants;
+                change.send(brokers).await
+            }
+            (sent, _) => sent,
+        };
+        let put = put.doing("set the user")?;
         intent.write_secret(false).await?;
 
         let mut notes = Vec::new();
@@ -202,14 +198,9 @@ impl Declared for User {
                 "the Secret has a new client certificate",
             ));
         }
-        intent.has_secret |= intent.unwritten.take().is_some();
-        intent.held = intent.next.clone();
+        intent.published();
         seen.user = Some(put.object);
-        Ok(Applied {
-            notes,
-            refusals: intent.refusals(),
-            is_partial: intent.obstacle.is_some(),
-        })
+        Ok(intent.applied(notes))
     }
 
     fn report(&self, seen: &Seen, _: bool) -> Report<UserStatus> {
@@ -219,82 +210,5 @@ impl Declared for User {
     /// The garbage collector deletes the Secret.
     async fn remove(&self, brokers: &Admin, _: OnlyIf) -> Result<Removal, Error> {
         Removal::of(brokers.delete_user(self.broker_name()).await)
-    }
-}
-
-async fn intend(
-    user: &User,
-    cluster: &BrokerCluster,
-    exists: bool,
-    around: &Surroundings<'_>,
-) -> Result<Intent, Failure> {
-    let refused = |refusal| Failure::Obstacle(Obstacle::Refused(refusal));
-    tenancy::check(user, cluster, exists && !around.manages).map_err(refused)?;
-    let grants = plan::user::grants(user).map_err(refused)?;
-    let client = around.client;
-    let sources = Sources {
-        client,
-        user,
-        cluster,
-    };
-    let stored = sources.own_secret().await?;
-    let held = secret::held(user, stored.as_ref(), exists).map_err(refused)?;
-    let mut intent = Intent {
-        grants,
-        has_secret: stored.is_some(),
-        next: held.clone(),
-        held,
-        unwritten: None,
-        obstacle: None,
-        warning: report::unenforced(user, cluster),
-        secrets: Api::namespaced(client.clone(), &user.namespace().unwrap_or_default()),
-    };
-    if !user.spec.authentication.has_password() {
-        intent.next.password = None;
-    }
-    // A request without a password would remove the one that the user has.
-    let knows_password = intent.next.password.is_some() == user.spec.authentication.has_password();
-    match sources
-        .next(&intent.held, Timestamp::now().as_second())
-        .await
-    {
-        Ok((next, endpoints)) => {
-            let wanted = secret::wanted(user, stored.as_ref(), &next, &endpoints);
-            intent.unwritten = Some(wanted).filter(|wanted| Some(wanted) != stored.as_ref());
-            intent.next = next;
-        }
-        Err(Failure::Obstacle(obstacle)) if exists && around.manages && knows_password => {
-            intent.obstacle = Some(obstacle);
-        }
-        Err(failure) => return Err(failure),
-    }
-    Ok(intent)
-}
-
-impl Intent {
-    fn refusals(&self) -> Vec<Refusal> {
-        match &self.obstacle {
-            Some(Obstacle::Refused(refusal)) => vec![refusal.clone()],
-            Some(Obstacle::Waiting(_)) | None => Vec::new(),
-        }
-    }
-
-    /// Fails with a conflict if the Secret was created or changed since it was read.
-    async fn write_secret(&self, dry_run: bool) -> Result<(), Error> {
-        let Some(secret) = &self.unwritten else {
-            return Ok(());
-        };
-        let params = PostParams {
-            dry_run,
-            field_manager: Some(MANAGER.to_owned()),
-        };
-        let written = if self.has_secret {
-            self.secrets
-                .replace(&secret.name_any(), &params, secret)
-                .await
-        } else {
-            self.secrets.create(&params, secret).await
-        };
-        written.doing("write the user's Secret").map(drop)
     }
 }

@@ -36,11 +36,11 @@ pub struct Acl {
     /// Deny wins over Allow.
     #[serde(default)]
     pub effect: Effect,
-    /// The IP address of the client. Absent or *: every address.
+    /// The IP address of the client, or a CIDR range. Absent or *: every address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 45))]
-    #[x_kube(validation = Rule::new("self.matches('^([*]|([0-9]{1,3}[.]){3}[0-9]{1,3}|[0-9a-fA-F]*:[0-9a-fA-F:.]+)$')")
-        .message("host is one IP address or *, not a name and not a range"))]
+    #[schemars(length(min = 1, max = 49))]
+    #[x_kube(validation = Rule::new("self.matches('^([*]|[0-9a-fA-F]*[.:][0-9a-fA-F:.]+(/[0-9]+)?)$')")
+        .message("host is an IP address, a CIDR range or *, not a host name"))]
     pub host: Option<String>,
 }
 

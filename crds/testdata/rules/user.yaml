@@ -10,8 +10,8 @@ cases:
   - { name: principal as name, create: { name: "User:a", authentication: External }, refused: without the prefix }
   - { name: subject of a token, create: { name: "system:serviceaccount:a:b", authentication: External } }
   - { name: colon with a password, create: { name: "a:b" }, refused: need authentication External }
-  - { name: everybody, create: { name: "*", authentication: External } }
-  - { name: password for everybody, create: { name: "*" }, refused: need authentication External }
+  - { name: everybody, create: { name: "*", authentication: External }, refused: cannot be a name }
+  - { name: the anonymous, create: { name: ANONYMOUS, authentication: External } }
   - { name: password for the anonymous, create: { name: ANONYMOUS }, refused: need authentication External }
   - { name: authentication changes, update: { authentication: PasswordAndCertificate } }
 
@@ -55,8 +55,8 @@ cases:
   - { name: foreign to a transaction, create: { acls: [{ resource: TransactionalId, name: a, operations: [Read] }] }, refused: operations on a TransactionalId }
   - { name: foreign to a token, create: { acls: [{ resource: DelegationToken, name: a, operations: [Read] }] }, refused: operations on a DelegationToken }
   - { name: foreign to a user, create: { acls: [{ resource: User, name: a, operations: [Read] }] }, refused: operations on a User }
-  - { name: range of hosts, create: { acls: [{ resource: Topic, name: a, operations: [Read], host: 10.0.0.0/8 }] }, refused: one IP address }
-  - { name: name of a host, create: { acls: [{ resource: Topic, name: a, operations: [Read], host: localhost }] }, refused: one IP address }
+  - { name: range of hosts, create: { acls: [{ resource: Topic, name: a, operations: [Read], host: 10.0.0.0/8 }] } }
+  - { name: name of a host, create: { acls: [{ resource: Topic, name: a, operations: [Read], host: localhost }] }, refused: not a host name }
 
   - { name: permissions, create: { permissions: [{ read: ".*" }, { vhost: shop, write: "^a" }], topicPermissions: [{ exchange: e, write: "^a" }] } }
   - { name: one vhost twice, create: { permissions: [{ vhost: a }, { vhost: a }] }, refused: uplicate value }

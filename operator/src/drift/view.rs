@@ -11,6 +11,7 @@ use crds::queue::Queue;
 use crds::topic::Topic;
 use crds::user::User;
 
+use crate::cluster::client_access;
 use crate::consumer_group::OFFSETS_TOPIC;
 use crate::plan::exchange::binding;
 use crate::status::Kind;
@@ -194,7 +195,8 @@ pub(super) fn access(cluster: &BrokerCluster) -> u64 {
     });
     let listeners = status.map(|status| &status.listeners);
     let described = format!("{certificates:?} {listeners:?}");
-    hash((cluster.metadata.generation, described))
+    let is_served = client_access::is_served(cluster);
+    hash((cluster.metadata.generation, described, is_served))
 }
 
 fn key(vhost: &str, name: &str) -> Key {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use api::client::Access;
 use api::http::{Tls, Trust};
 use api::identity::Role;
-use api::secret::Secret;
 
 use super::layout::Layout;
 use super::private::{self, Directory};
@@ -45,7 +44,7 @@ pub(super) fn prepare(
     };
     let kept = dir
         .read(AUTHORITY)?
-        .map(|pem| Authority::load(identity(&pem)));
+        .map(|pem| Authority::load(Identity::from_keystore(&pem)));
     let authority = match kept.transpose().map_err(unusable)? {
         Some(kept) if now < kept.certificate().renew_at() => kept,
         _ => {
@@ -79,7 +78,7 @@ pub(super) fn prepare(
     };
     let issue = |leaf: &Leaf| authority.issue(leaf, now, VALIDITY).map_err(unusable);
     let held = dir.read(security::KEYSTORE)?;
-    if !held.is_some_and(|pem| authority.is_current(&identity(&pem), &broker, now)) {
+    if !held.is_some_and(|pem| authority.is_current(&Identity::from_keystore(&pem), &broker, now)) {
         dir.write(security::KEYSTORE, issue(&broker)?.keystore().expose())?;
     }
     let tls = Tls {
@@ -88,13 +87,4 @@ pub(super) fn prepare(
     };
     let access = Access { tls, login: None };
     Ok(Certificates { authority, access })
-}
-
-/// Reads the form of [`Identity::keystore`].
-fn identity(keystore: &str) -> Identity {
-    let key = keystore.split("-----BEGIN CERTIFICATE").next();
-    Identity {
-        certificate: pki::certificates_only(keystore),
-        key: Secret::new(key.unwrap_or_default()),
-    }
 }

@@ -6,13 +6,15 @@ use crds::argument::Argument;
 use crds::broker_cluster::{ClientCertificates, Mechanism, Security, TlsPorts};
 
 use super::layout::Layout;
-use crate::cluster::security_config::{COMMON_NAME, DEFAULTS};
+use crate::cluster::security_config::{COMMON_NAME, DEFAULTS, INTERNAL_SUITES, logins_and_acls};
 
 #[cfg(test)]
 mod tests;
 
 /// The user that local mode generates for a secured cluster.
 pub(super) const ADMINISTRATOR: &str = "admin";
+
+const SUPER_USERS: &str = "super.users";
 
 // Files in `Layout::tls_dir`.
 pub(super) const CA: &str = "ca.crt";
@@ -68,7 +70,6 @@ impl Settings {
         i: u16,
         config: &BTreeMap<String, Argument>,
     ) -> String {
-        let spec = &self.spec;
         let file = |name: &str| layout.tls_dir().join(name).display().to_string();
         let mut text = String::new();
         let mut set = |key: &str, value: &str| {
@@ -86,6 +87,18 @@ impl Settings {
         // Without clientCertificates the CA signs no user's certificate, so only this process can use one here.
         set("listener.name.admin.ssl.client.auth", "requested");
         set("millrace.admin.plaintext", "probes");
+        set("millrace.amqp.guest.loopback", "false");
+        // The manifest's versions and suites are for clients.
+        for listener in ["peer", "admin"] {
+            set(
+                &format!("listener.name.{listener}.ssl.enabled.protocols"),
+                "TLSv1.3",
+            );
+            set(
+                &format!("listener.name.{listener}.ssl.cipher.suites"),
+                INTERNAL_SUITES,
+            );
+        }
         if self.takes_certificates() {
             protocols += ",KAFKA_MTLS:SSL";
             set("listener.name.kafka_mtls.ssl.client.auth", "required");
@@ -95,36 +108,17 @@ impl Settings {
         }
         set("listener.security.protocol.map", &protocols);
 
-        let mut mechanisms: Vec<&str> = spec.mechanisms.iter().map(|m| m.name()).collect();
-        if let Some(oauth) = &spec.oauth {
-            mechanisms.push("OAUTHBEARER");
-            set("sasl.oauthbearer.jwks.endpoint.url", &oauth.jwks_url);
-            set("sasl.oauthbearer.expected.issuer", &oauth.issuer);
-            set("sasl.oauthbearer.expected.audience", &oauth.audience);
-            if let Some(claim) = &oauth.username_claim {
-                set("sasl.oauthbearer.sub.claim.name", claim);
-            }
+        let mut spec = self.spec.clone();
+        if self.generates_administrator {
+            spec.super_users.push(ADMINISTRATOR.to_owned());
         }
-        if self.jwks_ca.is_some() {
-            set(
-                "millrace.oauthbearer.jwks.truststore.location",
-                &file(JWKS_CA),
-            );
+        let mut shared = logins_and_acls(&spec, &file(JWKS_CA), &file(TOKEN_KEY));
+        if let Some((own, configured)) = shared.get_mut(SUPER_USERS).zip(config.get(SUPER_USERS)) {
+            *own += &format!(";{configured}");
         }
-        set("sasl.enabled.mechanisms", &mechanisms.join(","));
-        if spec.delegation_tokens {
-            set("millrace.delegation.token.secret.file", &file(TOKEN_KEY));
+        for (key, value) in &shared {
+            set(key, value);
         }
-
-        set(
-            "authorizer.class.name",
-            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        );
-        let generated = self.generates_administrator.then_some(ADMINISTRATOR);
-        let names = spec.super_users.iter().map(String::as_str).chain(generated);
-        let mut principals: Vec<String> = names.map(|name| format!("User:{name}")).collect();
-        principals.extend(config.get("super.users").map(ToString::to_string));
-        set("super.users", &principals.join(";"));
         set(
             "millrace.audit.log",
             &layout.audit_file(i).display().to_string(),

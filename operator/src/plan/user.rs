@@ -151,11 +151,7 @@ fn acls(entries: &[Acl]) -> Result<Vec<admin::Acl>, Refusal> {
     let mut all = BTreeSet::new();
     for entry in entries {
         let host = entry.host.as_deref().filter(|host| *host != "*");
-        let host = host.map(|host| match host.parse::<IpAddr>() {
-            Ok(address) => Ok(address.to_canonical().to_string()),
-            Err(_) => Err(invalid("acls", format!("'{host}' is not an IP address"))),
-        });
-        let host = host.transpose()?;
+        let host = host.map(stored_host).transpose()?;
         all.extend(entry.operations.iter().map(|&one| admin::Acl {
             resource: resource(entry.resource),
             name: entry.name.as_deref().unwrap_or(CLUSTER_NAME).to_owned(),
@@ -173,6 +169,22 @@ fn acls(entries: &[Acl]) -> Result<Vec<admin::Acl>, Refusal> {
         return Err(invalid("acls", message));
     }
     Ok(all.into_iter().collect())
+}
+
+/// The form in which brokers keep a host: a range as it is written, and an address as Java prints it.
+fn stored_host(host: &str) -> Result<String, Refusal> {
+    let (address, length) = host
+        .split_once('/')
+        .map_or((host, None), |(a, length)| (a, Some(length)));
+    let fits = |bits| length.is_some_and(|length| length.parse::<u8>().is_ok_and(|n| n <= bits));
+    match address.parse::<IpAddr>() {
+        Ok(address) if length.is_none() => Ok(admin::java_address(address)),
+        Ok(address) if fits(if address.is_ipv4() { 32 } else { 128 }) => Ok(host.to_owned()),
+        _ => Err(invalid(
+            "acls",
+            format!("'{host}' is not an IP address or a CIDR range"),
+        )),
+    }
 }
 
 fn quotas(spec: &UserSpec) -> Result<Vec<(String, f64)>, Refusal> {

@@ -7,6 +7,7 @@ use api::secret::Secret;
 use crds::broker_cluster::Protocol;
 use crds::user::{BindingType, User};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
 
 use super::credentials::{Credentials, History, Password, parse_password};
 use crate::pki::Identity;
@@ -19,7 +20,7 @@ pub mod key {
     pub const USERNAME: &str = "username";
     pub const PASSWORD: &str = "password";
     pub const CA: &str = "ca.crt";
-    pub const ADMIN_CA: &str = "admin-ca.crt";
+    pub const ADMIN_CA: &str = crate::cluster::client_access::ADMIN_CA_KEY;
     pub const CERTIFICATE: &str = "tls.crt";
     pub const PRIVATE_KEY: &str = "tls.key";
     pub const ADMIN_URI: &str = "admin-uri";
@@ -31,12 +32,13 @@ const URI_ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remov
 /// Values are credentials, so this is never logged.
 pub(crate) type Entries = BTreeMap<String, String>;
 
-/// How clients reach a cluster.
-#[derive(Clone, Debug, Default)]
+/// How clients reach a cluster. The serialized fields are those that change with a roll of the brokers.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct Endpoints {
     pub(crate) kafka: String,
     /// The SASL mechanism at `kafka`. `None` for a cluster whose clients use no TLS.
-    pub(crate) mechanism: Option<&'static str>,
+    pub(crate) mechanism: Option<String>,
     /// The Kafka listener that takes a client certificate in place of SASL.
     pub(crate) kafka_by_certificate: Option<String>,
     pub(crate) amqp_host: String,
@@ -44,10 +46,13 @@ pub(crate) struct Endpoints {
     pub(crate) admin_uri: String,
     pub(crate) management_uri: Option<String>,
     /// Name, protocol and address of each external listener.
+    #[serde(skip)]
     pub(crate) external: Vec<(String, Protocol, String)>,
     /// PEM. `None` if the public CAs verify the brokers, or without TLS.
+    #[serde(skip)]
     pub(crate) ca: Option<String>,
     /// PEM, if the admin API has other CAs than the other listeners.
+    #[serde(skip)]
     pub(crate) admin_ca: Option<String>,
 }
 
@@ -85,7 +90,7 @@ pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) 
         let key = match protocol {
             Protocol::Kafka => "bootstrap-servers",
             Protocol::Amqp => "amqp-address",
-            Protocol::Management => "management-address",
+            Protocol::Management => continue,
         };
         put(&format!("{key}.{listener}"), address);
     }
@@ -133,7 +138,7 @@ fn vhost(user: &User) -> &str {
 
 fn amqp_uri(user: &User, credentials: &Credentials, endpoints: &Endpoints) -> String {
     let escaped = |text| utf8_percent_encode(text, URI_ESCAPED);
-    let scheme = endpoints.mechanism.map_or("amqp", |_| "amqps");
+    let scheme = endpoints.mechanism.as_ref().map_or("amqp", |_| "amqps");
     let login = credentials.password_text().map(|password| {
         let (name, password) = (escaped(user.broker_name()), escaped(password.expose()));
         format!("{name}:{password}@")
@@ -147,12 +152,15 @@ fn amqp_uri(user: &User, credentials: &Credentials, endpoints: &Endpoints) -> St
 type Settings = Vec<(&'static str, String)>;
 
 fn sasl(name: &str, password: Option<&Secret>, endpoints: &Endpoints) -> Settings {
-    let protocol = endpoints.mechanism.map_or("PLAINTEXT", |_| "SASL_SSL");
+    let protocol = endpoints
+        .mechanism
+        .as_ref()
+        .map_or("PLAINTEXT", |_| "SASL_SSL");
     let mut settings = vec![
         ("bootstrap.servers", endpoints.kafka.clone()),
         ("security.protocol", protocol.to_owned()),
     ];
-    if let Some((mechanism, password)) = endpoints.mechanism.zip(password) {
+    if let Some((mechanism, password)) = endpoints.mechanism.as_deref().zip(password) {
         let module = match mechanism {
             "PLAIN" => "plain.PlainLoginModule",
             _ => "scram.ScramLoginModule",

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use api::admin;
-use crds::broker_cluster::BrokerCluster;
+use crds::broker_cluster::{BrokerCluster, SECURED};
 use crds::condition::Finding;
 use crds::user::{ACLS_NOT_ENFORCED, Binding, User, UserStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -55,7 +55,7 @@ fn add_secret(report: &mut Report<UserStatus>, user: &User, intent: &Intent) {
 
 pub(crate) fn summary(user: &admin::User) -> String {
     let (acls, vhosts) = (user.grants.acls.len(), user.grants.permissions.len());
-    format!("{acls} ACLs, permissions in {vhosts} virtual hosts")
+    format!("ACLs: {acls}, virtual hosts: {vhosts}")
 }
 
 /// A warning for a user whose ACLs or Kafka quotas a client can avoid.
@@ -68,9 +68,19 @@ pub(super) fn unenforced(user: &User, cluster: &BrokerCluster) -> Option<Finding
         Some(security) if security.keeps_plain_listeners() => {
             "the BrokerCluster has security.keepPlainListeners, so ACLs do not restrict clients of those listeners"
         }
+        Some(_) if has_plain_kafka(cluster) => {
+            "some brokers still have a Kafka listener without TLS, where ACLs restrict nobody"
+        }
         Some(_) => return None,
     };
     Some(Finding::warning(ACLS_NOT_ENFORCED, message.to_owned()))
+}
+
+/// The condition describes the pods, which may lag behind the spec. It names each plain listener with its port.
+fn has_plain_kafka(cluster: &BrokerCluster) -> bool {
+    let mut conditions = cluster.status.iter().flat_map(|status| &status.conditions);
+    conditions
+        .any(|c| c.type_ == SECURED && c.status == "False" && c.message.contains(" KAFKA (port"))
 }
 
 fn time(seconds: i64) -> Option<Time> {

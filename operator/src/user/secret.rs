@@ -1,4 +1,4 @@
-//! The Secret of a `User`: whose it is, and what it is to hold. Pure.
+//! The owner and the contents of a `User`'s Secret. Pure.
 
 use crds::deletion::DeletionPolicy;
 use crds::user::User;
@@ -17,6 +17,7 @@ mod tests;
 /// Marks a Secret as that of the User with this name. An owner reference cannot: a retained Secret has none.
 const OWNER: &str = "millrace.dev/user";
 const OWNER_UID: &str = "millrace.dev/user-uid";
+const ENDPOINTS: &str = "millrace.dev/endpoints";
 const PASSWORD_HISTORY: &str = "millrace.dev/password-history";
 
 /// The credentials in `stored` that stay in use. `user_exists` tells whether the brokers have the user.
@@ -50,6 +51,11 @@ pub(super) fn held(
     Ok(entries::credentials(|key| value(stored, key), history))
 }
 
+/// The addresses that `stored` gives to clients, without CAs and external listeners.
+pub(super) fn endpoints(stored: &Secret) -> Option<Endpoints> {
+    serde_json::from_str(stored.annotations().get(ENDPOINTS)?).ok()
+}
+
 pub(super) fn value(secret: &Secret, key: &str) -> Option<Vec<u8>> {
     Some(secret.data.as_ref()?.get(key)?.0.clone())
 }
@@ -69,6 +75,10 @@ pub(super) fn wanted(
     let annotations = secret.annotations_mut();
     annotations.insert(OWNER.into(), user.name_any());
     annotations.insert(OWNER_UID.into(), user.uid().unwrap_or_default());
+    annotations.insert(
+        ENDPOINTS.into(),
+        serde_json::to_string(endpoints).unwrap_or_default(),
+    );
     let history = credentials.password.as_ref().map(|p| p.history);
     match history.and_then(|history| serde_json::to_string(&history).ok()) {
         Some(json) => annotations.insert(PASSWORD_HISTORY.into(), json),

@@ -3,16 +3,16 @@
 //! A `User` names Secrets of its own namespace only. The cluster's CA Secrets are named by the cluster, and only their
 //! certificates leave its namespace.
 
-use crds::broker_cluster::{ADMIN_PORT, BrokerCluster};
+use crds::broker_cluster::BrokerCluster;
 use crds::user::User;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt};
 
-use super::credentials::{self, Credentials};
-use super::entries::{Endpoints, key};
+use super::credentials::{self, Credentials, Password};
+use super::entries::Endpoints;
 use super::secret::value;
 use crate::cluster::client_access::{
-    self, CA_BUNDLE_KEY, CA_CERTIFICATE_KEY, CA_PRIVATE_KEY, ClientAccess,
+    self, ADMIN_CA_KEY, CA_BUNDLE_KEY, CA_CERTIFICATE_KEY, CA_PRIVATE_KEY, ClientAccess,
 };
 use crate::declared::Cause;
 use crate::error::{Doing, Error};
@@ -49,25 +49,34 @@ impl Sources<'_> {
         self.read(self.user, &self.user.secret_name()).await
     }
 
-    /// The credentials that follow `held`, and the addresses that go with them.
-    pub(super) async fn next(
+    /// The password that follows the one in `held`.
+    pub(super) async fn password(
         &self,
         held: &Credentials,
         now: i64,
-    ) -> Result<(Credentials, Endpoints), Failure> {
-        let (user, access) = (self.user, client_access::of(self.cluster));
-        let given = self.given_password().await?;
-        let held_password = held.password.as_ref();
-        let password =
-            credentials::password(user, held_password, given, now, credentials::generate);
-        let mut identity = None;
-        if user.spec.authentication.has_certificate() {
-            let authority = self.authority(&access).await?;
-            let issued = credentials::identity(user, held.identity.as_ref(), &authority, now);
-            identity = Some(issued.map_err(ca_not_ready)?);
+    ) -> Result<Option<Password>, Failure> {
+        let (given, held) = (self.given_password().await?, held.password.as_ref());
+        Ok(credentials::password(
+            self.user,
+            held,
+            given,
+            now,
+            credentials::generate,
+        ))
+    }
+
+    /// The certificate that follows the one in `held`.
+    pub(super) async fn identity(
+        &self,
+        held: &Credentials,
+        now: i64,
+    ) -> Result<Option<Identity>, Failure> {
+        if !self.user.spec.authentication.has_certificate() {
+            return Ok(None);
         }
-        let endpoints = self.endpoints(access).await?;
-        Ok((Credentials { password, identity }, endpoints))
+        let authority = self.authority(&client_access::of(self.cluster)).await?;
+        let issued = credentials::identity(self.user, held.identity.as_ref(), &authority, now);
+        issued.map(Some).map_err(ca_not_ready)
     }
 
     async fn given_password(&self) -> Result<Option<api::secret::Secret>, Failure> {
@@ -106,36 +115,41 @@ impl Sources<'_> {
         Authority::load(identity).map_err(ca_not_ready)
     }
 
-    async fn endpoints(&self, access: ClientAccess) -> Result<Endpoints, Failure> {
-        let bundle = match &access.ca_bundle_secret {
-            Some(name) => self.cluster_secret(name).await?,
-            None => Secret::default(),
-        };
-        let [ca, admin_ca] = [CA_BUNDLE_KEY, key::ADMIN_CA].map(|key| {
-            let pem = pki::certificates_only(&String::from_utf8_lossy(&value(&bundle, key)?));
-            Some(pem).filter(|pem| !pem.is_empty())
-        });
-        let (spec, host) = (&self.cluster.spec, &access.host);
-        let scheme = spec.security.as_ref().map_or("http", |_| "https");
-        let management = spec.listeners.management.as_ref().map(|plain| {
-            let security = spec.security.as_ref();
-            security.map_or(plain.port, |security| security.ports.management)
-        });
-        let external = access.external.into_iter();
-        Ok(Endpoints {
+    /// The `published` addresses stay until the pods serve the spec's. The flag tells that they are kept.
+    pub(super) async fn endpoints(
+        &self,
+        published: Option<Endpoints>,
+    ) -> Result<(Endpoints, bool), Failure> {
+        let access = client_access::of(self.cluster);
+        let of_spec = Endpoints {
             kafka: access.kafka_bootstrap,
-            mechanism: access.sasl_mechanism,
+            mechanism: access.sasl_mechanism.map(str::to_owned),
             kafka_by_certificate: access.kafka_certificate_bootstrap,
-            amqp_host: host.clone(),
+            amqp_host: access.host,
             amqp_port: access.amqp_port,
-            admin_uri: format!("{scheme}://{host}:{ADMIN_PORT}"),
-            management_uri: management.map(|port| format!("{scheme}://{host}:{port}")),
-            external: external
-                .filter_map(|listener| Some((listener.name, listener.protocol, listener.address?)))
-                .collect(),
-            admin_ca: admin_ca.filter(|admin_ca| Some(admin_ca) != ca.as_ref()),
-            ca,
-        })
+            admin_uri: access.admin_uri,
+            management_uri: access.management_uri,
+            ..Endpoints::default()
+        };
+        let kept =
+            published.filter(|old| *old != of_spec && !client_access::is_served(self.cluster));
+        let is_kept = kept.is_some();
+        let mut endpoints = kept.unwrap_or(of_spec);
+        let external = access.external.into_iter();
+        endpoints.external = external
+            .filter_map(|l| Some((l.name, l.protocol, l.address?)))
+            .collect();
+        if endpoints.mechanism.is_some() {
+            let name = client_access::ca_bundle_secret(&self.cluster.name_any());
+            let bundle = self.cluster_secret(&name).await?;
+            let [ca, admin_ca] = [CA_BUNDLE_KEY, ADMIN_CA_KEY].map(|key| {
+                let pem = pki::certificates_only(&String::from_utf8_lossy(&value(&bundle, key)?));
+                Some(pem).filter(|pem| !pem.is_empty())
+            });
+            endpoints.admin_ca = admin_ca.filter(|admin_ca| Some(admin_ca) != ca.as_ref());
+            endpoints.ca = ca;
+        }
+        Ok((endpoints, is_kept))
     }
 
     async fn cluster_secret(&self, name: &str) -> Result<Secret, Failure> {

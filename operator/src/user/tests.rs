@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::{Method, StatusCode, Uri};
 use axum::{Json, Router};
+use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::testing::user;
@@ -242,4 +243,43 @@ async fn a_certificate_follows_the_ca_and_no_key_of_the_cluster_is_copied() {
         assert!(issued.is_issued_by(authority.certificate()));
         assert_eq!(mock.published("ca.crt"), ca.certificate);
     }
+}
+
+#[tokio::test]
+async fn addresses_change_only_when_the_pods_serve_them() {
+    let (mut mock, app) = (Mock::start().await, user(json!({})));
+    mock.reconcile(&app).await;
+    mock.cluster["spec"]["security"] = json!({});
+    mock.put_secret("kafka", "main-ca-bundle", &[]);
+    assert_eq!(mock.reconcile(&app).await.0, "ListenersChanging");
+    assert_eq!(mock.published("bootstrap-servers"), "main.kafka.svc:9092");
+
+    let ready = json!({ "type": "Ready", "status": "True", "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z" });
+    mock.cluster["status"] = json!({ "conditions": [ready] });
+    assert_eq!(mock.reconcile(&app).await.0, "Declared");
+    assert_eq!(mock.published("bootstrap-servers"), "main.kafka.svc:9093");
+}
+
+#[tokio::test]
+async fn a_stalled_user_still_gets_a_new_ca() {
+    let mut mock = Mock::start().await;
+    mock.cluster["spec"]["security"] = json!({});
+    let pem = |body: &str| format!("-----BEGIN CERTIFICATE-----{body}-----END CERTIFICATE-----\n");
+    mock.put_secret("kafka", "main-ca-bundle", &[("ca.crt", &pem("A"))]);
+    mock.put_secret("shop", "given", &[("password", "one")]);
+    mock.reconcile(&given(&[])).await;
+
+    mock.put_secret("shop", "given", &[]);
+    mock.put_secret("kafka", "main-ca-bundle", &[("ca.crt", &pem("B"))]);
+    mock.reconcile(&given(&[])).await;
+    assert_eq!(mock.published("ca.crt"), pem("B"));
+
+    mock.cluster["spec"]["trustedNamespaces"] = json!([]);
+    mock.put_secret("kafka", "main-ca-bundle", &[("ca.crt", &pem("C"))]);
+    assert_eq!(
+        mock.reconcile(&given(&["administrator"])).await.1,
+        ["Secret"]
+    );
+    assert_eq!(mock.published("ca.crt"), pem("C"));
+    assert_eq!(mock.published("password"), "one");
 }

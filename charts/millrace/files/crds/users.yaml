@@ -63,13 +63,13 @@ spec:
                       - Deny
                       type: string
                     host:
-                      description: "The IP address of the client. Absent or *: every address."
-                      maxLength: 45
+                      description: "The IP address of the client, or a CIDR range. Absent or *: every address."
+                      maxLength: 49
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: host is one IP address or *, not a name and not a range
-                        rule: self.matches('^([*]|([0-9]{1,3}[.]){3}[0-9]{1,3}|[0-9a-fA-F]*:[0-9a-fA-F:.]+)$')
+                      - message: host is an IP address, a CIDR range or *, not a host name
+                        rule: self.matches('^([*]|[0-9a-fA-F]*[.:][0-9a-fA-F:.]+(/[0-9]+)?)$')
                     name:
                       description: >-
                         The name of the resource, or its prefix. The literal name * matches every
@@ -167,7 +167,7 @@ spec:
                 type: array
               adoptionPolicy:
                 description: |-
-                  What to do with a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
+                  The treatment of a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
                   if nothing has to change; setting a password is a change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
                 enum:
                 - Adopt
@@ -235,7 +235,7 @@ spec:
                   rule: self in ['Delete', 'Retain']
               driftPolicy:
                 description: |-
-                  What to do when the user's rights are changed, or the user is deleted, directly in the brokers. Correct: undo that.
+                  The response to a change of the user's rights, or a deletion of the user, directly in the brokers. Correct: undo that.
                   Report: set the condition Drifted until the next edit of the spec. Absent: Correct.
                 enum:
                 - Correct
@@ -268,6 +268,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "write the name without the prefix User:"
                   rule: "!self.startsWith('User:')"
+                - message: "* stands for every user in an ACL, so it cannot be a name"
+                  rule: self != '*'
               password:
                 description: "The source and the rotation of the password. Absent: it is generated once."
                 properties:
@@ -474,8 +476,8 @@ spec:
               message: certificate needs authentication Certificate or PasswordAndCertificate
               rule: "!has(self.certificate) || self.authentication in ['Certificate', 'PasswordAndCertificate']"
             - fieldPath: .name
-              message: the names * and ANONYMOUS, and a name with a colon, need authentication External
-              rule: "!has(self.name) || self.authentication == 'External' || !(self.name in ['*', 'ANONYMOUS'] || self.name.contains(':'))"
+              message: the name ANONYMOUS and names with a colon need authentication External
+              rule: "!has(self.name) || self.authentication == 'External' || !(self.name == 'ANONYMOUS' || self.name.contains(':'))"
             - fieldPath: .secret
               message: secret.name is immutable
               rule: "(has(self.secret) && has(self.secret.name) ? self.secret.name : '') == (has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name : '')"

@@ -152,7 +152,7 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
     let (scheme, ports) = (layout.http_scheme(), layout.ports);
     Endpoints {
         kafka: layout.addresses(0).join(","),
-        mechanism: mechanism.map(|mechanism| mechanism.name()),
+        mechanism: mechanism.map(|mechanism| mechanism.name().to_owned()),
         kafka_by_certificate: layout.kafka_mtls_addresses(),
         amqp_host: "localhost".to_owned(),
         amqp_port: ports.amqp.into(),

@@ -13,7 +13,7 @@ fn properties(settings: Settings) -> String {
         queue_memory_bytes: 1,
         security: Some(settings),
     };
-    let config = json!({ "millrace.audit.log": "stdout", "authorizer.class.name": "" });
+    let config = json!({ "millrace.audit.log": "stdout", "authorizer.class.name": "", "millrace.amqp.guest.loopback": true });
     let spec = json!({ "storage": { "size": "1Gi" }, "config": config });
     layout.properties(1, Some(&serde_json::from_value(spec).unwrap()))
 }

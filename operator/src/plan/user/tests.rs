@@ -22,7 +22,7 @@ fn every_field_of_the_spec_becomes_a_right() {
         [
             "ACL allow Read on Topic prefix 'o.'",
             "ACL allow Write on Topic prefix 'o.'",
-            "ACL deny Alter on Cluster 'kafka-cluster' from fd00::1",
+            "ACL deny Alter on Cluster 'kafka-cluster' from fd00:0:0:0:0:0:0:1",
             "limit max-channels=9",
             "limit max-connections=0",
             "permission in vhost '/' to configure '', write '', read '.*'",
@@ -48,6 +48,13 @@ fn changes_name_each_right_and_ignore_the_order() {
         changes(&tagged(&["a", "b"]), &tagged(&["b", "c"])),
         ["tag a: present -> absent", "tag c: absent -> present"]
     );
+}
+
+#[test]
+fn a_range_must_fit_its_address() {
+    assert_eq!(stored_host("10.0.0.0/8").unwrap(), "10.0.0.0/8");
+    assert_eq!(stored_host("fd00::/64").unwrap(), "fd00::/64");
+    assert!(stored_host("10.0.0.0/33").is_err());
 }
 
 #[test]

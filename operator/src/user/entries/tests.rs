@@ -6,7 +6,7 @@ use crate::user::testing::user;
 fn secured() -> Endpoints {
     Endpoints {
         kafka: "main:9093".into(),
-        mechanism: Some("SCRAM-SHA-512"),
+        mechanism: Some("SCRAM-SHA-512".into()),
         kafka_by_certificate: Some("main:9094".into()),
         amqp_host: "main".into(),
         amqp_port: 5671,

@@ -27,7 +27,7 @@ fn only_a_trusted_namespace_reaches_beyond_its_own_users() {
         (json!({}), false, Some("name")),
         (json!({ "name": "shopping.app" }), false, Some("name")),
         (
-            json!({ "name": "*", "authentication": "External" }),
+            json!({ "name": "ANONYMOUS", "authentication": "External" }),
             false,
             Some("name"),
         ),
