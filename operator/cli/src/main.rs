@@ -6,6 +6,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
+mod access;
 mod log;
 mod manifests;
 mod migration;
@@ -30,8 +31,13 @@ enum Verb {
     /// Wait until a broker's pod carries its rack
     #[command(hide = true)]
     AwaitRack { file: PathBuf },
+    /// Wait until the broker of this pod may stop
+    #[command(hide = true)]
+    PreStop(verb::pre_stop::Args),
     /// Run a cluster on this machine from manifests, without Kubernetes
     Local(verb::local::Args),
+    /// Serve a cluster on Kubernetes at local ports, for Kafka and AMQP clients
+    Forward(verb::forward::Args),
     /// Check manifests without running anything
     Check(verb::check::Args),
     /// Print manifests for the topics, queues, exchanges and groups of a cluster
@@ -50,6 +56,8 @@ enum Verb {
     Group(verb::group::Args),
     /// Show how far consumer groups are behind, in records and seconds
     Lag(verb::group::LagArgs),
+    /// List, show and delete users
+    User(verb::user::Args),
     /// Make a line of the users file that AMQP clients log in by
     AmqpUser(verb::amqp_user::Args),
     /// Do what rabbitmqctl does, through the management API
@@ -62,7 +70,9 @@ fn main() -> ExitCode {
         Verb::Broker(args) => verb::broker::run(args),
         Verb::Operator(args) => verb::operator::run(args),
         Verb::AwaitRack { file } => verb::operator::await_rack(&file),
+        Verb::PreStop(args) => runtime::one_thread(verb::pre_stop::run(args)),
         Verb::Local(args) => verb::local::run(args),
+        Verb::Forward(args) => runtime::one_thread(verb::forward::run(args)),
         Verb::Check(args) => verb::check::run(&args),
         Verb::Export(args) => runtime::one_thread(verb::export::run(args)),
         Verb::Convert(args) => verb::convert::run(args),
@@ -72,6 +82,7 @@ fn main() -> ExitCode {
         Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),
         Verb::Group(args) => runtime::one_thread(verb::group::run(args)),
         Verb::Lag(args) => runtime::one_thread(verb::group::lag(args)),
+        Verb::User(args) => runtime::one_thread(verb::user::run(args)),
         Verb::AmqpUser(args) => verb::amqp_user::run(&args),
         Verb::AmqpCtl(args) => runtime::one_thread(verb::amqpctl::run(args)),
     };

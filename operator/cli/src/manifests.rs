@@ -4,7 +4,7 @@
 
 use std::path::PathBuf;
 
-use api::admin::ErrorCode;
+use api::admin::{ErrorCode, UserSpec};
 use broker::admin::DryRun;
 use operator::local::manifest::{Document, Located, Manifests, Problem, Sources};
 use operator::plan;
@@ -82,6 +82,18 @@ pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Pr
             {
                 problems.push(document.problem(&format!("spec.bindings[{index}]"), error.message));
             }
+        }
+    }
+    for Located { resource, document } in &manifests.users {
+        // The reader of the manifests has reported a refusal of the plan.
+        let grants = plan::user::grants(resource).unwrap_or_default();
+        let spec = UserSpec {
+            grants,
+            ..UserSpec::default()
+        };
+        if let Err(error) = brokers.user(resource.broker_name(), &spec) {
+            let field = error.field.unwrap_or_default().replace("topic_p", "topicP");
+            problems.push(document.problem(&format!("spec.{field}"), error.message));
         }
     }
     Ok(problems)

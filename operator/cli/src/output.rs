@@ -5,9 +5,12 @@ use std::fmt;
 use std::io::{self, Write};
 
 use anyhow::Result;
+use api::admin::ErrorCode;
 use api::{client, escape};
 use clap::ValueEnum;
 use serde::Serialize;
+
+use crate::access::{LOGIN_ADVICE, ROLE_ADVICE, tls_advice};
 
 #[cfg(test)]
 mod tests;
@@ -120,7 +123,10 @@ pub(crate) fn sentence(error: &anyhow::Error) -> String {
 }
 
 fn with_causes(error: &anyhow::Error) -> String {
-    if let Some(client::Error::Unreachable { tried, .. }) = error.downcast_ref() {
+    if let Some(client::Error::Unreachable { tried, source }) = error.downcast_ref() {
+        if let Some(advice) = tls_advice(source) {
+            return format!("millrace: no broker answers at {tried}: {advice}");
+        }
         return format!(
             "millrace: no broker answers at {tried}; give an admin address with --admin or MILLRACE_ADMIN"
         );
@@ -133,7 +139,11 @@ fn with_causes(error: &anyhow::Error) -> String {
             text.push_str(&cause);
         }
     }
-    text
+    match error.downcast_ref().and_then(client::Error::code) {
+        Some(ErrorCode::Unauthenticated) => format!("{text}; {LOGIN_ADVICE}"),
+        Some(ErrorCode::Forbidden) => format!("{text}; {ROLE_ADVICE}"),
+        _ => text,
+    }
 }
 
 /// Numbers as `1, 2, 3`; nothing as `-`.

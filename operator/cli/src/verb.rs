@@ -7,30 +7,29 @@ pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod convert;
 pub(crate) mod export;
+pub(crate) mod forward;
 pub(crate) mod group;
 pub(crate) mod local;
 pub(crate) mod operator;
+pub(crate) mod pre_stop;
 pub(crate) mod queue;
 pub(crate) mod shard;
 pub(crate) mod topic;
+pub(crate) mod user;
 
 use anyhow::Result;
 use api::client::Admin;
 
+use crate::access::{self, Api};
 use crate::output::Format;
+
+const ADMIN_DEFAULT: &str = "localhost:9644";
 
 /// What every verb that asks a cluster takes.
 #[derive(clap::Args, Debug)]
 pub(crate) struct Target {
-    /// Admin addresses of one or more brokers, separated by commas
-    #[arg(
-        long,
-        global = true,
-        env = "MILLRACE_ADMIN",
-        default_value = "localhost:9644",
-        value_delimiter = ','
-    )]
-    admin: Vec<String>,
+    #[command(flatten)]
+    connection: Connection,
     /// How to print the answer
     #[arg(short, long, global = true, value_enum, default_value_t)]
     output: Format,
@@ -38,7 +37,32 @@ pub(crate) struct Target {
 
 impl Target {
     fn admin(&self) -> Result<Admin> {
-        Ok(Admin::new(&self.admin)?)
+        self.connection.admin()
+    }
+}
+
+/// The address of the admin API, and the login to it.
+#[derive(clap::Args, Debug)]
+struct Connection {
+    /// Admin addresses of one or more brokers, separated by commas [default: localhost:9644]
+    #[arg(long, global = true, env = "MILLRACE_ADMIN", value_delimiter = ',')]
+    admin: Vec<String>,
+    #[command(flatten)]
+    access: access::Flags,
+}
+
+impl Connection {
+    fn admin(&self) -> Result<Admin> {
+        let access = self.access.access(Api::Admin)?;
+        let mut addresses = self.admin.clone();
+        if addresses.is_empty() {
+            let of_directory = self.access.address(Api::Admin)?;
+            addresses.push(of_directory.unwrap_or_else(|| ADMIN_DEFAULT.to_owned()));
+        }
+        for address in &mut addresses {
+            *address = access::with_scheme(address, &access)?;
+        }
+        Ok(Admin::with_access(addresses, access)?)
     }
 }
 

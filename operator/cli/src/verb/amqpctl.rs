@@ -16,6 +16,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use serde_json::{Value, json};
 
+use crate::access::{self, Api};
 use crate::output;
 use formatter::Formatter;
 use help::Help;
@@ -25,15 +26,18 @@ use words::Words;
 #[derive(clap::Args)]
 #[command(after_help = help::overview())]
 pub(crate) struct Args {
-    /// Address of the management API, with a user and a password
+    /// Address of the management API, which may have a user and a password [default:
+    /// http://guest:guest@localhost:15672]
     #[arg(
         long,
         value_name = "URL",
         env = "MILLRACE_MANAGEMENT",
-        hide_env_values = true,
-        default_value = "http://guest:guest@localhost:15672"
+        hide_env_values = true
     )]
-    management: String,
+    #[allow(rustdoc::bare_urls, reason = "the comment is the text of --help")]
+    management: Option<String>,
+    #[command(flatten)]
+    access: access::Flags,
     /// A verb of rabbitmqctl, its arguments and its options; `help` lists the verbs
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
@@ -55,7 +59,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     if words.has("help") {
         return output::print(&help.text());
     }
-    let management = Management::new(&args.management)?;
+    let access = args.access.access(Api::Management)?;
+    let address = args.management.or(args.access.address(Api::Management)?);
+    let management = Management::new(address.as_deref(), access)?;
     if let Some(list) = listing::of(verb) {
         return list.print(&management, arguments, &words).await;
     }

@@ -1,22 +1,16 @@
 //! `millrace export`: manifests for a live cluster.
 
 use anyhow::Result;
-use api::client::Admin;
 use operator::migrate::export::{self, Kind, Options, Snapshot};
 use operator::migrate::{CLUSTER_DEFAULT, Deletion, parse_cluster, parse_namespace};
 
+use super::Connection;
 use crate::migration::{self, Brokers};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Admin addresses of one or more brokers, separated by commas
-    #[arg(
-        long,
-        env = "MILLRACE_ADMIN",
-        default_value = "localhost:9644",
-        value_delimiter = ','
-    )]
-    admin: Vec<String>,
+    #[command(flatten)]
+    connection: Connection,
     /// The BrokerCluster that the resources name
     #[arg(long, value_name = "NAME", default_value = CLUSTER_DEFAULT, value_parser = parse_cluster)]
     cluster: String,
@@ -55,7 +49,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         unmanaged: args.unmanaged,
         deletion: args.deletion_policy.into(),
     };
-    let snapshot = Snapshot::read(&Admin::new(&args.admin)?, &options).await?;
+    let snapshot = Snapshot::read(&args.connection.admin()?, &options).await?;
     let output = export::export(&snapshot, &options, &Brokers::new()?)?;
     migration::report(&output, args.strict)?;
     migration::print(&output)

@@ -21,6 +21,9 @@ pub(crate) struct Args {
     /// Added to every port
     #[arg(long, value_name = "N", default_value_t = 0)]
     port_offset: u16,
+    /// Use TLS, logins and ACLs on every listener, with a CA and an administrator in the data directory
+    #[arg(long)]
+    tls: bool,
     /// Written once everything is served, with the addresses; removed at the stop
     #[arg(long, value_name = "FILE")]
     ready_file: Option<PathBuf>,
@@ -34,6 +37,7 @@ pub(crate) fn run(args: Args) -> Result<()> {
         brokers: args.brokers,
         data: args.data,
         port_offset: args.port_offset,
+        tls: args.tls,
         ready_file: args.ready_file,
         queue_memory_bytes: broker::queue::Config::default().memory_bytes_max,
         program: std::env::current_exe().context("cannot find this program's own file")?,

@@ -3,6 +3,7 @@
 mod amqpctl;
 mod edits;
 mod migration;
+mod secured;
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -85,7 +86,7 @@ impl Offset {
     const STEP: u16 = 4;
     /// More would let the ports of one kind run into those of another.
     const COUNT: u16 = 130;
-    const DEFAULTS: [u16; 4] = [9092, 5672, 9644, 7644];
+    const DEFAULTS: [u16; 5] = [9092, 9292, 5672, 9644, 7644];
 
     fn claim() -> Self {
         (0..Self::COUNT)
@@ -211,9 +212,18 @@ struct Cluster {
 impl Cluster {
     /// Returns once everything is served.
     fn start(place: &Place, offset: &Offset) -> Self {
+        Self::start_with(place, offset, &[])
+    }
+
+    fn start_with(place: &Place, offset: &Offset, flags: &[&str]) -> Self {
         let ready = place.path("ready");
         let mut command = place.local(offset.offset);
-        let mut child = command.arg("--ready-file").arg(&ready).spawn().unwrap();
+        let mut child = command
+            .args(flags)
+            .arg("--ready-file")
+            .arg(&ready)
+            .spawn()
+            .unwrap();
         let printed = BufReader::new(child.stdout.take().unwrap());
         let mut cluster = Self {
             child,

@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use api::client::Access;
+use api::http::{Tls, Trust};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use serde_json::Value;
 
 use super::change::Change;
+use crate::access::{LOGIN_ADVICE, ROLE_ADVICE, tls_advice, with_scheme};
 
 /// Time for one request: importing definitions takes long.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -18,18 +21,36 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-');
 pub(super) struct Management {
     http: Client,
     base: Url,
+    access: Access,
 }
 
 impl Management {
-    /// Connects to nothing yet.
-    pub(super) fn new(address: &str) -> Result<Self> {
-        let base = Url::parse(address).with_context(|| format!("'{address}' is no address"))?;
-        ensure!(
-            base.scheme() == "http" && base.has_host(),
-            "'{address}' is no address like http://guest:guest@localhost:15672"
-        );
-        let http = Client::builder().no_proxy().timeout(TIMEOUT).build()?;
-        Ok(Self { http, base })
+    /// Connects to nothing yet. A login in `access` replaces the one in the address.
+    pub(super) fn new(address: Option<&str>, mut access: Access) -> Result<Self> {
+        let default = if access.tls == Tls::default() {
+            "http://guest:guest@localhost:15672"
+        } else {
+            "https://localhost:15672"
+        };
+        let address = with_scheme(address.unwrap_or(default), &access)?;
+        let base = Url::parse(&address).ok();
+        let base = base.filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
+        let mut base = base.with_context(|| {
+            let without_password = address.rsplit('@').next().unwrap_or_default();
+            format!("'{without_password}' is no address like {default}")
+        })?;
+        if access.login.is_some() {
+            // Neither call can fail for an address with a host.
+            base.set_username("").and(base.set_password(None)).ok();
+        }
+        if base.scheme() == "https" && access.tls.trust == Trust::None {
+            access.tls.trust = Trust::Public;
+        }
+        let http = api::http::builder(&access.tls)?
+            .no_proxy()
+            .timeout(TIMEOUT)
+            .build()?;
+        Ok(Self { http, base, access })
     }
 
     fn request(&self, method: Method, path: &[&str]) -> Result<RequestBuilder> {
@@ -38,31 +59,53 @@ impl Management {
         let mut url = self.base.clone();
         let below = self.base.path().trim_end_matches('/');
         url.set_path(&format!("{below}/api/{}", names.join("/")));
-        Ok(self.http.request(method, url))
+        let request = self.http.request(method, url);
+        Ok(match &self.access.login {
+            Some(login) => login.add_to(request),
+            None => request,
+        })
     }
 
     /// The body, or nothing when there is no such object.
     async fn send(&self, request: RequestBuilder) -> Result<Option<Value>> {
-        let response = request.send().await.with_context(|| {
-            format!(
-                "no management API answers at {}; give its address with --management or MILLRACE_MANAGEMENT",
-                self.base.host_str().unwrap_or_default()
-            )
-        })?;
+        let response = request
+            .send()
+            .await
+            .map_err(|error| self.unreachable(error))?;
         let status = response.status();
         let text = response.text().await?;
         let body: Value = serde_json::from_str(&text).unwrap_or_default();
+        let reason = match &body["reason"] {
+            _ if status == StatusCode::NOT_FOUND => return Ok(None),
+            _ if status.is_success() => return Ok(Some(body)),
+            Value::Null => format!("the management API answered {status}"),
+            Value::String(reason) => one_line(reason),
+            reason => reason.to_string(),
+        };
+        let has_login = !self.base.username().is_empty()
+            || self.access.login.is_some()
+            || self.access.tls.identity.is_some();
         match status {
-            StatusCode::NOT_FOUND => Ok(None),
-            StatusCode::UNAUTHORIZED if self.base.username().is_empty() => {
-                bail!("the address names no user; write it as http://USER:PASSWORD@HOST:PORT")
+            StatusCode::UNAUTHORIZED if !has_login => bail!(
+                "the address names no user; write it as {}://USER:PASSWORD@HOST:PORT, or {LOGIN_ADVICE}",
+                self.base.scheme()
+            ),
+            // RabbitMQ also answers 401 to a user that lacks a tag or a permission, with this spelling.
+            StatusCode::UNAUTHORIZED if body["error"] != "not_authorised" => {
+                bail!("{reason}; {LOGIN_ADVICE}")
             }
-            status if status.is_success() => Ok(Some(body)),
-            status => match &body["reason"] {
-                Value::Null => bail!("the management API answered {status}"),
-                Value::String(reason) => bail!("{}", one_line(reason)),
-                reason => bail!("{reason}"),
-            },
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => bail!("{reason}; {ROLE_ADVICE}"),
+            _ => bail!("{reason}"),
+        }
+    }
+
+    fn unreachable(&self, error: reqwest::Error) -> anyhow::Error {
+        let host = self.base.host_str().unwrap_or_default();
+        match tls_advice(&error) {
+            Some(advice) => anyhow!("no management API answers at {host}: {advice}"),
+            None => anyhow!(error).context(format!(
+                "no management API answers at {host}; give its address with --management or MILLRACE_MANAGEMENT"
+            )),
         }
     }
 
@@ -136,11 +179,12 @@ fn written(name: &str) -> Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Management, Method};
+    use super::{Access, Management, Method};
 
     #[test]
     fn a_name_is_one_part_of_a_path_or_refused() {
-        let management = Management::new("http://u:p@host:1/below/").unwrap();
+        let management =
+            Management::new(Some("http://u:p@host:1/below/"), Access::default()).unwrap();
         let purge = |name| {
             let request = management.request(Method::DELETE, &["queues", "/", name, "contents"]);
             request.map(|request| request.build().unwrap().url().path().to_owned())

@@ -80,7 +80,9 @@ impl Words {
             } else if let Some(name) = named(&FLAGS) {
                 read.options.insert(name, String::new());
             } else if option.starts_with('-') && option.len() > 1 {
-                bail!("{option} is no option here; write -- before words that begin with a dash");
+                bail!(
+                    "{option} is no option here; options of millrace come before the verb; write -- before words that begin with a dash"
+                );
             } else {
                 read.plain.push(word);
             }

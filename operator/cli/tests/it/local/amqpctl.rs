@@ -7,7 +7,7 @@ mod help;
 
 use std::process::Command;
 
-use reqwest::{Client, Method, RequestBuilder};
+use reqwest::{Method, RequestBuilder};
 use serde_json::Value;
 
 use super::{Cluster, Offset, Place, one_sentence, refused};
@@ -59,7 +59,11 @@ impl Broker {
 
     /// A request to the management API, as `user` with `password`.
     fn request_as(&self, user: &str, password: &str, method: Method, path: &str) -> RequestBuilder {
-        let client = Client::builder().no_proxy().build().unwrap();
+        let client = api::http::builder(&Default::default())
+            .unwrap()
+            .no_proxy()
+            .build()
+            .unwrap();
         let url = format!("http://{}/api{path}", self.management());
         client.request(method, url).basic_auth(user, Some(password))
     }

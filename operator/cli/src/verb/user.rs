@@ -1,0 +1,72 @@
+//! `millrace user`.
+
+use anyhow::Result;
+use api::admin::User;
+use clap::Subcommand;
+
+use super::Target;
+use crate::output::{Table, print, show};
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    #[command(flatten)]
+    target: Target,
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Subcommand)]
+enum Verb {
+    /// All users
+    List,
+    /// The rights of one user
+    #[command(visible_alias = "describe")]
+    Show { name: String },
+    /// Delete a user with its rights, and end its connections
+    Delete { name: String },
+}
+
+pub(crate) async fn run(args: Args) -> Result<()> {
+    let (admin, format) = (args.target.admin()?, args.target.output);
+    match args.verb {
+        Verb::List => show(format, &admin.users().await?, |users| summary(users)),
+        Verb::Show { name } => show(format, &admin.user(&name).await?, rights),
+        Verb::Delete { name } => {
+            admin.delete_user(&name).await?;
+            print(&format!("user '{}' is deleted\n", api::escape::line(&name)))
+        }
+    }
+}
+
+fn summary(users: &[User]) -> Table<5> {
+    let mut table = Table::new(["USER", "PASSWORDS", "TAGS", "ACLS", "VHOSTS"]);
+    for user in users {
+        let has_previous = user.previous_password_until_ms.is_some();
+        let passwords = u8::from(user.has_password) + u8::from(has_previous);
+        let grants = &user.grants;
+        table.row([
+            user.name.clone(),
+            passwords.to_string(),
+            joined(grants.tags.iter()),
+            grants.acls.len().to_string(),
+            joined(grants.permissions.keys()),
+        ]);
+    }
+    table
+}
+
+fn rights(user: &User) -> Table<1> {
+    let mut table = Table::new(["RIGHT"]);
+    for right in operator::plan::user::rights(&user.grants) {
+        table.row([right]);
+    }
+    table
+}
+
+fn joined<'a>(words: impl Iterator<Item = &'a String>) -> String {
+    let words: Vec<&str> = words.map(String::as_str).collect();
+    if words.is_empty() {
+        return "-".to_owned();
+    }
+    words.join(",")
+}
