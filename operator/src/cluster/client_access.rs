@@ -1,6 +1,7 @@
 //! How clients reach a cluster, and the Secrets that hold its CA. Pure.
 
 use crds::broker_cluster::{ADMIN_PORT, BrokerCluster, ListenerStatus};
+use crds::condition::{PAUSED, READY};
 use kube::ResourceExt;
 
 /// Key of [`ca_bundle_secret`] with the CAs that clients trust. It is absent if only public CAs sign the
@@ -26,20 +27,20 @@ pub(crate) struct ClientAccess {
     /// For a client with a certificate, with `security.protocol=SSL`. Absent if the cluster takes none.
     pub(crate) kafka_certificate_bootstrap: Option<String>,
     pub(crate) amqp_port: i32,
+    /// Only the headless Service has the admin port.
     pub(crate) admin_uri: String,
     /// Absent if the management API is not served.
     pub(crate) management_uri: Option<String>,
     /// The external listeners whose address is known.
     pub(crate) external: Vec<ListenerStatus>,
-    /// In the cluster's namespace. Absent if clients use no TLS.
-    pub(crate) ca_bundle_secret: Option<String>,
     /// In the cluster's namespace. Absent if the cluster takes no client certificates.
     pub(crate) client_ca_secret: Option<String>,
 }
 
 pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
     let (name, spec) = (cluster.name_any(), &cluster.spec);
-    let host = format!("{name}.{}.svc", cluster.namespace().unwrap_or_default());
+    let namespace = cluster.namespace().unwrap_or_default();
+    let host = format!("{name}.{namespace}.svc");
     let security = spec.security.as_ref();
     let with_certificates = security.filter(|s| s.client_certificates.is_some());
     let kafka_port = security.map_or(spec.listeners.kafka.port, |s| s.ports.kafka);
@@ -49,7 +50,7 @@ pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
     let management = spec.listeners.management.as_ref();
     let management = management.map(|plain| security.map_or(plain.port, |s| s.ports.management));
     ClientAccess {
-        admin_uri: format!("{http}://{host}:{ADMIN_PORT}"),
+        admin_uri: format!("{http}://{name}-brokers.{namespace}.svc:{ADMIN_PORT}"),
         management_uri: management.map(|port| format!("{http}://{host}:{port}")),
         kafka_bootstrap: format!("{host}:{kafka_port}"),
         sasl_mechanism: security.and_then(|s| Some(s.mechanisms.first()?.name())),
@@ -57,10 +58,20 @@ pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
             .map(|s| format!("{host}:{}", s.ports.kafka_certificates)),
         amqp_port: security.map_or(spec.listeners.amqp.port, |s| s.ports.amqp),
         external: external.cloned().collect(),
-        ca_bundle_secret: security.map(|_| ca_bundle_secret(&name)),
         client_ca_secret: with_certificates.map(|_| ca_secret(&name)),
         host,
     }
+}
+
+/// Whether every pod runs the present spec, and so serves the addresses of [`of`].
+pub(crate) fn is_served(cluster: &BrokerCluster) -> bool {
+    cluster.status.as_ref().is_some_and(|status| {
+        let mut holding = status.conditions.iter().filter(|c| c.status == "True");
+        let is_paused = holding.clone().any(|c| c.type_ == PAUSED);
+        let is_ready = holding
+            .any(|c| c.type_ == READY && c.observed_generation == cluster.metadata.generation);
+        is_ready && !is_paused && (status.roll.as_ref()).is_none_or(|roll| roll.done >= roll.total)
+    })
 }
 
 /// Holds no private key.
@@ -84,12 +95,13 @@ mod tests {
         let storage = json!({ "size": "1Gi" });
         let plain = of(&cluster(json!({ "storage": storage })));
         assert_eq!(plain.kafka_bootstrap, "main.shop.svc:9092");
-        assert_eq!((plain.sasl_mechanism, plain.ca_bundle_secret), (None, None));
+        assert_eq!(plain.sasl_mechanism, None);
 
         let security = json!({ "keepPlainListeners": true });
         let moving = of(&cluster(
             json!({ "storage": storage, "security": security }),
         ));
+        assert_eq!(moving.admin_uri, "https://main-brokers.shop.svc:9644");
         assert_eq!(moving.kafka_bootstrap, "main.shop.svc:9093");
         assert_eq!(moving.sasl_mechanism, Some("SCRAM-SHA-512"));
         assert_eq!((moving.amqp_port, moving.client_ca_secret), (5671, None));

@@ -23,7 +23,7 @@ const SNI: &str = "millrace.sni.listeners";
 const TOKEN_FILE: &str = "millrace.delegation.token.secret.file";
 
 /// PEER and ADMIN have their own TLS settings, so that a setting for clients cannot cut the brokers off.
-const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
+pub(crate) const INTERNAL_SUITES: &str = "TLS_AES_128_GCM_SHA256,TLS_AES_256_GCM_SHA384";
 
 /// The operator's value for these is a default, which `spec.config` replaces.
 pub(crate) const DEFAULTS: [&str; 2] = [AUDIT_LOG, MAPPING_RULES];

@@ -1,13 +1,14 @@
 //! `millrace pre-stop`: the pre-stop hook of a pod whose admin API needs a login. The kubelet's own HTTP hook has no
 //! client certificate.
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use api::http::{self, Tls, Trust};
 use api::secret::Secret;
+
+use crate::access;
 
 /// Beyond the wait, for the handshake and the answer.
 const MARGIN: Duration = Duration::from_secs(5);
@@ -30,7 +31,7 @@ pub(crate) struct Args {
 /// Returns when the broker may stop, at the latest after the wait.
 pub(crate) async fn run(args: Args) -> Result<()> {
     let read = |path: &PathBuf| {
-        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+        access::read(path).with_context(|| format!("cannot read {}", path.display()))
     };
     let tls = Tls {
         trust: Trust::Pem(read(&args.ca_file)?),
