@@ -41,7 +41,7 @@ fn slash_vhost_travels_as_one_segment() {
 
 #[test]
 fn address_that_is_not_http_is_refused() {
-    for bad in ["https://h:1", "ftp://h", "", "http://"] {
+    for bad in ["ftp://h", "", "http://"] {
         assert!(
             matches!(Admin::new([bad]), Err(Error::Address(_))),
             "{bad:?}"

@@ -24,7 +24,7 @@ const ROLES: [&str; 6] = [
 fn paths(described: &str) -> Vec<String> {
     let quoted = described.split('"').skip(1).step_by(2);
     let mut paths: Vec<String> = quoted
-        .filter(|path| !path.contains("__private"))
+        .filter(|path| path.starts_with('/') && !path.contains("__private"))
         .map(str::to_owned)
         .collect();
     paths.sort();

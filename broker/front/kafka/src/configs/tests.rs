@@ -312,11 +312,14 @@ async fn protection_is_refused_at_run_time_too() {
     for (resource, key, value) in [
         ("1", "listener.name.kafka.ssl.keystore.location", "/x"),
         ("", "listener.name.kafka.plain.sasl.jaas.config", "x;"),
-        ("", "allow.everyone.if.no.acl.found", "false"),
         ("1", "listener.security.protocol.map", "KAFKA:SSL"),
     ] {
         let (code, message) = alter(&mut client, (BROKER, resource), &[(key, SET, value)]).await;
         assert_eq!(code, ErrorCode::InvalidConfig.code(), "{key}");
         assert!(message.starts_with(&format!("{key} asks for")), "{message}");
     }
+    let key = "allow.everyone.if.no.acl.found";
+    let (code, message) = alter(&mut client, (BROKER, ""), &[(key, SET, "false")]).await;
+    assert_eq!(code, ErrorCode::InvalidRequest.code());
+    assert!(message.contains(key), "{message}");
 }

@@ -121,9 +121,10 @@ impl Guard for offset_commit::Request {
             }));
             refusal.is_none()
         });
+        // Kafka lists the refused topics first.
         self.serve(call)
             .await
-            .amend(|response| response.topics.extend(denied))
+            .amend(|response| drop(response.topics.splice(..0, denied)))
     }
 }
 
