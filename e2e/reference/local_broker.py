@@ -33,12 +33,12 @@ def free_offset() -> int:
 
 
 @contextlib.contextmanager
-def running(binary: str) -> Iterator[Ports]:
+def running(binary: str, *flags: str) -> Iterator[Ports]:
     offset = free_offset()
     with tempfile.TemporaryDirectory() as folder:
         ready = pathlib.Path(folder, "ready")
         command = [binary, "local", "-f", str(MANIFEST), "--data", f"{folder}/data", "--port-offset", str(offset)]
-        with subprocess.Popen([*command, "--ready-file", str(ready)], stdout=subprocess.DEVNULL) as process:
+        with subprocess.Popen([*command, *flags, "--ready-file", str(ready)], stdout=subprocess.DEVNULL) as process:
             try:
                 deadline = time.monotonic() + DEADLINE_S
                 while not ready.exists():

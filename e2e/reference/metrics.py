@@ -21,18 +21,21 @@ TITLES = {
     "Disk and logs": r"disk_|log_",
     "Kafka clients": r"kafka_",
     "Queues": r"queues?_",
+    "Security": r"access_|audit_|certificate_|logins_",
     "Topics and partitions": r"topic_|partitions_|unclean_",
     "Other metrics": r"",
 }
 
 
 def sections(wording: Wording, binary: str) -> dict[str, str]:
+    with local_broker.running(binary, "--tls") as ports:
+        of_tls = {name: metric for name, metric in scrape(ports.admin, "/metrics").items() if "_certificate_" in name}
     with local_broker.running(binary) as ports, traffic.flowing(ports) as produce:
         # Each of these needs an entry in the file, which therefore says when the scrape is complete.
         expected = {name for name in wording.sections["descriptions"] if name.startswith("millrace_")}
         deadline = time.monotonic() + local_broker.DEADLINE_S
         while True:
-            own = scrape(ports.admin, "/metrics")
+            own = scrape(ports.admin, "/metrics") | of_tls
             rabbitmq = scrape(ports.management, "/metrics") | scrape(ports.management, "/metrics/per-object")
             every = own | rabbitmq
             missing = (expected | set(every)) - {name for name, metric in every.items() if metric.has_samples}

@@ -36,6 +36,8 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     producer.flush(DEADLINE_S)
     commit_offset(bootstrap)
     limit_producer(bootstrap, "throttled")
+    with contextlib.suppress(pika.exceptions.ProbableAuthenticationError):
+        pika.BlockingConnection(pika.URLParameters(f"amqp://guest:wrong@127.0.0.1:{ports.amqp}"))
     with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", ports.amqp, heartbeat=0)) as connection:
         fill_queues(connection.channel())
         yield produce

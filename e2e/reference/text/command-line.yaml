@@ -5,6 +5,7 @@ descriptions:
   shard <BROKER>: ID of the broker.
   topic <NAME>: Name of the topic.
   queue <NAME>: Name of the queue.
+  user <NAME>: Name of the user.
   queue --type <KIND>: Queue type. A stream is a topic, and `--argument x-topic=NAME` selects an existing one.
   group <GROUP>: ID of the consumer group.
   amqpctl option vhost: The virtual host. Most verbs default to `/`.

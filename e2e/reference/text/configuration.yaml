@@ -9,6 +9,7 @@ descriptions:
   flush.messages: With 1, each batch is synced to disk before it is acknowledged. Any higher value leaves syncing to `millrace.log.sync.ms` and `millrace.log.sync.bytes`.
   follower.replication.throttled.replicas: Replicas that `follower.replication.throttled.rate` applies to.
   index.interval.bytes: Bytes of log between two index entries.
+  inter.broker.listener.name: Brokers always reach each other on `PEER`. The name of a secured listener is refused unless `PEER` has TLS.
   leader.replication.throttled.replicas: Replicas that `leader.replication.throttled.rate` applies to.
   max.compaction.lag.ms: Maximum time for which a record stays ineligible for compaction.
   max.decompressed.message.bytes: Maximum size of one record of a compressed batch after decompression.
@@ -28,6 +29,10 @@ descriptions:
   min.insync.replicas: Minimum size of the ISR for a write with `acks=all`. A partition with fewer replicas needs all of them.
   retention.bytes: Size of a partition above which its oldest segments are deleted; -1 means no limit.
   retention.ms: A segment is deleted when its newest record reaches this age; -1 means no limit.
+  sasl.mechanism.controller.protocol: Brokers do not use SASL with each other. A value other than the default is refused unless `PEER` has TLS.
+  sasl.mechanism.inter.broker.protocol: Brokers do not use SASL with each other. A value other than the default is refused unless `PEER` has TLS.
+  sasl.server.callback.handler.class: Only Kafka's `OAuthBearerValidatorCallbackHandler` is accepted. The broker validates tokens itself.
+  security.inter.broker.protocol: Brokers always reach each other on `PEER`. A value other than `PLAINTEXT` is refused unless `PEER` has TLS.
   segment.bytes: Size at which the active segment is closed.
   segment.index.bytes: Maximum size of a segment's index.
   segment.jitter.ms: Maximum jitter on `segment.ms`, so that the segments of many partitions do not close at once.

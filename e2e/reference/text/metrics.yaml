@@ -82,6 +82,9 @@ descriptions:
   millrace_topic_records_total: Records appended to the partitions of the topic that this broker leads.
   millrace_topic_waiting_records: Records that wait for the topic's delivery delay or for their `millrace-deliver-at` time.
   millrace_unclean_election_timestamp_seconds: Unix time of the latest unclean election, or 0. A broker does not know of elections before the snapshot that it started from.
+  MillraceCertificateExpiresWithinADay: The certificate of a listener expires within a day.
+  MillraceCertificateExpiring: The certificate of a listener expires within 7 days.
+  MillraceCertificateUnusable: A broker or the operator cannot use a certificate.
 
   rabbitmq_alarms_file_descriptor_limit: Always 0.
   rabbitmq_alarms_free_disk_space_watermark: 1 while the disk alarm blocks AMQP publishers.

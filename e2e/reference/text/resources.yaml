@@ -5,17 +5,25 @@ descriptions:
   BrokerCluster spec.imagePullSecrets[].name: Name of the Secret.
   BrokerCluster spec.listeners.amqp: The AMQP 0-9-1 listener.
   BrokerCluster spec.listeners.amqp.port: TCP port for AMQP clients.
+  BrokerCluster spec.listeners.external[].certificate.issuerRef.name: &issuer Name of the issuer.
   BrokerCluster spec.listeners.kafka: The Kafka listener.
   BrokerCluster spec.listeners.kafka.port: TCP port for Kafka clients.
   BrokerCluster spec.listeners.management.port: TCP port of the management API.
   BrokerCluster spec.resources.limits: Resource limits of the broker container. The broker scales its buffers to the memory limit.
   BrokerCluster spec.resources.requests: Resource requests of the broker container.
+  BrokerCluster spec.security.certificate.issuerRef.name: *issuer
   BrokerCluster status.brokers: One entry for each broker.
   BrokerCluster status.brokers[].id: The broker's `node.id`.
   BrokerCluster status.brokers[].pod: Name of the broker's pod.
   BrokerCluster status.brokers[].ready: Whether the broker is ready.
   BrokerCluster status.brokers[].zone: The broker's rack.
+  BrokerCluster status.certificates.rotation.phase: Step of the CA rotation.
   BrokerCluster status.image: Container image of the brokers.
+  BrokerCluster status.listeners[].access: How clients log in on the listener.
+  BrokerCluster status.listeners[].brokers[].host: Host that the broker advertises.
+  BrokerCluster status.listeners[].brokers[].id: The broker's `node.id`.
+  BrokerCluster status.listeners[].brokers[].port: Port that the broker advertises.
+  BrokerCluster status.listeners[].protocol: Protocol that the listener serves.
   BrokerCluster status.roll.current.pod: Name of the pod that is restarting.
   BrokerCluster status.roll.phase: State of the rolling restart. While it is `Blocked`, `waitingFor` gives the cause.
   BrokerCluster status.roll.total: Number of brokers that the restart covers.
@@ -65,7 +73,6 @@ descriptions:
 # The text of a schema, and the text that replaces it. Remove an entry once the schema has the new text.
 rewordings:
   "Who may log in by AMQP.": "Authentication of AMQP clients."
-  "Secret of this namespace with the users. Without one nobody can log in by AMQP.": "Secret in this namespace that holds the users file. `User` resources are the other source of users. `millrace amqp-user` prints a line of that file."
   "What topics get that do not say.": "Defaults for topics that do not set these values."
   "Where a broker's rack comes from, over which replicas are spread.": "Source of each broker's rack. Replicas are spread over racks."
   "Taints of nodes that the brokers run on all the same.": "Tolerations of the broker pods."

@@ -23,7 +23,7 @@ fn series_follow_their_resources_and_end_with_them() {
         topics: Watched::new().0,
         queues: Watched::new().0,
         exchanges: Watched::new().0,
-users: Watched::new().0,
+        users: Watched::new().0,
         groups,
     }));
     let series = || -> Vec<String> {
@@ -97,7 +97,7 @@ fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
             topics: Watched::new().0,
             queues: Watched::new().0,
             exchanges: Watched::new().0,
-users: Watched::new().0,
+            users: Watched::new().0,
             groups,
         }));
         let mut text = String::new();
