@@ -5458,7 +5458,7 @@ spec:
                 type: array
               adoptionPolicy:
                 description: |-
-                  What to do with a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
+                  The treatment of a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
                   if nothing has to change; setting a password is a change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
                 enum:
                 - Adopt
@@ -5530,7 +5530,7 @@ spec:
                   rule: self in ['Delete', 'Retain']
               driftPolicy:
                 description: |-
-                  What to do when the user's rights are changed, or the user is deleted, directly in the brokers. Correct: undo that.
+                  The response to a change of the user's rights, or a deletion of the user, directly in the brokers. Correct: undo that.
                   Report: set the condition Drifted until the next edit of the spec. Absent: Correct.
                 enum:
                 - Correct

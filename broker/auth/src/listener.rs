@@ -97,7 +97,7 @@ impl Listeners {
         settings: &Settings,
         cluster_id: &str,
         stop: &CancellationToken,
-    ) -> Result<Self, (String, Unusable)> {
+    ) -> Result<Self, (String, Box<Unusable>)> {
         let mut all = Vec::new();
         let mut providers: Vec<Arc<Provider>> = Vec::new();
         for own in settings.listeners.iter().cloned() {
@@ -106,7 +106,7 @@ impl Listeners {
                 .tls
                 .map(|tls| Tls::load(&name, tls))
                 .transpose()
-                .map_err(|error| (name.clone(), error))?;
+                .map_err(|error| (name.clone(), Box::new(error)))?;
             let provider = own.oauth.map(|oauth| {
                 providers
                     .iter()

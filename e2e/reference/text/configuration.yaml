@@ -60,8 +60,8 @@ descriptions:
   group.min.session.timeout.ms: Shortest session timeout that a member may request.
   leader.imbalance.check.interval.seconds: Interval between checks for partitions that are not led by their preferred replica.
   leader.replication.throttled.rate: Bytes per second that this broker sends for throttled replicas.
-  listener.security.protocol.map: A listener name that is mapped to `PLAINTEXT` is read as `KAFKA`, for files written for Kafka.
-  listeners: Addresses to listen on, each as `NAME://host:port`. The names are `KAFKA`, `AMQP`, `ADMIN`, `MANAGEMENT` and `PEER`, which is required.
+  listener.security.protocol.map: Gives a listener `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT` or `SASL_SSL`, as `NAME:PROTOCOL` with commas between.
+  listeners: Addresses to listen on, each as `NAME://host:port`. [TLS and listeners](../tls.md#listeners) lists the names. `PEER` is required.
   log.cleaner.backoff.ms: Interval between checks for logs to compact.
   log.cleaner.dedupe.buffer.size: Memory for the keys of all running compactions.
   log.cleaner.enable: Whether the broker compacts logs.
@@ -120,6 +120,7 @@ descriptions:
   millrace.cluster.brokers: Every broker, as `id@host:port` of its `PEER` listener. A voter with an empty data directory starts a new cluster only after all of them report that they have none.
   millrace.cluster.discovery.ms: Time that a sole voter listens for other brokers before it starts a new cluster, if `millrace.cluster.brokers` is not set.
   millrace.definitions.file: Path of a RabbitMQ definitions export that the broker imports at start.
+  millrace.admin.plaintext: Requests that an admin listener with TLS also serves without TLS. `refuse` serves none, and `probes` serves `/healthz`, `/readyz` and `/metrics`. `all` serves every request, and asks for no login.
   millrace.disk.free.limit.bytes: Free disk space below which AMQP publishers are blocked and Kafka producers are refused.
   millrace.kafka.connection.inflight.bytes: Bytes of unanswered requests at which the broker stops reading a connection. A single larger request is still read.
   millrace.kafka.connection.requests: Maximum number of produce requests of one connection that are served concurrently.

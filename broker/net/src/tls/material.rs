@@ -39,7 +39,7 @@ pub enum Unusable {
     Mismatch {
         key: Source,
         chain: Source,
-        cause: rustls::Error,
+        cause: Box<rustls::Error>,
     },
     #[error("the certificate in {0} expired on {1}; renew it")]
     Expired(Source, String),
@@ -119,7 +119,7 @@ impl Loaded {
         let own = own.map_err(|cause| Unusable::Mismatch {
             key: settings.key.clone(),
             chain: settings.chain.clone(),
-            cause,
+            cause: Box::new(cause),
         })?;
         let algorithm = own.key.algorithm();
         if !provider
