@@ -86,16 +86,11 @@ fn filters_and_log_lines_name_loggers_as_modules_of_the_broker() {
 }
 
 #[test]
-fn a_broker_that_is_asked_for_protection_does_not_start() {
+fn a_broker_that_cannot_give_the_asked_protection_does_not_start() {
     let (registered, output) = start("sasl-listener.properties", "");
     assert!(!registered, "{output}");
-    for key in [
-        "listener.security.protocol.map",
-        "sasl.enabled.mechanisms",
-        "authorizer.class.name",
-    ] {
-        assert!(output.contains(&format!("{key} asks for")), "{output}");
-    }
+    let refusal = "the listener KAFKA has TLS and no certificate";
+    assert!(output.contains(refusal), "{output}");
 }
 
 #[test]

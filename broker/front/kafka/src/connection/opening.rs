@@ -33,7 +33,7 @@ pub(super) async fn open(
     }
     let opening = timeout(
         front.security.limits().login_timeout,
-        route(socket, origin, front),
+        Box::pin(route(socket, origin, front)),
     );
     match front.stop.run_until_cancelled(opening).await {
         Some(Ok(opened)) => opened,

@@ -205,7 +205,7 @@ fn check_deletion(
     );
     let name = found
         .map(|topic| &*topic.name)
-        .or(asked.name.as_deref().filter(|_| asked.topic_id.is_nil()));
+        .or_else(|| asked.name.as_deref().filter(|_| asked.topic_id.is_nil()));
     if rights.has_on_cluster(Operation::Delete)
         || name.is_some_and(|name| rights.may(Operation::Delete, Topic, name))
     {

@@ -41,7 +41,8 @@ impl Management {
         })?;
         if access.login.is_some() {
             // Neither call can fail for an address with a host.
-            base.set_username("").and(base.set_password(None)).ok();
+            base.set_username("").ok();
+            base.set_password(None).ok();
         }
         if base.scheme() == "https" && access.tls.trust == Trust::None {
             access.tls.trust = Trust::Public;
