@@ -1,4 +1,4 @@
-//! What a user can prove its name with, beyond the hash in [`super::user::User`], and delegation tokens.
+//! SCRAM keys, previous passwords and delegation tokens. [`super::user::User`] holds the password hash.
 //!
 //! Keys and salts are base64. The brokers derive them; no password is stored.
 
