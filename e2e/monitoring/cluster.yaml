@@ -6,6 +6,7 @@ spec:
   storage: { size: 1Gi }
   config:
     offsets.topic.num.partitions: 1
+    transaction.state.log.num.partitions: 1
     group.initial.rebalance.delay.ms: 0
     millrace.lag.interval.ms: 200
     millrace.wal.file.bytes: 4194304

@@ -12,7 +12,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient
 from pika.adapters.blocking_connection import BlockingChannel
 from servers import ADMIN_PORTS, DEADLINE_S, ask, await_data, await_none
-from traffic import limit_producer, take
+from traffic import limit_producer, open_transaction, take
 
 BOOTSTRAP = "127.0.0.1:9092"
 KAFKA = {"bootstrap.servers": BOOTSTRAP}
@@ -45,6 +45,7 @@ def running() -> Iterator[None]:
         limit_producer(BOOTSTRAP, "throttled")
         produce()
         publish(channel)
+        copier = open_transaction(BOOTSTRAP, "noise")
         with lagging_groups():
             exceed_quota()
             await_data("millrace_dead_letter_queue_messages_total")
@@ -52,7 +53,9 @@ def running() -> Iterator[None]:
             produce()
             publish(channel)
             await_scrape()
+            await_data('millrace_group_held_back_seconds{group="audit",topic="noise",transactional_id="copier"}')
             yield
+        copier.abort_transaction(DEADLINE_S)
 
 
 def unsettled_shards() -> list[str]:
@@ -113,7 +116,8 @@ def hold(channel: BlockingChannel) -> None:
 def lagging_groups() -> Iterator[None]:
     """`billing` has one member, is overtaken on partition 1, and has no commit on partition 2."""
     with consumer("audit") as audit, consumer("billing") as billing:
-        audit.commit(offsets=[TopicPartition("orders", 0, 9), TopicPartition("orders.dlq", 0, 0)], asynchronous=False)
+        audit.commit(offsets=[TopicPartition("orders", 0, 9), TopicPartition("orders.dlq", 0, 0), TopicPartition("noise", 0, 0)],
+                     asynchronous=False)
         billing.commit(offsets=[TopicPartition("orders", 0, 8), TopicPartition("orders", 1, 2)], asynchronous=False)
         admin = AdminClient(KAFKA)
         for deletion in admin.delete_records([TopicPartition("orders", 1, 6)]).values():

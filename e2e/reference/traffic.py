@@ -35,12 +35,14 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     produce()
     producer.flush(DEADLINE_S)
     commit_offset(bootstrap)
+    copier = open_transaction(bootstrap, TOPIC)
     limit_producer(bootstrap, "throttled")
     with contextlib.suppress(pika.exceptions.ProbableAuthenticationError):
         pika.BlockingConnection(pika.URLParameters(f"amqp://guest:wrong@127.0.0.1:{ports.amqp}"))
     with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", ports.amqp, heartbeat=0)) as connection:
         fill_queues(connection.channel())
         yield produce
+    copier.abort_transaction(DEADLINE_S)
     producer.purge()
     producer.close()
 
@@ -48,6 +50,16 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
 def commit_offset(bootstrap: str) -> None:
     with contextlib.closing(confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "readers"})) as consumer:
         consumer.commit(offsets=[confluent_kafka.TopicPartition(TOPIC, 0, 0)], asynchronous=False)
+
+
+def open_transaction(bootstrap: str, topic: str) -> confluent_kafka.Producer:
+    """The transaction `copier` holds back partition 0 until the returned producer ends it."""
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "transactional.id": "copier", "transaction.timeout.ms": 900_000})
+    producer.init_transactions(DEADLINE_S)
+    producer.begin_transaction()
+    producer.produce(topic, b"undecided", partition=0)
+    assert producer.flush(DEADLINE_S) == 0
+    return producer
 
 
 def limit_producer(bootstrap: str, client_id: str) -> None:

@@ -54,6 +54,7 @@ start_kafka() {
   FORMAT_ONLY=1 "$peers/kafka-up" 1 "$work/kafka" "${shared[@]}" "listeners=$listeners" "advertised.listeners=$listeners" \
     listener.security.protocol.map=SASL_SSL:SASL_SSL,SSL:SSL,CONTROLLER:SSL inter.broker.listener.name=SSL \
     listener.name.controller.ssl.client.auth=required offsets.topic.num.partitions=1 \
+    transaction.state.log.num.partitions=1 share.coordinator.state.topic.num.partitions=1 \
     "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config=$scram required;" \
     "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=$scram required;" \
     "listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=$oauth.OAuthBearerLoginModule required;" \

@@ -85,7 +85,9 @@ pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
 pub use error::{ErrorBody, ErrorCode};
 pub use feature::{FeatureLevel, Features};
-pub use group::{Group, GroupMember, GroupPartition, GroupSummary, MemberPartitions};
+pub use group::{
+    Group, GroupMember, GroupPartition, GroupSummary, MemberPartitions, OpenTransaction,
+};
 pub use health::{Health, Named, QueueName};
 pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 pub use rebalance::{

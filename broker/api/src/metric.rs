@@ -20,6 +20,10 @@ pub const GROUP_LOST_RECORDS: &str = "millrace_group_lost_records";
 pub const GROUP_PARTITIONS_UNCOMMITTED: &str = "millrace_group_partitions_uncommitted";
 /// Gauge. Labels `group`.
 pub const GROUP_MEMBERS: &str = "millrace_group_members";
+/// Gauge: the epoch of the group, or the generation of a classic group. Labels `group`.
+pub const GROUP_EPOCH: &str = "millrace_group_epoch";
+/// Gauge, always 1. Labels `group`, `type`, `state`.
+pub const GROUP_STATE: &str = "millrace_group_state";
 
 /// Gauge: partitions this broker leads whose ISR is smaller than their replica set.
 pub const PARTITIONS_UNDER_REPLICATED: &str = "millrace_partitions_under_replicated";
@@ -96,3 +100,9 @@ pub const LOGINS_FAILED: &str = "millrace_logins_failed";
 pub const ACCESS_DENIED: &str = "millrace_access_denied";
 /// Counter.
 pub const AUDIT_EVENTS_DROPPED: &str = "millrace_audit_events_dropped";
+
+/// Counter by `outcome`: `committed`, `aborted`, `fenced` or `timed_out`.
+pub const TRANSACTIONS_ENDED: &str = "millrace_transactions_ended";
+/// Gauge, seconds for which one open transaction has held back records that a group could otherwise read. Labels `group`,
+/// `topic`, `partition`, `producer_id`, `transactional_id`.
+pub const GROUP_HELD_BACK_SECONDS: &str = "millrace_group_held_back_seconds";

@@ -14,6 +14,7 @@
 //! [`Log::finish_compaction`]: crate::Log::finish_compaction
 
 pub(crate) mod install;
+mod markers;
 mod newest;
 mod rewrite;
 #[cfg(test)]
@@ -22,7 +23,7 @@ mod tests;
 use std::{
     collections::HashMap,
     io,
-    ops::ControlFlow,
+    ops::{ControlFlow, Range},
     path::Path,
     sync::{
         Arc,
@@ -33,7 +34,10 @@ use std::{
 use bytes::Bytes;
 use model::{
     Offset,
-    batch::{Batch, Kept},
+    batch::{
+        Batch, Kept,
+        txn::{Aborted, Committed},
+    },
 };
 
 use crate::{
@@ -80,6 +84,10 @@ pub struct Means<'a> {
     /// Last offset of each idempotent producer: the batch that ends there stays, if need be without
     /// records, so that the producer's sequence can be read from the log.
     pub producers: HashMap<i64, Offset>,
+    /// The aborted transactions that overlap a range of offsets. Their records go.
+    pub aborted: &'a dyn Fn(Range<Offset>) -> io::Result<Vec<Aborted>>,
+    /// False while a replica may still have to copy a marker. Without the marker, its transaction would stay open there.
+    pub removes_markers: bool,
     /// Set by whoever wants it to end early.
     pub stop: &'a AtomicBool,
 }
@@ -114,6 +122,14 @@ pub struct Compacted {
     pub(crate) clean_to: Offset,
     /// Of the log that was read.
     pub(crate) generation: u64,
+    removed_aborts: Vec<Offset>,
+}
+
+impl Compacted {
+    /// The offsets of the abort markers that the new segments lack, in ascending order.
+    pub fn removed_aborts(&self) -> &[Offset] {
+        &self.removed_aborts
+    }
 }
 
 /// Segments that become one.
@@ -155,8 +171,10 @@ impl Compaction {
         };
         install::begin(&self.dir)?;
         let mut groups = Vec::new();
+        let mut markers = markers::Markers::default();
         for old in self.groups(newest.upto()) {
-            let rewrite = rewrite::Rewrite {
+            let mut rewrite = rewrite::Rewrite {
+                markers: &mut markers,
                 task: self,
                 newest: &newest,
                 means,
@@ -171,6 +189,7 @@ impl Compaction {
             groups,
             clean_to: newest.upto(),
             generation: self.generation,
+            removed_aborts: markers.removed_aborts,
         }))
     }
 
@@ -183,13 +202,14 @@ impl Compaction {
                 continue;
             }
             let from = segment.position_before(self.clean_to.max(segment.base))?;
+            let committed = self.committed(segment, means)?;
             let mut failed = Ok(());
             let walked = scan::batches(segment, from, |batch, _| {
                 if means.stop.load(Ordering::Relaxed) || newest.is_full() {
                     return ControlFlow::Break(());
                 }
                 if batch.header.last_offset() >= self.clean_to {
-                    failed = note(&mut newest, batch, segment, means.codec);
+                    failed = note(&mut newest, batch, &committed, segment, means.codec);
                 }
                 match failed {
                     Ok(()) => ControlFlow::Continue(()),
@@ -237,6 +257,16 @@ impl Compaction {
         groups
     }
 
+    /// The filter for the batches of one segment.
+    fn committed(&self, segment: &Segment, means: &Means<'_>) -> Result<Committed, Error> {
+        let i = self
+            .segments
+            .partition_point(|other| other.base < segment.base);
+        let aborted = (means.aborted)(segment.base..self.end_of(i));
+        let aborted = aborted.map_err(Error::io("read the aborted transactions of", &*self.dir))?;
+        Ok(Committed::new(aborted))
+    }
+
     fn end_of(&self, i: usize) -> Offset {
         self.segments.get(i + 1).map_or(self.upto, |next| next.base)
     }
@@ -245,10 +275,11 @@ impl Compaction {
 fn note(
     newest: &mut Newest,
     batch: &Batch,
+    committed: &Committed,
     segment: &Arc<Segment>,
     codec: &dyn Codec,
 ) -> Result<(), Error> {
-    if !batch.header.is_control() {
+    if committed.shows(&batch.header) {
         let payload = codec
             .inflate(batch)
             .map_err(Error::io("inflate records of", segment.path()))?;

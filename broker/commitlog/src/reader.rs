@@ -202,7 +202,15 @@ impl Reader {
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn headers(&self, mut from: Offset, mut f: impl FnMut(&Header)) -> Result<(), Error> {
+    pub fn headers(&self, from: Offset, mut f: impl FnMut(&Header)) -> Result<(), Error> {
+        self.batches(from, |batch| f(&batch.header))
+    }
+
+    /// As [`Self::headers`], with the whole batches.
+    ///
+    /// # Errors
+    /// As [`Self::headers`].
+    pub fn batches(&self, mut from: Offset, mut f: impl FnMut(&Batch)) -> Result<(), Error> {
         const RUN_BYTES: usize = 1 << 20;
         let end = self.end_offset();
         while from < end {
@@ -210,7 +218,7 @@ impl Reader {
             let before = from;
             for run in runs {
                 for batch in model::batch::split(run)? {
-                    f(&batch.header);
+                    f(&batch);
                     from = batch.header.next_offset();
                 }
             }

@@ -13,6 +13,10 @@ pub enum Command {
     Heartbeat(Heartbeat),
     Leave(Leave),
     Commit(Commit),
+    MemberHeartbeat(Box<super::MemberHeartbeat>),
+    PatternTopics(super::PatternTopics),
+    /// Creates an empty share group if the id is free.
+    CreateShareGroup,
     /// Removes the group and its offsets; refused while it has members.
     Delete,
     /// Removes offsets of topics that no member subscribes to, in the order given.
@@ -84,8 +88,12 @@ pub struct Commit {
     pub instance_id: Option<Arc<str>>,
     /// -1 from the same.
     pub generation: i32,
+    /// The client understands `STALE_MEMBER_EPOCH` (OffsetCommit v9).
+    pub knows_member_epochs: bool,
     /// Retention asked for by clients up to OffsetCommit v4; `None` = the broker's.
     pub retention_ms: Option<i64>,
+    /// Set for `TxnOffsetCommit`: the offsets are pending until the transaction ends.
+    pub producer: Option<super::Transactional>,
     pub partitions: Vec<CommitPartition>,
 }
 

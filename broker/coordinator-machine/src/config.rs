@@ -15,6 +15,7 @@ pub struct Config {
     pub offset_metadata_max_bytes: usize,
     /// `offsets.retention.minutes`, as milliseconds.
     pub offsets_retention_ms: i64,
+    pub modern: super::ModernConfig,
 }
 
 /// A member that joins for the first time can't heartbeat while it waits: it is dropped after this
@@ -30,6 +31,7 @@ impl Default for Config {
             size_max: i32::MAX as usize,
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: 10_080 * 60 * 1000,
+            modern: super::ModernConfig::default(),
         }
     }
 }

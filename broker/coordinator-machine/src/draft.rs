@@ -2,7 +2,9 @@
 //! they ask for. Nothing of it is visible until the decision is accepted.
 
 use super::membership::Membership;
+use super::modern::ModernGroup;
 use super::offsets::Offsets;
+use super::pending::Pending;
 use super::record::Record;
 use super::state::{Decision, Group};
 use super::{Command, Config, Error, GroupId, Reply, Ticket};
@@ -14,7 +16,11 @@ pub(super) struct Draft<'a> {
     /// The group was there before this command.
     pub(super) exists: bool,
     pub(super) group: Membership,
+    /// Set if the group is a consumer group or a share group. `group` is then empty.
+    pub(super) modern: Option<&'a ModernGroup>,
     pub(super) offsets: Offsets,
+    /// The transactional offsets of all groups of the partition.
+    pub(super) in_transactions: &'a Pending,
     pub(super) records: Vec<Record>,
     replies: Vec<(Ticket, Reply)>,
 }
@@ -23,7 +29,8 @@ impl<'a> Draft<'a> {
     pub(super) fn new(
         config: &'a Config,
         id: &'a GroupId,
-        group: Option<&Group>,
+        group: Option<&'a Group>,
+        in_transactions: &'a Pending,
         now_ms: i64,
     ) -> Self {
         Self {
@@ -32,7 +39,9 @@ impl<'a> Draft<'a> {
             now_ms,
             exists: group.is_some(),
             group: group.map(|g| g.membership.clone()).unwrap_or_default(),
+            modern: group.and_then(|g| g.modern.as_deref()),
             offsets: group.map(|g| g.offsets.clone()).unwrap_or_default(),
+            in_transactions,
             records: Vec::new(),
             replies: Vec::new(),
         }
@@ -65,7 +74,14 @@ impl<'a> Draft<'a> {
             Command::ForgetTopics(topics) => self.forget_topics(&topics),
             Command::Elapse => self.elapse(),
             Command::ExpireOffsets => self.expire_offsets(),
+            // `State::run` handles these without a draft.
+            Command::MemberHeartbeat(_) | Command::PatternTopics(_) | Command::CreateShareGroup => {
+            }
         }
+        self.finish()
+    }
+
+    pub(super) fn finish(self) -> Decision {
         Decision {
             group: self.id.clone(),
             membership: self.group,

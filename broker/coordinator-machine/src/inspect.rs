@@ -5,11 +5,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::membership::{Membership, Phase};
-use super::{Condition, GroupId, MemberId};
+use super::{Condition, GroupId, GroupKind, MemberId};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
     pub group: GroupId,
+    pub kind: GroupKind,
     /// Empty for a group that only stores offsets.
     pub protocol_type: Arc<str>,
     pub condition: Condition,
@@ -18,6 +19,9 @@ pub struct Listed {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Description {
+    pub kind: GroupKind,
+    /// The group epoch, or the generation of a classic group.
+    pub epoch: i32,
     pub condition: Condition,
     pub protocol_type: Arc<str>,
     /// Empty unless the group is stable.
@@ -34,12 +38,15 @@ pub struct MemberDescription {
     /// Empty unless the group is stable, as is the assignment.
     pub metadata: Bytes,
     pub assignment: Bytes,
+    /// The assigned partitions, in order. Empty in a classic group, whose assignments are opaque.
+    pub partitions: Vec<model::TopicPartition>,
 }
 
 impl Membership {
     pub(super) fn listed(&self, group: &GroupId) -> Listed {
         Listed {
             group: group.clone(),
+            kind: GroupKind::Classic,
             protocol_type: self.protocol_type.clone().unwrap_or_else(|| "".into()),
             condition: self.condition(),
             members: self.members.len(),
@@ -63,9 +70,12 @@ impl Membership {
                     .unwrap_or_default(),
                 // The last one stays in sight while the next is made.
                 assignment: m.assignment.clone(),
+                partitions: Vec::new(),
             })
             .collect();
         Description {
+            kind: GroupKind::Classic,
+            epoch: self.generation,
             condition: self.condition(),
             protocol_type: self.protocol_type.clone().unwrap_or_else(|| "".into()),
             protocol: protocol.unwrap_or_else(|| "".into()),

@@ -18,6 +18,9 @@
 //! apart from the names of subscribed topics. Topics' existence, authorisation and protocol versions are
 //! the front's business.
 //!
+//! Consumer groups (KIP-848) and the members of share groups (KIP-932) live in the same [`State`], with the rules of the
+//! module `modern`. [`State::run`] takes commands for groups of every type.
+//!
 //! Source: KIP-134 (initial delay), KIP-345 (static members), KIP-394 (member id first), KIP-211
 //! (expiry from the time a group became empty), KIP-814 (skip assignment), Kafka 4.4's observed codes.
 #![forbid(unsafe_code)]
@@ -29,14 +32,18 @@ mod inspect;
 mod join;
 mod member;
 mod membership;
+mod modern;
 mod offsets;
+mod pending;
 mod rebalance;
 mod record;
 mod reply;
 mod session;
+pub mod share;
 mod state;
 mod subscription;
 mod sync;
+pub mod txn;
 
 #[cfg(test)]
 mod tests;
@@ -47,7 +54,14 @@ pub use command::{Command, Commit, CommitPartition, Heartbeat, Join, Leave, Leav
 pub use config::Config;
 pub use inspect::{Description, Listed, MemberDescription};
 pub use member::Protocol;
+pub use modern::{
+    Assignor, ClassicProfile, Cluster, Context, Current, Entry, Fault, GroupEpoch, GroupKind,
+    MemberHeartbeat, MemberStatus, MemoryBudget, MigrationPolicy, ModernConfig, ModernDescription,
+    ModernMemberDescription, Outcome, Partitions, PatternTopics, Profile, Progress, Resolution,
+    ShareStanding, TargetEpoch, Timing, TopicShape,
+};
 pub use offsets::Committed;
+pub use pending::{LastMarker, Transactional};
 pub use record::{Generation, OffsetKey, Record, StoredMember};
 pub use reply::{Error, Joined, JoinedMember, Left, Reply, Synced};
 pub use state::{Decision, State};
@@ -71,6 +85,10 @@ pub enum Condition {
     PreparingRebalance,
     /// Waiting for the leader's assignment.
     CompletingRebalance,
+    /// A consumer group waits for its next target assignment.
+    Assigning,
+    /// Members of a consumer group are moving to their targets.
+    Reconciling,
     Stable,
 }
 
@@ -80,6 +98,8 @@ impl Condition {
             Self::Empty => "Empty",
             Self::PreparingRebalance => "PreparingRebalance",
             Self::CompletingRebalance => "CompletingRebalance",
+            Self::Assigning => "Assigning",
+            Self::Reconciling => "Reconciling",
             Self::Stable => "Stable",
         }
     }

@@ -1,13 +1,15 @@
 //! Committed offsets: who may commit, how long they are kept.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::TopicId;
+use model::batch::txn::Producer;
 
 use super::draft::Draft;
 use super::membership::Phase;
-use super::{Commit, CommitPartition, Error, OffsetKey, Record};
+use super::{Commit, CommitPartition, Error, GroupKind, OffsetKey, Record};
 
 /// How far a group has read one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,20 +41,26 @@ pub(super) type Offsets = OrdMap<Arc<str>, OrdMap<i32, Committed>>;
 impl Draft<'_> {
     pub(super) fn commit(&mut self, commit: Commit) -> Result<Vec<Result<(), Error>>, Error> {
         self.validate_commit(&commit)?;
+        if let Some(transactional) = commit.producer {
+            self.in_transactions.check_commit(transactional)?;
+        }
+        let producer = commit.producer.map(|transactional| transactional.producer);
         if self.bytes_of(&commit) > COMMIT_BYTES_MAX {
             return Err(Error::CommitTooLarge);
         }
-        if matches!(
-            self.group.phase,
-            Phase::Stable { .. } | Phase::PreparingRebalance { .. }
-        ) {
+        if producer.is_none()
+            && matches!(
+                self.group.phase,
+                Phase::Stable { .. } | Phase::PreparingRebalance { .. }
+            )
+        {
             self.hear_from(&commit.member_id);
         }
         let expire_ms = commit.retention_ms.map(|ms| self.now_ms.saturating_add(ms));
         let results = commit
             .partitions
             .into_iter()
-            .map(|p| self.commit_one(p, expire_ms))
+            .map(|p| self.commit_one(p, expire_ms, producer))
             .collect();
         Ok(results)
     }
@@ -68,6 +76,9 @@ impl Draft<'_> {
     }
 
     fn validate_commit(&self, commit: &Commit) -> Result<(), Error> {
+        if let Some(modern) = self.modern {
+            return modern.validate_commit(commit);
+        }
         if !self.exists {
             // -1: a consumer without group management, or a tool. Its first commit makes the group.
             return if commit.generation < 0 {
@@ -75,6 +86,9 @@ impl Draft<'_> {
             } else {
                 Err(Error::GroupNotFound)
             };
+        }
+        if commit.producer.is_some() {
+            return self.validate_transactional_commit(commit);
         }
         let empty = self.group.phase == Phase::Empty;
         if commit.generation < 0 && empty {
@@ -96,28 +110,53 @@ impl Draft<'_> {
         Ok(())
     }
 
+    /// A producer may leave out the member and the generation, as all did before KIP-447. A rebalance does not refuse it.
+    fn validate_transactional_commit(&self, commit: &Commit) -> Result<(), Error> {
+        if commit.generation < 0 && self.group.phase == Phase::Empty {
+            return Ok(());
+        }
+        if commit.generation >= 0 || !commit.member_id.is_empty() || commit.instance_id.is_some() {
+            self.group
+                .validate(&commit.member_id, commit.instance_id.as_ref())?;
+            if commit.generation != self.group.generation {
+                return Err(Error::IllegalGeneration);
+            }
+        }
+        Ok(())
+    }
+
     fn commit_one(
         &mut self,
         partition: CommitPartition,
         expire_ms: Option<i64>,
+        producer: Option<Producer>,
     ) -> Result<(), Error> {
         if partition.metadata.len() > self.config.offset_metadata_max_bytes {
             return Err(Error::OffsetMetadataTooLarge);
         }
-        self.records.push(Record::Offset {
-            key: OffsetKey {
-                group: self.id.clone(),
-                topic: partition.topic,
-                partition: partition.partition,
+        let key = OffsetKey {
+            group: self.id.clone(),
+            topic: partition.topic,
+            partition: partition.partition,
+        };
+        let value = Committed {
+            offset: partition.offset,
+            leader_epoch: partition.leader_epoch,
+            metadata: partition.metadata,
+            commit_ms: self.now_ms,
+            expire_ms,
+            topic_id: partition.topic_id,
+        };
+        self.records.push(match producer {
+            Some(producer) => Record::PendingOffset {
+                producer,
+                key,
+                value,
             },
-            value: Some(Committed {
-                offset: partition.offset,
-                leader_epoch: partition.leader_epoch,
-                metadata: partition.metadata,
-                commit_ms: self.now_ms,
-                expire_ms,
-                topic_id: partition.topic_id,
-            }),
+            None => Record::Offset {
+                key,
+                value: Some(value),
+            },
         });
         Ok(())
     }
@@ -126,10 +165,11 @@ impl Draft<'_> {
         if !self.exists {
             return Err(Error::GroupNotFound);
         }
-        if self.group.phase != Phase::Empty {
+        if self.has_members() {
             return Err(Error::NonEmptyGroup);
         }
-        let all = self.offset_keys(|_, _| true);
+        let mut all = self.offset_keys(|_, _| true);
+        all.extend(self.in_transactions.keys(self.id).cloned());
         self.remove_offsets(all);
         self.remove_group();
         Ok(())
@@ -140,28 +180,30 @@ impl Draft<'_> {
         partitions: Vec<(Arc<str>, i32)>,
     ) -> Result<Vec<Result<(), Error>>, Error> {
         self.check_group_id()?;
-        if !self.exists {
+        if !self.exists || self.is_share_group() {
             return Err(Error::GroupNotFound);
         }
         if self.group.phase != Phase::Empty && !self.group.is_consumer() {
             // Nobody can tell what members of other kinds still need.
             return Err(Error::NonEmptyGroup);
         }
+        let mut pending: BTreeSet<&OffsetKey> = self.in_transactions.keys(self.id).collect();
         let results = partitions
             .into_iter()
             .map(|(topic, partition)| {
-                if self.group.subscribes_to(&topic) {
+                if self.subscribes_to(&topic) {
                     return Err(Error::SubscribedToTopic);
                 }
                 // Gone from here too, lest one that is named again is written again.
                 let known = self.offsets.get_mut(&topic);
-                if known.is_some_and(|of| of.remove(&partition).is_some()) {
-                    let group = self.id.clone();
-                    self.remove_offsets(vec![OffsetKey {
-                        group,
-                        topic,
-                        partition,
-                    }]);
+                let was_committed = known.is_some_and(|of| of.remove(&partition).is_some());
+                let key = OffsetKey {
+                    group: self.id.clone(),
+                    topic,
+                    partition,
+                };
+                if pending.remove(&key) || was_committed {
+                    self.remove_offsets(vec![key]);
                 }
                 Ok(())
             })
@@ -171,38 +213,48 @@ impl Draft<'_> {
 
     pub(super) fn forget_topics(&mut self, gone: &[(Arc<str>, TopicId)]) {
         let unknown = TopicId::default();
-        let keys = self.offset_keys(|topic, (_, committed)| {
+        let is_gone = |topic: &Arc<str>, committed: &Committed| {
             gone.iter().any(|(name, id)| {
                 name == topic && (committed.topic_id == *id || committed.topic_id == unknown)
             })
-        });
+        };
+        let mut keys = self.offset_keys(|topic, (_, committed)| is_gone(topic, committed));
+        let pending = self.in_transactions.values(self.id);
+        let pending = pending.filter(|(key, value)| is_gone(&key.topic, value));
+        keys.extend(pending.map(|(key, _)| key.clone()));
         self.remove_offsets(keys);
     }
 
     /// KIP-211: the clock of a group's offsets starts when the group becomes empty; that of a group
-    /// without members ever, and of topics that nobody reads any more, at the commit.
+    /// without members ever, of a consumer group (KIP-848), and of topics that nobody reads any more, at the commit.
     pub(super) fn expire_offsets(&mut self) {
+        // A share group has no offsets here, and only a request deletes it.
+        if self.is_share_group() {
+            return;
+        }
         let group = &self.group;
-        let empty = group.phase == Phase::Empty;
+        let empty = !self.has_members();
         let stable = matches!(group.phase, Phase::Stable { .. });
         let retention_ms = self.config.offsets_retention_ms;
         let now_ms = self.now_ms;
         let since = |topic: &Arc<str>, committed: &Committed| match &group.protocol_type {
-            None => Some(committed.commit_ms),
+            None => (!self.subscribes_to(topic)).then_some(committed.commit_ms),
             Some(_) if empty => Some(group.since_ms.unwrap_or(committed.commit_ms)),
             Some(_) if stable && group.is_consumer() && !group.subscribes_to(topic) => {
                 Some(committed.commit_ms)
             }
             Some(_) => None,
         };
-        let expired = self.offset_keys(|topic, (_, committed)| {
+        let mut expired = self.offset_keys(|topic, (_, committed)| {
             since(topic, committed).is_some_and(|since_ms| match committed.expire_ms {
                 Some(expire_ms) => expire_ms <= now_ms,
                 None => now_ms.saturating_sub(since_ms) >= retention_ms,
             })
         });
+        expired.retain(|key| !self.in_transactions.contains(key));
+        let has_pending = self.in_transactions.keys(self.id).next().is_some();
         let kept: usize = self.offsets.values().map(OrdMap::len).sum();
-        let all_gone = expired.len() == kept;
+        let all_gone = expired.len() == kept && !has_pending;
         self.remove_offsets(expired);
         if self.exists && empty && all_gone && self.group.pending.is_empty() {
             self.remove_group();
@@ -232,7 +284,27 @@ impl Draft<'_> {
         self.records.extend(removed);
     }
 
+    fn has_members(&self) -> bool {
+        self.group.phase != Phase::Empty || self.modern.is_some_and(|modern| !modern.is_empty())
+    }
+
+    fn is_share_group(&self) -> bool {
+        self.modern
+            .is_some_and(|modern| modern.kind == GroupKind::Share)
+    }
+
+    fn subscribes_to(&self, topic: &str) -> bool {
+        match self.modern {
+            Some(modern) => modern.subscribes_to(topic),
+            None => self.group.subscribes_to(topic),
+        }
+    }
+
     fn remove_group(&mut self) {
+        if let Some(modern) = self.modern {
+            self.records.extend(modern.tombstones(self.id));
+            return;
+        }
         self.records.push(Record::Group {
             group: self.id.clone(),
             value: None,

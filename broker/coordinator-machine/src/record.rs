@@ -15,10 +15,22 @@ pub enum Record {
         key: OffsetKey,
         value: Option<Committed>,
     },
+    /// An offset inside an open transaction. It has the key and the value of [`Record::Offset`].
+    PendingOffset {
+        producer: model::batch::txn::Producer,
+        key: OffsetKey,
+        value: Committed,
+    },
     /// `None` removes the group.
     Group {
         group: GroupId,
         value: Option<Generation>,
+    },
+    /// A record of a consumer group or a share group.
+    Modern {
+        group: GroupId,
+        kind: super::GroupKind,
+        entry: super::Entry,
     },
 }
 

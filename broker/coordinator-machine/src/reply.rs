@@ -17,6 +17,11 @@ pub enum Reply {
     Delete(Result<(), Error>),
     /// One result per partition, in the order of the request.
     DeleteOffsets(Result<Vec<Result<(), Error>>, Error>),
+    Marker(Result<(), Error>),
+    MemberHeartbeat(Result<super::MemberStatus, Error>),
+    PatternTopics,
+    /// The standing of the group id after the command.
+    CreateShareGroup(super::ShareStanding),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,4 +88,17 @@ pub enum Error {
     OffsetMetadataTooLarge,
     #[error("the commit has too many partitions for a group id of this length")]
     CommitTooLarge,
+    #[error("the member epoch is not current")]
+    StaleMemberEpoch,
+    #[error("members of a consumer group must commit with OffsetCommit version 9 or later")]
+    MemberEpochsUnsupported,
+    /// A refusal in an API whose response has a message.
+    #[error("{1}")]
+    Explained(super::Fault, String),
+    #[error("the producer has a newer epoch")]
+    InvalidProducerEpoch,
+    #[error("the transaction has ended")]
+    TransactionEnded,
+    #[error("a newer transaction coordinator has written a marker")]
+    CoordinatorFenced,
 }

@@ -3,17 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use model::batch::txn::Marker;
+
 use super::draft::Draft;
 use super::membership::Membership;
+use super::modern::{Entry, ModernGroup};
 use super::offsets::{Committed, Offsets};
-use super::record::Record;
-use super::{Command, Config, Description, GroupId, Listed, Reply, Ticket};
+use super::pending::{LastMarker, Pending};
+use super::record::{OffsetKey, Record};
+use super::{Command, Config, Description, Error, GroupId, Listed, Reply, Ticket};
 
 /// What has been decided, committed or on its way to the log.
 #[derive(Debug)]
 pub struct State {
-    config: Config,
-    groups: BTreeMap<GroupId, Group>,
+    pub(super) config: Config,
+    pub(super) groups: BTreeMap<GroupId, Group>,
+    pending: Pending,
     /// When each group has something due next, and the same by group.
     due: BTreeSet<(i64, GroupId)>,
     due_of: BTreeMap<GroupId, i64>,
@@ -22,7 +27,18 @@ pub struct State {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Group {
     pub(super) membership: Membership,
+    /// Set for a consumer group or a share group. `membership` is then empty.
+    pub(super) modern: Option<Box<ModernGroup>>,
     pub(super) offsets: Offsets,
+}
+
+impl Group {
+    fn next_deadline_ms(&self) -> Option<i64> {
+        match &self.modern {
+            Some(modern) => modern.next_deadline_ms(),
+            None => self.membership.next_deadline_ms(),
+        }
+    }
 }
 
 /// The answer to one command: what to write, whom to answer once it is written, and the group as it
@@ -41,6 +57,7 @@ impl State {
         Self {
             config,
             groups: BTreeMap::new(),
+            pending: Pending::default(),
             due: BTreeSet::new(),
             due_of: BTreeMap::new(),
         }
@@ -55,7 +72,17 @@ impl State {
         command: Command,
         now_ms: i64,
     ) -> Decision {
-        Draft::new(&self.config, group, self.groups.get(group), now_ms).run(ticket, command)
+        self.draft(group, now_ms).run(ticket, command)
+    }
+
+    pub(super) fn draft<'a>(&'a self, group: &'a GroupId, now_ms: i64) -> Draft<'a> {
+        Draft::new(
+            &self.config,
+            group,
+            self.groups.get(group),
+            &self.pending,
+            now_ms,
+        )
     }
 
     /// Moves on to what was decided. Records and replies stay with the caller.
@@ -63,10 +90,15 @@ impl State {
         let mut exists = self.groups.contains_key(&decision.group);
         for record in &decision.records {
             match record {
-                Record::Offset { .. } => self.apply(record),
+                Record::Offset { .. } | Record::PendingOffset { .. } => self.apply(record),
                 Record::Group { value, .. } => exists = value.is_some(),
+                // A decision writes such records only to remove the group.
+                Record::Modern { entry, .. } => exists &= *entry != Entry::Epoch(None),
             }
-            exists |= matches!(record, Record::Offset { value: Some(_), .. });
+            exists |= matches!(
+                record,
+                Record::Offset { value: Some(_), .. } | Record::PendingOffset { .. }
+            );
         }
         if !exists {
             self.groups.remove(&decision.group);
@@ -75,7 +107,7 @@ impl State {
         }
         let group = self.groups.entry(decision.group.clone()).or_default();
         group.membership = decision.membership.clone();
-        let due = group.membership.next_deadline_ms();
+        let due = group.next_deadline_ms();
         self.set_due(&decision.group, due);
     }
 
@@ -86,14 +118,19 @@ impl State {
                 key,
                 value: Some(committed),
             } => {
-                let group = self.groups.entry(key.group.clone()).or_default();
-                group
-                    .offsets
-                    .entry(key.topic.clone())
-                    .or_default()
-                    .insert(key.partition, committed.clone());
+                self.pending.supersede(key);
+                self.set_offset(key, committed.clone());
+            }
+            Record::PendingOffset {
+                producer,
+                key,
+                value,
+            } => {
+                self.groups.entry(key.group.clone()).or_default();
+                self.pending.add(*producer, key, value);
             }
             Record::Offset { key, value: None } => {
+                self.pending.remove(key);
                 if let Some(group) = self.groups.get_mut(&key.group)
                     && let Some(partitions) = group.offsets.get_mut(&key.topic)
                 {
@@ -111,10 +148,76 @@ impl State {
                 self.groups.entry(group.clone()).or_default().membership = restored;
             }
             Record::Group { group, value: None } => {
-                self.groups.remove(group);
-                self.set_due(group, None);
+                if let Some(entry) = self.groups.get_mut(group) {
+                    entry.membership = Membership::default();
+                }
+                self.remove_if_unused(group);
+            }
+            Record::Modern { group, kind, entry } => {
+                if !entry.is_tombstone() {
+                    self.groups.entry(group.clone()).or_default();
+                }
+                if let Some(found) = self.groups.get_mut(group) {
+                    ModernGroup::replay(&mut found.modern, *kind, entry);
+                }
+                if *entry == Entry::Epoch(None) {
+                    self.remove_if_unused(group);
+                }
             }
         }
+    }
+
+    /// A group that changes its type writes the tombstone of the old type, and keeps its offsets.
+    fn remove_if_unused(&mut self, id: &GroupId) {
+        let is_unused = |g: &Group| {
+            g.modern.is_none() && g.offsets.is_empty() && g.membership.since_ms.is_none()
+        };
+        if self.groups.get(id).is_some_and(is_unused) && self.pending.keys(id).next().is_none() {
+            self.groups.remove(id);
+            self.set_due(id, None);
+        }
+    }
+
+    fn set_offset(&mut self, key: &OffsetKey, committed: Committed) {
+        let group = self.groups.entry(key.group.clone()).or_default();
+        let partitions = group.offsets.entry(key.topic.clone()).or_default();
+        partitions.insert(key.partition, committed);
+    }
+
+    /// Refuses the marker of a fenced producer or of a fenced transaction coordinator.
+    pub fn check_marker(&self, marker: Marker) -> Result<(), Error> {
+        self.pending.check_marker(marker)
+    }
+
+    /// Ends a transaction in every group. `timestamp` is that of the marker.
+    pub fn apply_marker(&mut self, marker: Marker, timestamp: i64) {
+        for (key, committed) in self.pending.end(marker, timestamp) {
+            self.set_offset(&key, committed);
+        }
+    }
+
+    pub fn last_marker(&self, producer_id: i64) -> LastMarker {
+        self.pending.last_marker(producer_id)
+    }
+
+    /// Whether an open transaction has committed an offset for this partition.
+    pub fn is_pending(&self, group: &GroupId, topic: &str, partition: i32) -> bool {
+        self.pending.keys(group).next().is_some()
+            && self.pending.contains(&OffsetKey {
+                group: group.clone(),
+                topic: topic.into(),
+                partition,
+            })
+    }
+
+    /// The offsets of a group that open transactions may still make final, with their topics.
+    pub fn pending_offsets(
+        &self,
+        group: &GroupId,
+    ) -> impl Iterator<Item = (&Arc<str>, &Committed)> {
+        self.pending
+            .values(group)
+            .map(|(key, value)| (&key.topic, value))
     }
 
     /// The log has been taken in and this broker coordinates from now on: sessions start afresh, for
@@ -129,7 +232,7 @@ impl State {
                     member.keep_alive(now_ms);
                 }
             }
-            due.push((id.clone(), membership.next_deadline_ms()));
+            due.push((id.clone(), group.next_deadline_ms()));
         }
         for (id, at) in due {
             self.set_due(&id, at);
@@ -155,14 +258,18 @@ impl State {
     }
 
     pub fn list(&self) -> impl Iterator<Item = Listed> {
-        self.groups
-            .iter()
-            .map(|(id, group)| group.membership.listed(id))
+        self.groups.iter().map(|(id, group)| match &group.modern {
+            Some(modern) => modern.listed(id),
+            None => group.membership.listed(id),
+        })
     }
 
     /// `None` when there is no such group.
     pub fn describe(&self, group: &str) -> Option<Description> {
-        self.groups.get(group).map(|g| g.membership.describe())
+        self.groups.get(group).map(|group| match &group.modern {
+            Some(modern) => modern.describe(&self.config.modern),
+            None => group.membership.describe(),
+        })
     }
 
     /// `None` when the group never committed there, or the offset is gone.
@@ -189,7 +296,10 @@ impl State {
             .collect()
     }
 
-    fn set_due(&mut self, group: &GroupId, at: Option<i64>) {
+    pub(super) fn set_due(&mut self, group: &GroupId, at: Option<i64>) {
+        if self.due_of.get(group).copied() == at {
+            return;
+        }
         let old = match at {
             Some(at) => self.due_of.insert(group.clone(), at),
             None => self.due_of.remove(group),

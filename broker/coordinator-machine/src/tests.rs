@@ -113,10 +113,12 @@ fn a_commit_is_refused_that_would_write_far_more_than_it_says() {
             metadata: "".into(),
         };
         let command = Command::Commit(Commit {
+            knows_member_epochs: true,
             member_id: "".into(),
             instance_id: None,
             generation: -1,
             retention_ms: None,
+            producer: None,
             partitions: vec![partition; partitions],
         });
         State::new(Config::default()).decide(&group.into(), Ticket(1), command, 0)

@@ -5,9 +5,11 @@
 //! records come from the partitions' leaders, one question per broker. A partition that a group never
 //! committed on, or whose leader does not answer, has no lag rather than a lag of zero.
 
+mod held_back;
 mod membership;
 mod position;
 mod progress;
+mod share;
 #[cfg(test)]
 mod tests;
 
@@ -20,9 +22,10 @@ use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicId, TopicPartition};
 
 use super::clock::wall_ms;
-use super::{Inner, ask, remote};
+use super::{Inner, remote};
 use progress::{Progress, is_overtaken};
 
+pub use held_back::NAME_PRODUCERS;
 pub(super) use position::{
     Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions,
 };
@@ -47,6 +50,8 @@ struct Committed {
     topic_id: TopicId,
     partition: i32,
     offset: i64,
+    /// Records after the offset that a share group has finished. They are no lag.
+    complete: i64,
 }
 
 /// What is remembered of each group on each partition that it has committed on.
@@ -104,10 +109,11 @@ async fn measure(inner: &Inner, memory: &mut Memory) -> Report {
         now_ms: wall_ms(),
     };
     let before = std::mem::take(memory);
-    let groups = standings
+    let mut groups: Vec<_> = standings
         .into_iter()
         .map(|standing| assess(standing, &measurement, &before, memory))
         .collect();
+    held_back::name(inner, &mut groups).await;
     Report { groups }
 }
 
@@ -129,19 +135,10 @@ async fn confirm_commits(
 }
 
 async fn standings(inner: &Inner) -> Vec<Standing> {
-    let mailboxes: Vec<_> = inner
-        .shards
-        .read()
-        .values()
-        .filter_map(|slot| slot.mailbox().ok())
-        .collect();
-    let mut standings = Vec::new();
-    for mailbox in mailboxes {
-        // A shard that ends now is measured by its successor.
-        if let Ok(mut found) = ask(&mailbox, look).await {
-            standings.append(&mut found);
-        }
-    }
+    // A shard that is not ready is measured in a later round.
+    let (standings, _) = inner.groups.each(|groups| look(&groups.state)).await;
+    let mut standings: Vec<_> = standings.into_iter().flatten().collect();
+    share::add_start_offsets(inner, &mut standings).await;
     standings
 }
 
@@ -154,6 +151,7 @@ fn look(state: &State) -> Vec<Standing> {
                 topic_id: committed.topic_id,
                 partition,
                 offset: committed.offset,
+                complete: 0,
             })
             .collect()
     };
@@ -220,7 +218,9 @@ fn assess(
             let ask = question(committed, measurement.image)?;
             let key = (standing.id.clone(), ask.place);
             let mut progress = before.get(&key).copied().unwrap_or_default();
+            let mut held_back_by = None;
             let position = measurement.position(&standing.id, ask).map(|position| {
+                held_back_by = progress.held_back.observe(position.held_back, now_ms);
                 progress.observe(committed.offset, position, now_ms);
                 Position {
                     written_ms: progress.behind_since_ms,
@@ -228,7 +228,10 @@ fn assess(
                 }
             });
             memory.insert(key, progress);
-            Some(partition(committed, position, progress.lost, now_ms))
+            Some(GroupPartition {
+                held_back_by,
+                ..partition(committed, position, progress.lost, now_ms)
+            })
         })
         .collect();
     let description = standing.description;
@@ -239,6 +242,8 @@ fn assess(
     Group {
         summary: GroupSummary {
             id: standing.id.to_string(),
+            kind: description.kind.name().to_owned(),
+            epoch: description.epoch,
             state: description.condition.name().to_owned(),
             protocol_type: description.protocol_type.to_string(),
             members: description.members.len(),
@@ -248,7 +253,7 @@ fn assess(
         },
         coordinator: measurement.this.0,
         protocol: description.protocol.to_string(),
-        membership: membership::of(&description),
+        membership: membership::of(&description, measurement.image),
         partitions,
     }
 }
@@ -276,9 +281,11 @@ fn partition(
         committed: committed.offset,
         start: position.and_then(|p| p.start).map(|start| start.0),
         end: position.map(|p| p.end.0),
-        lag_records: position.map(|p| records_behind(committed.offset, p)),
+        lag_records: position
+            .map(|p| records_behind(committed.offset.saturating_add(committed.complete), p)),
         lag_seconds: position.and_then(|p| seconds_behind(committed.offset, p, now_ms)),
         lost_records,
+        held_back_by: None,
     }
 }
 

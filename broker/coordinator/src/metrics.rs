@@ -154,6 +154,29 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
     let help = "Age of the first record that the group has not committed, on its worst partition";
     gauges(&mut encoder, metric::GROUP_LAG_SECONDS_MAX, help, worst)?;
     encode_losses(report, &mut encoder)?;
+    let held_back = every().filter_map(|(group, p)| {
+        let by = p.held_back_by.as_ref()?;
+        let labels = [
+            ("group", group.to_owned()),
+            ("topic", p.topic.clone()),
+            ("partition", p.partition.to_string()),
+            ("producer_id", by.producer_id.to_string()),
+            (
+                "transactional_id",
+                by.transactional_id.clone().unwrap_or_default(),
+            ),
+        ];
+        Some((labels, by.seconds))
+    });
+    let help =
+        "Time for which one open transaction has held back the partition's last stable offset";
+    gauges(
+        &mut encoder,
+        metric::GROUP_HELD_BACK_SECONDS,
+        help,
+        held_back,
+    )?;
+    encode_states(report, &mut encoder)?;
     let uncommitted = report.groups.iter().map(|g| {
         let count = i64::try_from(g.uncommitted().len()).unwrap_or(i64::MAX);
         ([("group", g.summary.id.clone())], count)
@@ -264,4 +287,21 @@ where
 /// The registry puts the prefix in front again.
 fn within<'a>(name: &'a str, prefix: &str) -> &'a str {
     name.strip_prefix(prefix).unwrap_or(name)
+}
+
+fn encode_states(report: &Report, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
+    let summaries = || report.groups.iter().map(|group| &group.summary);
+    let epochs = summaries().map(|g| ([("group", g.id.clone())], i64::from(g.epoch)));
+    let help = "Epoch of the group, or generation of a classic group";
+    gauges(encoder, metric::GROUP_EPOCH, help, epochs)?;
+    let states = summaries().map(|g| {
+        let labels = [("group", &g.id), ("type", &g.kind), ("state", &g.state)];
+        (labels.map(|(name, value)| (name, value.clone())), 1_i64)
+    });
+    gauges(
+        encoder,
+        metric::GROUP_STATE,
+        "Type and state of the group",
+        states,
+    )
 }

@@ -5,6 +5,7 @@
 //! group values in version 3. Reads every version Kafka 4.4 knows. Keys of kinds this broker does not
 //! have yet are passed over.
 
+mod modern;
 #[cfg(test)]
 mod tests;
 
@@ -39,15 +40,9 @@ pub(super) enum Unreadable {
 /// Key, and value unless it is a removal.
 pub(super) fn encode(record: &Record) -> Result<(Bytes, Option<Bytes>), EncodeError> {
     match record {
-        Record::Offset { key, value } => {
-            let wire = offset_commit_record::Key {
-                group: Str::from(&*key.group),
-                topic: Str::from(&*key.topic),
-                partition: key.partition,
-            };
-            let value = value.as_ref().map(encode_offset).transpose()?;
-            Ok((numbered(OFFSET, &wire, 0)?, value))
-        }
+        Record::Offset { key, value } => encode_offset_record(key, value.as_ref()),
+        Record::PendingOffset { key, value, .. } => encode_offset_record(key, Some(value)),
+        Record::Modern { group, kind, entry } => modern::encode(group, *kind, entry),
         Record::Group { group, value } => {
             let wire = group_metadata_record::Key {
                 group: Str::from(&**group),
@@ -58,7 +53,20 @@ pub(super) fn encode(record: &Record) -> Result<(Bytes, Option<Bytes>), EncodeEr
     }
 }
 
-/// `None` for a record that is about something else than offsets and classic groups.
+fn encode_offset_record(
+    key: &OffsetKey,
+    value: Option<&Committed>,
+) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+    let wire = offset_commit_record::Key {
+        group: Str::from(&*key.group),
+        topic: Str::from(&*key.topic),
+        partition: key.partition,
+    };
+    let value = value.map(encode_offset).transpose()?;
+    Ok((numbered(OFFSET, &wire, 0)?, value))
+}
+
+/// `None` for a record that is about something else than offsets and groups.
 pub(super) fn decode(
     key: Option<&Bytes>,
     value: Option<&Bytes>,
@@ -85,7 +93,7 @@ pub(super) fn decode(
                 value,
             }))
         }
-        _ => Ok(None),
+        _ => modern::decode(kind, key, value),
     }
 }
 

@@ -8,11 +8,11 @@ use broker_peer::Mesh;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use model::{Epoch, Offset, batch};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::Semaphore;
 
-use super::journal::{AppendFailed, Journal, ReadFailed};
-use super::shard::{self, FindGone, MAILBOX_MAX, Settings};
-use super::{Config, Coordinators, Inner, Slot, offsets_topic};
+use super::runtime::Runtime;
+use super::runtime::journal::{AppendFailed, Journal, ReadFailed};
+use super::{Config, Coordinators, Inner};
 
 /// Coordinators of a broker alone in its cluster, ready for every group.
 pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
@@ -24,41 +24,17 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         },
         ..Config::default()
     };
-    offsets_topic::ensure(&metadata, &config).await.unwrap();
-    let (requests, mailbox) = mpsc::channel(MAILBOX_MAX);
-    let ready = Arc::default();
-    let settings = Settings {
-        group: config.group.clone(),
-        sweep_every: config.sweep_every,
-    };
-    let nothing_gone: FindGone = Arc::new(|_| Arc::from([]));
-    let task = tokio::spawn(shard::run(
-        Memory::open(),
-        settings,
-        mailbox,
-        Arc::clone(&ready),
-        nothing_gone,
-    ));
-    let slot = Slot {
-        epoch: Epoch(0),
-        requests,
-        ready,
-        task,
-    };
-    while slot.mailbox().is_err() {
-        tokio::task::yield_now().await;
-    }
+    let groups = Runtime::in_memory(config.clone(), config.options(), metadata.clone()).await;
     let this = metadata.this_broker();
-    let inner = Inner {
+    Coordinators(Arc::new(Inner {
         config,
         metadata,
         roster: partition::Roster::default(),
         mesh: Mesh::alone(this),
-        shards: parking_lot::RwLock::default(),
+        groups,
         report: tokio::sync::watch::Sender::default(),
-    };
-    inner.shards.write().insert(0, slot);
-    Coordinators(Arc::new(inner))
+        share_state: std::sync::OnceLock::new(),
+    }))
 }
 
 /// A log in memory whose appends wait for a permit each, and can be made to fail.
@@ -100,11 +76,10 @@ impl Memory {
 }
 
 impl Journal for Memory {
-    fn append(&self, bytes: Bytes) -> BoxFuture<'static, Result<(), AppendFailed>> {
+    fn append(&self, batches: Vec<Bytes>) -> BoxFuture<'static, Result<(), AppendFailed>> {
         let failure = self.failure.lock().unwrap().take();
-        if failure.is_none() {
-            let at = self.end();
-            let placed = batch::place(bytes, at, Epoch(1));
+        for bytes in batches.into_iter().filter(|_| failure.is_none()) {
+            let placed = batch::place(bytes, self.end(), Epoch(1));
             self.batches.lock().unwrap().push(placed);
         }
         let permits = Arc::clone(&self.permits);

@@ -162,10 +162,12 @@ fn image() -> Image {
 
 fn commit(offset: i64) -> Command {
     Command::Commit(Commit {
+        knows_member_epochs: true,
         member_id: "".into(),
         instance_id: None,
         generation: -1,
         retention_ms: None,
+        producer: None,
         partitions: vec![CommitPartition {
             topic: "t".into(),
             topic_id: TOPIC,

@@ -26,6 +26,7 @@ pub mod nearby;
 pub mod producers;
 #[cfg(test)]
 mod tests;
+pub mod transactions;
 mod waiting;
 
 use std::collections::BTreeSet;
@@ -202,6 +203,26 @@ impl Replica {
 
     pub fn high_watermark(&self) -> Offset {
         self.high_watermark
+    }
+
+    /// Every transaction below this offset has a committed marker.
+    pub fn last_stable_offset(&self) -> Offset {
+        let oldest = self
+            .producers
+            .transactions()
+            .oldest_undecided(self.high_watermark);
+        oldest.map_or(self.high_watermark, |open| {
+            open.first_offset
+                .max(self.ends.start)
+                .min(self.high_watermark)
+        })
+    }
+
+    /// The aborts that were observed since the last call. Call it only when every admitted batch is written.
+    pub fn take_aborts(&mut self) -> Vec<transactions::Abort> {
+        let transactions = self.producers.transactions_mut();
+        transactions.settle(self.high_watermark);
+        transactions.take_aborts()
     }
 
     /// A leader knows how far its predecessor had come once the watermark has passed the log that it
@@ -385,6 +406,15 @@ impl Replica {
     /// For a batch that was copied from the leader.
     pub fn observe_copied(&mut self, header: &model::batch::Header) {
         self.producers.observe(header);
+    }
+
+    /// For a marker that was copied from the leader.
+    pub fn observe_copied_marker(
+        &mut self,
+        header: &model::batch::Header,
+        marker: model::batch::txn::Marker,
+    ) {
+        self.producers.observe_marker(header, marker);
     }
 
     /// Forgets producers whose last batch is of `before_ms` or earlier.

@@ -44,7 +44,8 @@ impl Config {
             rebalance_after: rebalances.then(|| Duration::from_secs(seconds)),
             growth: Growth {
                 size: config.setting_or("millrace.quorum.size", 3),
-                offsets_factor: config.setting_or("offsets.topic.replication.factor", 3),
+                topic_factors: crate::growth::INTERNAL_TOPICS
+                    .map(|(_, key)| config.setting_or(key, 3)),
             },
             brokers: config.brokers.clone(),
             discovery: match config.brokers.is_empty() && config.voters.len() == 1 {

@@ -21,15 +21,26 @@ use super::voters::caught_up;
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Least time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The internal topics, each with the key of its replication factor.
+pub(crate) const INTERNAL_TOPICS: [(&str, &str); 3] = [
+    ("__consumer_offsets", "offsets.topic.replication.factor"),
+    (
+        "__transaction_state",
+        "transaction.state.log.replication.factor",
+    ),
+    (
+        "__share_group_state",
+        "share.coordinator.state.topic.replication.factor",
+    ),
+];
 
 /// How far the cluster replicates its own state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Growth {
     /// `millrace.quorum.size`.
     pub size: usize,
-    /// `offsets.topic.replication.factor`.
-    pub offsets_factor: usize,
+    /// The replication factors of `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
+    pub topic_factors: [usize; 3],
 }
 
 impl Growth {
@@ -44,12 +55,13 @@ impl Growth {
         if shards > 0 {
             pending.push(format!("{shards} shards have fewer than {target} members"));
         }
-        let factor = self.factor(image);
-        let partitions = offsets(image).map_or(0, |topic| growth::short_partitions(topic, factor));
-        if partitions > 0 {
-            pending.push(format!(
-                "{partitions} partitions of {OFFSETS_TOPIC} have fewer than {factor} replicas"
-            ));
+        for (topic, factor) in self.topics(image) {
+            let (name, partitions) = (&topic.name, growth::short_partitions(topic, factor));
+            if partitions > 0 {
+                pending.push(format!(
+                    "{partitions} partitions of {name} have fewer than {factor} replicas"
+                ));
+            }
         }
         pending
     }
@@ -58,21 +70,23 @@ impl Growth {
         !voters.is_multiple_of(2) && voters < growth::target(image, self.size)
     }
 
-    fn factor(self, image: &Image) -> usize {
-        self.offsets_factor.min(growth::target(image, self.size))
+    /// The internal topics that exist, with the number of replicas that they should have now.
+    fn topics(self, image: &Image) -> impl Iterator<Item = (&Topic, usize)> {
+        let target = growth::target(image, self.size);
+        let wanted = INTERNAL_TOPICS.into_iter().zip(self.topic_factors);
+        wanted.filter_map(move |((name, _), factor)| {
+            let topic = image.topics.get(image.topic_names.get(name)?)?;
+            Some((&**topic, factor.min(target)))
+        })
     }
 
     fn commands(self, image: &Image) -> Vec<Command> {
         let mut commands = growth::grow_shards(image, self.size);
-        let factor = self.factor(image);
-        commands.extend(offsets(image).and_then(|topic| growth::grow_topic(image, topic, factor)));
+        for (topic, factor) in self.topics(image) {
+            commands.extend(growth::grow_topic(image, topic, factor));
+        }
         commands
     }
-}
-
-fn offsets(image: &Image) -> Option<&Topic> {
-    let id = image.topic_names.get(OFFSETS_TOPIC)?;
-    image.topics.get(id).map(|topic| &**topic)
 }
 
 /// Runs as long as the group does; idle while another broker is the controller.

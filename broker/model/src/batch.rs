@@ -26,6 +26,7 @@ mod patch;
 mod record;
 #[cfg(test)]
 mod tests;
+pub mod txn;
 pub mod validate;
 mod varint;
 
@@ -33,7 +34,9 @@ use bytes::{Buf, Bytes};
 
 pub use builder::Builder;
 pub use compact::{Candidate, Kept};
-pub use held::{DELIVER_AT, HELD_OFFSET, deliver_at, hide, hold, without_claims};
+pub use held::{
+    DELIVER_AT, HELD_OFFSET, deliver_at, hand_over_nothing, hide, hold, without_claims,
+};
 pub use patch::{place, set_max_timestamp, set_payload};
 pub use record::{Record, Records};
 

@@ -4,11 +4,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use machine::replica::transactions::{Verification, Writer};
 use machine::replica::{Ack, Refusal};
 use model::{
     BrokerId, Epoch, Offset,
     batch::{
         self, Batch,
+        txn::Marker,
         validate::{self, Delivery, Rejected, Rules, Timestamps, Walked},
     },
 };
@@ -46,7 +48,27 @@ pub enum Acks {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     Client,
+    /// A client's batch that opens a transaction in this partition.
+    Opening(Verification),
+    /// The batch is this marker.
+    Marker(Marker),
+    /// The coordinator that owns the partition.
     Coordinator,
+}
+
+impl Origin {
+    pub(super) fn is_client(self) -> bool {
+        matches!(self, Self::Client | Self::Opening(_))
+    }
+
+    pub(super) fn writer(self, batch: &Batch) -> Writer {
+        match self {
+            Self::Client => Writer::Client,
+            Self::Opening(verification) => Writer::Opening(verification),
+            Self::Marker(marker) => Writer::Marker(marker),
+            Self::Coordinator => Marker::of(batch).map_or(Writer::Owner, Writer::OwnMarker),
+        }
+    }
 }
 
 /// Where an append went. A batch that was there already is answered with its first place.
@@ -110,6 +132,17 @@ pub enum AppendError {
         given: i16,
         current: i16,
     },
+    #[error("Partition was not added to the transaction")]
+    NotInTransaction,
+    #[error("the producer has an open transaction, so its batch must be transactional")]
+    TransactionOpen,
+    /// Nothing was written, and the client retries.
+    #[error(
+        "the transaction coordinator has not confirmed that the partition is part of the transaction"
+    )]
+    Unverified,
+    #[error("the marker has coordinator epoch {given}, {current} is current")]
+    CoordinatorFenced { given: i32, current: i32 },
     /// Written, and may yet be committed: this broker hears neither the metadata quorum nor all in-sync
     /// replicas, and would not learn that another one leads.
     #[error("this broker is cut off from the others, and may not lead the partition any more")]
@@ -152,7 +185,7 @@ pub(super) struct Checked {
 impl Unchecked {
     pub(super) fn of(append: &Append, settings: &Settings) -> Result<Self, AppendError> {
         let topic = settings.topic();
-        let from_client = append.origin == Origin::Client;
+        let from_client = append.origin.is_client();
         let now_ms = clock::wall_ms();
         let rules = Rules {
             batch_bytes_max: if from_client {
@@ -376,6 +409,12 @@ impl AppendError {
                 given,
                 current,
             },
+            Refusal::NotInTransaction => Self::NotInTransaction,
+            Refusal::TransactionOpen => Self::TransactionOpen,
+            Refusal::Unverified => Self::Unverified,
+            Refusal::CoordinatorFenced { given, current } => {
+                Self::CoordinatorFenced { given, current }
+            }
             Refusal::Storage(why) => Self::Storage(why),
         }
     }

@@ -23,6 +23,9 @@ use super::{
 /// A log to be compacted, and who wants to know.
 pub(super) struct Pending {
     pub compaction: Compaction,
+    pub aborted: replica::AbortedIndex,
+    /// See [`Means::removes_markers`].
+    pub removes_markers: bool,
     /// Last offset of each idempotent producer.
     pub producers: HashMap<i64, Offset>,
     /// Set when the log is not to be compacted any more; tells this compaction from others.
@@ -111,6 +114,8 @@ impl Queue {
                 codec: &Payloads,
                 keys_bytes_max,
                 producers: pending.producers,
+                aborted: &|range| pending.aborted.overlapping(range),
+                removes_markers: pending.removes_markers,
                 stop: &pending.stop,
             };
             let outcome = if stopped {

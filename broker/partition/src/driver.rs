@@ -41,7 +41,6 @@ use offline::Offline;
 
 use super::{
     Config,
-    append::Origin,
     blocking::Pool,
     cleaner::Cleaner,
     clock::Clock,
@@ -173,6 +172,7 @@ impl Driver {
             Job::Remove { partition } => self.remove(partition),
             Job::Append {
                 partition,
+                preceding,
                 batch,
                 acks,
                 timeout,
@@ -181,14 +181,24 @@ impl Driver {
                 answer,
                 permit,
             } => self.with(partition, |hosted| {
-                if origin == Origin::Client
+                if origin.is_client()
                     && let Some(why) = hosted.shortage(&batch)
                 {
                     hosted.turn_away(&batch.header, why, now_ms, answer);
                     return;
                 }
                 let times_ms = (now_ms, now_ms.saturating_add(millis(timeout)));
-                hosted.admit(batch, acks, times_ms, log_append_time, answer, permit);
+                for batch in preceding {
+                    hosted.admit_unanswered(batch, origin, times_ms);
+                }
+                hosted.admit(
+                    (batch, origin),
+                    acks,
+                    times_ms,
+                    log_append_time,
+                    answer,
+                    permit,
+                );
             }),
             Job::DeleteRecords {
                 partition,

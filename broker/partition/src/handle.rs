@@ -7,17 +7,20 @@ use std::sync::{
 
 use arc_swap::ArcSwap;
 use broker_metadata::Contact;
+use bytes::Bytes;
 use commitlog::Reader;
 use machine::replica::producers::ActiveProducer;
+use machine::replica::transactions::{Open, OpenByProducer};
 use model::{
     BrokerId, Epoch, Offset, TopicPartition,
-    batch::{Batch, Header},
+    batch::{Batch, Header, txn::Producer},
 };
 use parking_lot::RwLock;
+use replica::AbortedIndex;
 use tokio::sync::{Semaphore, oneshot, watch};
 
 use super::{
-    append::{Acks, Append, AppendError, Appended, Unchecked},
+    append::{Acks, Append, AppendError, Appended, Origin, Unchecked},
     blocking::Pool,
     driver::{Job, Mailbox},
     nearby::Nearby,
@@ -65,6 +68,8 @@ pub struct Status {
     /// topic's delivery delay.
     pub readable_end: Offset,
     pub last_stable_offset: Offset,
+    /// The oldest transaction without a committed marker. It holds back the last stable offset.
+    pub undecided: Option<Open>,
     pub log_end: Offset,
     pub replicas: Vec<BrokerId>,
     pub isr: Vec<BrokerId>,
@@ -101,6 +106,8 @@ pub(super) struct Shared {
     pub partition: TopicPartition,
     pub mailbox: Mailbox,
     pub reader: Reader,
+    pub aborted: AbortedIndex,
+    pub open: RwLock<OpenByProducer>,
     pub settings: ArcSwap<Settings>,
     pub snapshot: RwLock<Snapshot>,
     pub progress: watch::Sender<Progress>,
@@ -132,6 +139,8 @@ pub(super) struct Snapshot {
     pub min_isr: usize,
     pub high_watermark: Offset,
     pub readable_end: Offset,
+    pub last_stable_offset: Offset,
+    pub undecided: Option<Open>,
     /// Batches that consumers are not to see lie below.
     pub hidden_upto: Offset,
     pub held: u64,
@@ -158,7 +167,8 @@ impl Handle {
             log_start: self.0.reader.start_offset(),
             high_watermark: now.high_watermark,
             readable_end: now.readable_end,
-            last_stable_offset: now.readable_end,
+            last_stable_offset: now.last_stable_offset,
+            undecided: now.undecided,
             log_end: self.0.reader.end_offset(),
             replicas: now.replicas,
             isr: now.isr,
@@ -173,7 +183,47 @@ impl Handle {
     ///
     /// # Errors
     /// See [`AppendError`]; only where a variant says so may the batch have been written.
-    pub async fn append(&self, append: Append) -> Result<Appended, AppendError> {
+    pub fn append(&self, append: Append) -> impl Future<Output = Result<Appended, AppendError>> {
+        self.append_after(Vec::new(), append)
+    }
+
+    /// Appends the batches of the coordinator that owns this partition, all or none, and waits for the ISR.
+    ///
+    /// # Errors
+    /// As [`Self::append`].
+    pub async fn append_own(
+        &self,
+        mut batches: Vec<Bytes>,
+        timeout: std::time::Duration,
+    ) -> Result<(), AppendError> {
+        let own = |batches| Append {
+            batches,
+            acks: Acks::All,
+            timeout,
+            origin: Origin::Coordinator,
+        };
+        let Some(last) = batches.pop() else {
+            return Ok(());
+        };
+        let mut preceding = Vec::with_capacity(batches.len());
+        for batch in batches {
+            preceding.push(self.check(&own(batch)).await?.0);
+        }
+        self.append_after(preceding, own(last)).await.map(drop)
+    }
+
+    /// Whether the producer has a transaction open in this partition with this epoch.
+    pub fn is_in_transaction(&self, producer: Producer) -> bool {
+        let open = self.0.open.read();
+        open.get(&producer.id)
+            .is_some_and(|open| open.producer == producer)
+    }
+
+    async fn append_after(
+        &self,
+        preceding: Vec<Batch>,
+        append: Append,
+    ) -> Result<Appended, AppendError> {
         let (leader, epoch, role) = self.leadership();
         let leads = role == Role::Leader;
         let elsewhere = AppendError::NotLeader { leader, epoch };
@@ -198,6 +248,7 @@ impl Handle {
         let (answer, answered) = oneshot::channel();
         self.0.mailbox.send(Job::Append {
             partition: self.0.partition,
+            preceding,
             batch,
             acks: append.acks,
             timeout: append.timeout,
@@ -242,7 +293,7 @@ impl Handle {
     /// See [`ReadError`].
     pub fn read(&self, read: Read) -> Result<ReadData, ReadError> {
         let now = self.0.snapshot.read().clone();
-        let outcome = self.noting(read::read(&self.0.reader, &now, &read));
+        let outcome = self.noting(read::read(&self.0.reader, &self.0.aborted, &now, &read));
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 
@@ -252,7 +303,7 @@ impl Handle {
     /// See [`ReadError`].
     pub fn read_cached(&self, read: Read) -> Result<Option<ReadData>, ReadError> {
         let now = self.0.snapshot.read().clone();
-        let outcome = read::read_cached(&self.0.reader, &now, &read);
+        let outcome = read::read_cached(&self.0.reader, &self.0.aborted, &now, &read);
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 

@@ -2,7 +2,8 @@
 //!
 //! A Kafka client goes to the leader by itself. Queues are asked on whatever broker their client is connected
 //! to, so this asks the leader for them, over the mesh where that is another broker, until one answers: what
-//! an election or a restart takes nobody sees. Only what consumers may read is read.
+//! an election or a restart takes nobody sees. Only what consumers may read is read, and of transactions only
+//! the committed ones.
 //!
 //! ```text
 //! queues -> Leaders::append, read -> here: partition::Handle
@@ -190,7 +191,7 @@ impl Leaders {
                 // Or it is closed.
                 drop(
                     progress
-                        .wait_for(|now| !now.leading || now.readable_end > offset)
+                        .wait_for(|now| !now.leading || now.last_stable_offset > offset)
                         .await,
                 );
                 return;

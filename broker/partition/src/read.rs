@@ -5,9 +5,9 @@ use commitlog::Reader;
 use machine::replica::divergence;
 use model::{
     BrokerId, Epoch, Offset,
-    batch::{self, Batch, Record, Records},
+    batch::{self, Batch, Header, Record, Records, txn::Aborted},
 };
-use replica::epoch_end;
+use replica::{AbortedIndex, epoch_end};
 
 use super::{handle::Snapshot, inflate};
 
@@ -29,6 +29,7 @@ pub struct Read {
 pub enum Limit {
     /// What is committed and, where the topic delays delivery, due.
     HighWatermark,
+    /// As [`Self::HighWatermark`], and below every transaction that is not decided.
     LastStable,
     LogEnd,
 }
@@ -37,12 +38,34 @@ pub enum Limit {
 pub struct ReadData {
     /// Each one whole batch or a run of them.
     pub batches: Vec<Bytes>,
+    /// With [`Limit::LastStable`]: the aborted transactions that overlap the batches.
+    pub aborted: Vec<Aborted>,
     pub high_watermark: Offset,
     pub last_stable_offset: Offset,
     pub log_start: Offset,
     /// The caller's log parted from this one: largest epoch at or below the asked one, and its end.
     /// No batches then.
     pub diverging: Option<(Epoch, Offset)>,
+}
+
+impl ReadData {
+    /// The batches, with a control batch of the same offsets in the place of each aborted one.
+    pub(super) fn without_aborted(self) -> Result<Vec<Bytes>, batch::Invalid> {
+        if self.aborted.is_empty() {
+            return Ok(self.batches);
+        }
+        let committed = batch::txn::Committed::new(self.aborted);
+        let mut shown = Vec::new();
+        for run in self.batches {
+            shown.extend(batch::split(run)?.into_iter().map(|batch| {
+                match committed.is_aborted(&batch.header) {
+                    true => batch::hide(&batch.header),
+                    false => batch.bytes,
+                }
+            }));
+        }
+        Ok(shown)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -88,7 +111,12 @@ pub struct TimedOffset {
 }
 
 /// See [`super::Handle::read`].
-pub(super) fn read(reader: &Reader, now: &Snapshot, read: &Read) -> Result<ReadData, ReadError> {
+pub(super) fn read(
+    reader: &Reader,
+    index: &AbortedIndex,
+    now: &Snapshot,
+    read: &Read,
+) -> Result<ReadData, ReadError> {
     let (mut data, limit) = begin(reader, now, read)?;
     if let Some(limit) = limit {
         data.batches = shown(
@@ -97,12 +125,17 @@ pub(super) fn read(reader: &Reader, now: &Snapshot, read: &Read) -> Result<ReadD
             read,
         )?;
     }
+    if let Some(range) = committed_range(&data, index, read) {
+        let aborted = index.overlapping(range);
+        data.aborted = aborted.map_err(|error| ReadError::Storage(error.to_string()))?;
+    }
     Ok(data)
 }
 
 /// See [`super::Handle::read_cached`].
 pub(super) fn read_cached(
     reader: &Reader,
+    index: &AbortedIndex,
     now: &Snapshot,
     read: &Read,
 ) -> Result<Option<ReadData>, ReadError> {
@@ -113,7 +146,33 @@ pub(super) fn read_cached(
             None => return Ok(None),
         }
     }
+    if let Some(range) = committed_range(&data, index, read) {
+        return Ok(index
+            .overlapping_cached(range)
+            .map(|aborted| ReadData { aborted, ..data }));
+    }
     Ok(Some(data))
+}
+
+/// The offsets of the batches, if the reader needs their aborted transactions.
+fn committed_range(
+    data: &ReadData,
+    index: &AbortedIndex,
+    read: &Read,
+) -> Option<std::ops::Range<Offset>> {
+    if read.limit != Limit::LastStable || !index.reaches(read.offset) {
+        return None;
+    }
+    let mut run: &[u8] = data.batches.last()?;
+    loop {
+        let Ok(header) = Header::parse(run) else {
+            return Some(read.offset..data.last_stable_offset);
+        };
+        run = run.get(header.size_bytes()..).unwrap_or_default();
+        if run.is_empty() {
+            return Some(read.offset..header.next_offset());
+        }
+    }
 }
 
 /// What was read, with nothing in it of what waits for its time.
@@ -163,12 +222,13 @@ fn begin(
     check_epoch(now, read.leader_epoch)?;
     let mut data = ReadData {
         batches: Vec::new(),
+        aborted: Vec::new(),
         // As far as a reader of this kind can come.
         high_watermark: match read.limit {
             Limit::HighWatermark | Limit::LastStable => now.readable_end,
             Limit::LogEnd => now.high_watermark,
         },
-        last_stable_offset: now.readable_end,
+        last_stable_offset: now.last_stable_offset,
         log_start: reader.start_offset(),
         diverging: None,
     };
@@ -194,7 +254,8 @@ fn begin(
         });
     }
     let limit = match read.limit {
-        Limit::HighWatermark | Limit::LastStable => now.readable_end,
+        Limit::HighWatermark => now.readable_end,
+        Limit::LastStable => now.last_stable_offset,
         Limit::LogEnd => end,
     };
     Ok((data, Some(limit)))

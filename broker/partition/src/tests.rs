@@ -7,6 +7,7 @@ mod lone;
 mod nearby;
 mod replicated;
 mod timed;
+mod transactions;
 
 use std::{collections::BTreeMap, net::SocketAddr, path::Path, time::Duration};
 

@@ -76,6 +76,8 @@ impl Service {
             13 => Self::Bootstrap,
             20 => Self::Rebalancer,
             21 => Self::Forward,
+            22 => Self::Transactions,
+            23 => Self::Shares,
             32 => Self::Locate,
             _ => return None,
         })

@@ -104,6 +104,10 @@ pub enum Service {
     Rebalancer = 20,
     /// Announces a client's connection that one broker forwards to another by SNI.
     Forward = 21,
+    /// Partition leaders verify transactions, and transaction coordinators send markers.
+    Transactions = 22,
+    /// The durable state of share partitions.
+    Shares = 23,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }

@@ -8,7 +8,7 @@ use commitlog::Error;
 use machine::replica::divergence;
 use model::{
     Epoch, Offset,
-    batch::{self, Batch},
+    batch::{self, Batch, txn::Marker},
 };
 
 use crate::{Answer, Effect, Local, is_of_the_disk, producers};
@@ -44,7 +44,7 @@ impl Local {
             "the leader's records cannot be taken over"
         );
         let mut effects = Vec::new();
-        if is_of_the_disk(&error) {
+        if is_of_the_disk(&error) || self.log.end_offset() < self.machine.position().next {
             effects = self.fail(&error, now_ms);
             if self.log.end_offset() < self.machine.position().next {
                 self.machine.cut_half_way(self.log.end_offset());
@@ -92,8 +92,12 @@ impl Local {
             self.log.append(&run)?;
             self.note_held(&run);
             for batch in &batches {
-                self.machine.observe_copied(&batch.header);
+                match Marker::of(batch) {
+                    Some(marker) => self.machine.observe_copied_marker(&batch.header, marker),
+                    None => self.machine.observe_copied(&batch.header),
+                }
             }
+            self.aborted.extend(self.machine.take_aborts());
             self.wrote(now_ms);
         }
         // What the leader deleted goes here too, but nothing above what is known to be committed.
@@ -137,7 +141,7 @@ impl Local {
         if end < to {
             self.note_cut(end)?;
         }
-        let producers = self.recount_producers();
+        let producers = self.recount_producers()?;
         self.machine.truncated(self.ends(), producers, now_ms);
         Ok(())
     }
@@ -163,7 +167,7 @@ impl Local {
         self.holding.forget(&self.directory)?;
         self.log.reset_to(start)?;
         self.holding.reset(&self.directory, start);
-        let producers = self.recount_producers();
+        let producers = self.recount_producers()?;
         self.machine.truncated(self.ends(), producers, now_ms);
         Ok(())
     }

@@ -166,7 +166,13 @@ impl Local {
         // synced.
         let changed = ends.end != self.machine.position().next;
         self.find_held();
-        let producers = changed.then(|| self.recount_producers());
+        let producers = match changed.then(|| self.recount_producers()).transpose() {
+            Ok(producers) => producers,
+            Err(error) => {
+                self.fault = Some(Fault::of(&error, now_ms));
+                return Vec::new();
+            }
+        };
         let mut effects = Vec::new();
         extend(
             &mut effects,

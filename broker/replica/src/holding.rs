@@ -16,6 +16,7 @@
 //! what lies behind it.
 
 mod ahead;
+mod decided;
 mod entry;
 mod manifest;
 mod run;
@@ -35,6 +36,7 @@ use model::{
 
 use crate::{Effect, Local};
 use ahead::{Ahead, Fetched};
+use decided::{Decided, decided};
 use entry::Entry;
 use manifest::Found;
 use waiting::Waiting;
@@ -502,7 +504,18 @@ impl Local {
                     }
                 }
             }
-            let Some(bytes) = ahead.assemble(&due) else {
+            let decided = decided(
+                due,
+                ahead,
+                self.machine.producers().transactions(),
+                &self.aborted,
+            );
+            let bytes = match decided.map_err(Error::io(READING, &*self.directory))? {
+                Decided::Committed(committed) => ahead.assemble(&committed),
+                Decided::Aborted(aborted) => ahead.discard(&aborted, wall_ms),
+            };
+            // The marker of an open transaction has it looked at again.
+            let Some(bytes) = bytes else {
                 return Ok(None);
             };
             let bytes = if stamp {

@@ -14,6 +14,7 @@
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 #![deny(unsafe_code)]
 
+mod aborted;
 mod copying;
 mod deleting;
 mod delivering;
@@ -28,6 +29,7 @@ mod sync;
 mod upkeep;
 mod watermark;
 
+pub use aborted::AbortedIndex;
 pub use deleting::NotDeleted;
 pub use fault::{Fault, advice, is_of_the_disk};
 pub use local::{Effect, Local, Timing};

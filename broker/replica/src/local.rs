@@ -13,6 +13,7 @@ use bytes::Bytes;
 use commitlog::{Error, Log, Reader};
 use machine::replica::{
     Ack, Admission, Ends, Membership, Position, Refusal, Replica, Rules, Token,
+    transactions::Writer,
 };
 use model::{
     BrokerId, Epoch, Offset, TopicPartition,
@@ -20,7 +21,8 @@ use model::{
 };
 
 use crate::{
-    Fault, SyncTask, Watermarks, delivering::Delivering, holding::Holding, is_of_the_disk,
+    AbortedIndex, Fault, SyncTask, Watermarks, delivering::Delivering, holding::Holding,
+    is_of_the_disk,
 };
 
 /// Milliseconds without a write after which the newest batches leave memory.
@@ -100,6 +102,7 @@ pub struct Local {
     pub(crate) sync: SyncState,
     pub(crate) delivering: Delivering,
     pub(crate) holding: Holding,
+    pub(crate) aborted: AbortedIndex,
     /// The log takes nothing more.
     pub(crate) fault: Option<Fault>,
     /// When the log was last written, until its tail was let go.
@@ -148,6 +151,15 @@ impl Local {
 
     pub fn reader(&self) -> &Reader {
         &self.reader
+    }
+
+    pub fn aborted(&self) -> &AbortedIndex {
+        &self.aborted
+    }
+
+    /// Readers of committed records may read below this offset.
+    pub fn last_stable_offset(&self) -> Offset {
+        self.machine.last_stable_offset().min(self.readable_end())
     }
 
     pub fn directory(&self) -> &Path {
@@ -203,14 +215,26 @@ impl Local {
         deadline_ms: i64,
         token: Token,
     ) -> Admission {
+        self.admit_from(batch, Writer::Client, ack, (now_ms, deadline_ms), token)
+    }
+
+    /// As [`Self::admit`], for a batch of any writer.
+    pub fn admit_from(
+        &mut self,
+        batch: Batch,
+        writer: Writer,
+        ack: Ack,
+        (now_ms, deadline_ms): (i64, i64),
+        token: Token,
+    ) -> Admission {
         if batch.header.is_held()
             && let Err(error) = self.begin_holding()
         {
             return self.turn_away(&batch.header, Refusal::Storage(error.to_string()), now_ms);
         }
-        let admission = self
-            .machine
-            .admit(&batch.header, ack, now_ms, deadline_ms, token);
+        let admission =
+            self.machine
+                .admit_from(&batch.header, writer, ack, (now_ms, deadline_ms), token);
         if let Admission::Write { base_offset, epoch } = admission {
             self.staged
                 .push(batch::place(batch.bytes, base_offset, epoch));
@@ -237,6 +261,7 @@ impl Local {
             match self.log.append(&staged) {
                 Ok(()) => {
                     self.note_held(&staged);
+                    self.aborted.extend(self.machine.take_aborts());
                     self.wrote(now_ms);
                     let end = self.log.end_offset();
                     extend(&mut effects, self.machine.written(end, now_ms));

@@ -10,8 +10,8 @@ use machine::replica::{Ends, Membership, Replica, Rules};
 use model::{BrokerId, TopicPartition};
 
 use crate::{
-    Local, Timing, Watermarks, delivering::Delivering, holding::Holding, local::SyncState,
-    producers,
+    AbortedIndex, Local, Timing, Watermarks, delivering::Delivering, holding::Holding,
+    local::SyncState, producers,
 };
 
 /// What is to be opened.
@@ -93,7 +93,8 @@ impl Opening<'_> {
         };
         let watermark = watermarks.of(partition).unwrap_or(ends.start);
         let holding = Holding::open(&directory, &reader, watermark.min(ends.synced))?;
-        let counted = producers::recount(&directory, &reader);
+        let aborted = AbortedIndex::new(&directory);
+        let counted = producers::recount(&directory, &reader, &aborted, watermark)?;
         let machine = Replica::new(this, rules, ends, watermark, counted.producers);
         Ok(Local {
             this,
@@ -113,6 +114,7 @@ impl Opening<'_> {
             sync: SyncState::after_opening(ends),
             delivering: Delivering::default(),
             holding,
+            aborted,
             fault: None,
             warm_since_ms: None,
         })

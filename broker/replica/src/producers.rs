@@ -11,12 +11,16 @@ use std::{
 };
 
 use bytes::{Buf, Bytes};
-use commitlog::Reader;
+use commitlog::{Error, Reader};
 use machine::replica::producers::Producers;
-use model::{Epoch, Offset};
+use model::{Epoch, Offset, batch::txn::Marker};
+
+use crate::AbortedIndex;
 
 const FILE: &str = "producers";
 const BEFORE: &str = "producers-before";
+/// Precedes the producers in the file of a log with aborts. The marker offset of the newest abort follows it.
+const LAST_ABORT: u8 = 0xab;
 
 /// Producers as they were at one end of the log.
 #[derive(Debug)]
@@ -41,7 +45,12 @@ pub(crate) struct Counted {
 
 impl Snapshot {
     /// What is known at the end of the log. Nothing of a log without records, which may have no directory.
-    pub(crate) fn of(directory: &Path, reader: &Reader, producers: &Producers) -> Option<Self> {
+    pub(crate) fn of(
+        directory: &Path,
+        reader: &Reader,
+        producers: &Producers,
+        aborted: &AbortedIndex,
+    ) -> Option<Self> {
         let end = reader.end_offset();
         if end.0 == 0 {
             return None;
@@ -50,6 +59,14 @@ impl Snapshot {
         let epoch = last_epoch(reader, end).unwrap_or(Epoch::UNKNOWN);
         let mut bytes = end.0.to_be_bytes().to_vec();
         bytes.extend(epoch.0.to_be_bytes());
+        let stored = aborted.store();
+        let stored = stored.inspect_err(|error| {
+            tracing::warn!(log = %directory.display(), %error, "aborted transactions cannot be written down");
+        });
+        if let Some(last_abort) = stored.ok()? {
+            bytes.push(LAST_ABORT);
+            bytes.extend(last_abort.0.to_be_bytes());
+        }
         bytes.extend(producers.encode());
         bytes.extend(commitlog::seal_of(&bytes));
         Some(Self {
@@ -107,15 +124,24 @@ fn noting(directory: &Path, outcome: &io::Result<()>) -> bool {
 }
 
 /// What was written down, and what the log has since. From the log alone when no file is there and whole that speaks
-/// of its records.
-pub(crate) fn recount(directory: &Path, reader: &Reader) -> Counted {
+/// of its records, or when `aborted` lacks an entry that the file counts. Brings `aborted` in line with the log. Markers
+/// below `watermark` are committed.
+///
+/// # Errors
+/// The index of aborted transactions cannot be read or cut, or a log with transactions cannot be read.
+pub(crate) fn recount(
+    directory: &Path,
+    reader: &Reader,
+    aborted: &AbortedIndex,
+    watermark: Offset,
+) -> Result<Counted, Error> {
     let known = [FILE, BEFORE].into_iter().filter_map(|file| {
         let path = directory.join(file);
-        let known = load(&path).filter(|(end, epoch, _)| {
-            (reader.start_offset()..=reader.end_offset()).contains(end)
+        let known = load(&path).filter(|stored| {
+            (reader.start_offset()..=reader.end_offset()).contains(&stored.end)
                 // Of records that were all deleted nothing is known.
-                && last_epoch(reader, *end)
-                    .zip(*epoch)
+                && last_epoch(reader, stored.end)
+                    .zip(stored.epoch)
                     .is_none_or(|(there, named)| there == named)
         });
         if known.is_none() {
@@ -123,23 +149,41 @@ pub(crate) fn recount(directory: &Path, reader: &Reader) -> Counted {
         }
         known
     });
-    let (from, mut producers) = match known.max_by_key(|(end, ..)| *end) {
-        Some((end, _, producers)) => (end, producers),
-        None => (reader.start_offset(), Producers::default()),
+    let rewind = |end| {
+        aborted
+            .rewind(end)
+            .map_err(Error::io("check the aborted transactions of", directory))
     };
-    let mut bytes = 0;
-    let counted = reader.headers(from, |header| {
-        bytes += header.size_bytes() as u64;
-        producers.observe(header);
+    let (from, mut producers) = match known.max_by_key(|stored| stored.end) {
+        Some(stored) if rewind(stored.end)? >= stored.last_abort => (stored.end, stored.producers),
+        _ => {
+            rewind(Offset(0))?;
+            (reader.start_offset(), Producers::default())
+        }
+    };
+    let (mut bytes, mut has_transactions) = (0, producers.has_transactions());
+    let counted = reader.batches(from, |batch| {
+        bytes += batch.header.size_bytes() as u64;
+        has_transactions |= batch.header.is_transactional() && batch.header.is_idempotent();
+        let Some(marker) = Marker::of(batch) else {
+            return producers.observe(&batch.header);
+        };
+        producers.observe_marker(&batch.header, marker);
+        let transactions = producers.transactions_mut();
+        transactions.settle(watermark);
+        aborted.extend(transactions.take_aborts());
     });
-    if let Err(error) = counted {
-        tracing::error!(
+    match counted {
+        // An abort that was missed would show its records to readers of committed records.
+        Err(error) if has_transactions => return Err(error),
+        Err(error) => tracing::error!(
             directory = %directory.display(),
             error = &error as &dyn std::error::Error,
             "producers are known in part only"
-        );
+        ),
+        Ok(()) => {}
     }
-    Counted { producers, bytes }
+    Ok(Counted { producers, bytes })
 }
 
 /// Of a log that begins anew the files say nothing.
@@ -154,7 +198,15 @@ fn last_epoch(reader: &Reader, end: Offset) -> Option<Epoch> {
     reader.epoch_at(Offset(end.0 - 1))
 }
 
-fn load(path: &Path) -> Option<(Offset, Option<Epoch>, Producers)> {
+/// The contents of a file.
+struct Stored {
+    end: Offset,
+    epoch: Option<Epoch>,
+    last_abort: Option<Offset>,
+    producers: Producers,
+}
+
+fn load(path: &Path) -> Option<Stored> {
     let bytes = fs::read(path).ok()?;
     let (bytes, seal) = bytes.split_last_chunk()?;
     if *seal != commitlog::seal_of(bytes) {
@@ -164,10 +216,25 @@ fn load(path: &Path) -> Option<(Offset, Option<Epoch>, Producers)> {
     let end = Offset(bytes.try_get_i64().ok()?);
     // Older builds named no epoch. An upgrade is not to read whole logs for that.
     if let Some(producers) = Producers::decode(bytes.clone()) {
-        return Some((end, None, producers));
+        return Some(Stored {
+            end,
+            epoch: None,
+            last_abort: None,
+            producers,
+        });
     }
     let epoch = Epoch(bytes.try_get_i32().ok()?);
-    Some((end, Some(epoch), Producers::decode(bytes)?))
+    let mut last_abort = None;
+    if bytes.first() == Some(&LAST_ABORT) {
+        bytes.advance(1);
+        last_abort = Some(Offset(bytes.try_get_i64().ok()?));
+    }
+    Some(Stored {
+        end,
+        epoch: Some(epoch),
+        last_abort,
+        producers: Producers::decode(bytes)?,
+    })
 }
 
 #[cfg(test)]

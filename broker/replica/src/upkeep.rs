@@ -29,6 +29,9 @@ impl Local {
                 if let Some(start) = start {
                     self.machine.deleted_before(start);
                 }
+                if let Err(error) = self.aborted.trim(self.log.start_offset()) {
+                    tracing::warn!(partition = %self.partition, %error, "the index of aborted transactions was not trimmed");
+                }
                 let Ends { end, synced, .. } = self.ends();
                 // Where records come all the time, a sync brings it along.
                 if self.uncounted_bytes > 0
@@ -85,13 +88,19 @@ impl Local {
         if self.fault.is_some() || !self.staged.is_empty() {
             return None;
         }
-        Snapshot::of(&self.directory, &self.reader, self.machine.producers())
+        Snapshot::of(
+            &self.directory,
+            &self.reader,
+            self.machine.producers(),
+            &self.aborted,
+        )
     }
 
     /// What the log says of producers.
-    pub(crate) fn recount_producers(&mut self) -> Producers {
-        let counted = producers::recount(&self.directory, &self.reader);
+    pub(crate) fn recount_producers(&mut self) -> Result<Producers, commitlog::Error> {
+        let watermark = self.machine.high_watermark();
+        let counted = producers::recount(&self.directory, &self.reader, &self.aborted, watermark)?;
         self.uncounted_bytes = counted.bytes;
-        counted.producers
+        Ok(counted.producers)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use machine::{
     metadata::image::Image,
-    replica::{Ack, Refusal},
+    replica::{Ack, Refusal, transactions::Writer},
 };
 use model::{
     BrokerId, Epoch, Offset, TopicPartition,
@@ -20,6 +20,7 @@ use crate::{
     ledger::{Value, value},
     node::Node,
     quorum::place,
+    transactions,
     world::World,
 };
 
@@ -195,6 +196,7 @@ impl World {
             to,
             partition: producer.partition,
             batch: producer.batch(index, first, count),
+            writer: Writer::Client,
             ack: producer.ack,
             timeout_ms: ACK_TIMEOUT_MS,
             attempt,
@@ -212,6 +214,7 @@ impl World {
         let Event::Produce {
             partition,
             batch,
+            mut writer,
             ack,
             timeout_ms,
             attempt,
@@ -235,11 +238,15 @@ impl World {
                 },
             );
         } else {
+            if batch.header.is_transactional() && writer == Writer::Client {
+                writer = self.verify(to, attempt.producer - transactions::FIRST, &batch);
+            }
             self.job(
                 to,
                 Job::Append {
                     partition,
                     batch,
+                    writer,
                     ack,
                     timeout_ms,
                     attempt,
@@ -251,6 +258,10 @@ impl World {
     /// An answer comes to a producer.
     pub(crate) fn produced(&mut self, attempt: Attempt, outcome: Result<Offset, Option<Refusal>>) {
         let lost = self.is_rough() && self.plan.dice.chance(self.plan.loss_per_mille);
+        if let Some(number) = attempt.producer.checked_sub(transactions::FIRST) {
+            let now_ms = self.now_ms();
+            return self.transactors[number].answered(attempt.number, &outcome, now_ms);
+        }
         let producer = &mut self.producers[attempt.producer];
         let mut under_way = producer.under_way.iter_mut();
         if let Some(sent) = under_way.find(|s| s.attempt == attempt.number && !lost) {
@@ -301,7 +312,7 @@ impl World {
     }
 
     /// Who leads, as a client would have it: now and then it knows nothing, or something old.
-    fn believed_leader(&mut self, partition: TopicPartition) -> (NodeId, Epoch) {
+    pub(crate) fn believed_leader(&mut self, partition: TopicPartition) -> (NodeId, Epoch) {
         let any = self.plan.dice.index(self.nodes.len());
         if self.plan.dice.chance(100) {
             return (any, Epoch::UNKNOWN);

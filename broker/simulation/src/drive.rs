@@ -180,6 +180,7 @@ impl World {
             Job::Append {
                 partition,
                 batch,
+                writer,
                 ack,
                 timeout_ms,
                 attempt,
@@ -191,10 +192,13 @@ impl World {
                 let hosted = self.nodes[n].hosted.get_mut(&partition)?;
                 let token = hosted.next_token;
                 hosted.next_token += 1;
-                match hosted
-                    .local
-                    .admit(batch, ack, now_ms, now_ms + timeout_ms, token)
-                {
+                match hosted.local.admit_from(
+                    batch,
+                    writer,
+                    ack,
+                    (now_ms, now_ms + timeout_ms),
+                    token,
+                ) {
                     Admission::Write { base_offset, .. } => {
                         hosted.waiting.insert(token, (attempt, base_offset));
                     }

@@ -64,6 +64,7 @@ pub(crate) enum Job {
     Append {
         partition: TopicPartition,
         batch: Batch,
+        writer: machine::replica::transactions::Writer,
         ack: Ack,
         timeout_ms: i64,
         attempt: Attempt,
@@ -141,6 +142,7 @@ pub(crate) enum Event {
         to: NodeId,
         partition: TopicPartition,
         batch: Batch,
+        writer: machine::replica::transactions::Writer,
         ack: Ack,
         timeout_ms: i64,
         attempt: Attempt,
@@ -152,6 +154,7 @@ pub(crate) enum Event {
     },
     Producer(usize),
     Consumer(usize),
+    Transactor(usize),
     // What goes wrong.
     Fault,
     Resume(NodeId),

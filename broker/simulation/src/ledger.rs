@@ -174,7 +174,7 @@ impl Ledger {
 
 /// Offsets and values of a batch.
 pub(crate) fn records(batch: &batch::Batch) -> Vec<(Offset, Value)> {
-    let records = batch.records();
+    let records = batch.records().filter(|_| !batch.header.is_control());
     let read = records.map(|record| {
         let record = record.unwrap();
         let bytes = record.key.unwrap();

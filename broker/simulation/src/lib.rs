@@ -30,6 +30,7 @@ mod node;
 mod plan;
 mod quorum;
 mod session;
+mod transactions;
 mod world;
 
 pub use mutation::Mutation;

@@ -3,6 +3,10 @@
 /// What is done wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
+    /// Readers of committed records read up to the high watermark.
+    ReadUndecided,
+    /// A leader opens a transaction without asking its coordinator, as before KIP-890.
+    SkipVerification,
     /// A broker that starts cuts its logs to the high watermark (before KIP-101).
     TruncateByWatermark,
     /// Appends that ask for all in-sync replicas are answered when the leader has them.
@@ -14,7 +18,9 @@ pub enum Mutation {
 }
 
 impl Mutation {
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 6] = [
+        Self::ReadUndecided,
+        Self::SkipVerification,
         Self::TruncateByWatermark,
         Self::AckBeforeReplication,
         Self::KeepPlaceAfterRestart,

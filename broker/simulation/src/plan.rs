@@ -34,6 +34,8 @@ pub(crate) struct Plan {
     pub(crate) rough_ms: u64,
     /// Milliseconds that each node's clock is ahead.
     pub(crate) skew_max_ms: u64,
+    /// The seed of the transactional producers, if the run has any.
+    pub(crate) transactions: Option<u64>,
 }
 
 impl Plan {
@@ -62,6 +64,7 @@ impl Plan {
             fault_every_ms: dice.one_of(&[150, 400, 1_000]).unwrap_or(400),
             rough_ms: dice.between(4_000, 12_000),
             skew_max_ms: dice.one_of(&[0, 50, 60_000]).unwrap_or(0),
+            transactions: (seed % 3 == 2).then_some(!seed),
             dice,
         }
     }

@@ -17,12 +17,14 @@ use uuid::Uuid;
 use crate::{
     Mutation, Outcome, Plan,
     client::{Consumer, Producer},
+    dice::Dice,
     disk::Remains,
     event::{Agenda, Asked, Call, Connection, Event, NodeId},
     fault::Loss,
     ledger::{self, Ledger, Value},
     node::{Node, Place},
     quorum::Quorum,
+    transactions::Transactor,
 };
 
 /// A run that is mended has to be whole again after so long.
@@ -40,6 +42,7 @@ pub(crate) struct World {
     pub(crate) quorum: Quorum,
     pub(crate) producers: Vec<Producer>,
     pub(crate) consumers: Vec<Consumer>,
+    pub(crate) transactors: Vec<Transactor>,
     pub(crate) client_busy_until: Vec<u64>,
     pub(crate) broken_connections: BTreeSet<Connection>,
     pub(crate) ledger: Ledger,
@@ -88,6 +91,7 @@ impl World {
             nodes,
             producers: Vec::new(),
             consumers: Vec::new(),
+            transactors: Vec::new(),
             client_busy_until: Vec::new(),
             broken_connections: BTreeSet::new(),
             ledger: Ledger::default(),
@@ -165,6 +169,14 @@ impl World {
         for index in 0..self.consumers.len() {
             self.later(500_000, Event::Consumer(index));
         }
+        if let Some(seed) = self.plan.transactions {
+            for (number, partition) in self.partitions().into_iter().enumerate() {
+                let dice = Dice::new(seed.wrapping_add(number as u64));
+                self.transactors
+                    .push(Transactor::new(partition, number, dice));
+                self.later(500_000, Event::Transactor(number));
+            }
+        }
         self.later(1_000, Event::Supervise);
         self.later(1_000_000, Event::Fault);
     }
@@ -196,6 +208,7 @@ impl World {
             }
             if self.ledger.violation().is_none() {
                 self.compare();
+                self.compare_transactions();
             }
         }
         Outcome {
@@ -265,6 +278,7 @@ impl World {
             Event::Produced { attempt, outcome } => self.produced(attempt, outcome),
             Event::Producer(index) => self.produce(index),
             Event::Consumer(index) => self.consume(index),
+            Event::Transactor(number) => self.transact(number),
             Event::Fault => self.fault(),
             Event::Resume(n) => self.resume(n),
             Event::Restart(n) => self.start(n),
@@ -409,7 +423,8 @@ impl World {
     /// Everybody is in sync and has everything.
     fn is_whole(&self) -> bool {
         let image = self.quorum.image();
-        let clients = self.producers.iter().all(Producer::is_idle);
+        let clients = self.producers.iter().all(Producer::is_idle)
+            && self.transactors.iter().all(Transactor::is_idle);
         clients
             && self.partitions().iter().all(|partition| {
                 let number = usize::try_from(partition.partition).unwrap();
@@ -483,8 +498,9 @@ impl World {
                 ));
             }
             let producers: Vec<bool> = self.producers.iter().map(|p| p.idempotent).collect();
-            self.ledger
-                .drained(partition, start, &values, |producer| producers[producer]);
+            self.ledger.drained(partition, start, &values, |producer| {
+                producers.get(producer) == Some(&true)
+            });
         }
     }
 

@@ -12,8 +12,8 @@ use broker_runtime::disk::Disk;
 use super::{Config, Problem};
 
 /// Each key defaults to at most the memory limit divided by its number. With the two fifths of the queues they
-/// come to five sixths of the limit; the rest is for the process itself, its connections and replication.
-const MEMORY_SHARES: [(&str, u64); 7] = [
+/// come to less than seven eighths of the limit; the rest is for the process itself, its connections and replication.
+const MEMORY_SHARES: [(&str, u64); 8] = [
     // One request at a time may exceed `millrace.kafka.inflight.bytes`.
     ("socket.request.max.bytes", 5),
     ("millrace.kafka.inflight.bytes", 16),
@@ -22,6 +22,7 @@ const MEMORY_SHARES: [(&str, u64); 7] = [
     ("log.cleaner.dedupe.buffer.size", 32),
     ("millrace.amqp.contents.bytes", 32),
     ("millrace.kafka.group.bytes", 64),
+    ("millrace.transaction.bytes", 32),
 ];
 
 /// Memory limit for each thread that decompresses batches: a batch may inflate to 64 MiB.

@@ -101,11 +101,17 @@ impl Serving {
             metrics: figures.clone(),
         })?;
 
-        queues.start_streams(Leaders::start(
-            metadata.clone(),
-            partitions.roster(),
-            mesh.clone(),
-        ));
+        let leaders = Leaders::start(metadata.clone(), partitions.roster(), mesh.clone());
+        queues.start_streams(leaders.clone());
+        let shares = broker_share::Parts {
+            config: Arc::clone(&base),
+            metadata: metadata.clone(),
+            roster: partitions.roster(),
+            mesh: mesh.clone(),
+            leaders,
+            groups: coordinators.clone(),
+        };
+        let shares = broker_share::Shares::start(shares, &telemetry);
 
         let mut fronts = JoinSet::new();
         let rebalancer = Rebalancer::new(
@@ -115,15 +121,16 @@ impl Serving {
             &telemetry,
         );
         fronts.spawn(rebalancer.clone().run(Arc::clone(&base), stop.clone()));
-        let kafka = kafka::Front::new(
-            Arc::clone(&base),
-            metadata.clone(),
-            partitions.roster(),
-            coordinators.clone(),
-            security.clone(),
-            mesh.clone(),
-            stop.clone(),
-        );
+        let kafka = kafka::Front::new(kafka::Parts {
+            config: Arc::clone(&base),
+            metadata: metadata.clone(),
+            roster: partitions.roster(),
+            groups: coordinators.clone(),
+            shares,
+            security: security.clone(),
+            mesh: mesh.clone(),
+            stop: stop.clone(),
+        });
         kafka.register(&telemetry);
         for listener in sockets.take(Listener::Kafka, &listeners) {
             fronts.spawn(kafka::serve(listener, Arc::clone(&kafka)));

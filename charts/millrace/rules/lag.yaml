@@ -56,3 +56,15 @@ groups:
             Records of topic {{ $labels.topic }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} were deleted before group {{ $labels.group }}
             committed them. Column LOST of millrace lag {{ $labels.group }} counts them. Raise the topic's retention or speed up the group.
             If the group is no longer used, delete it.
+      # Clients default to a transaction timeout of one minute or less.
+      - alert: MillraceTransactionHoldsBackGroup
+        expr: |
+          last_over_time((max by (namespace, cluster, group, topic, transactional_id) (millrace_group_held_back_seconds))[2m:15s]) > 300
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/transaction-holds-back-group.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: An open transaction holds back group {{ $labels.group }} on {{ $labels.topic }}
+          description: |
+            Transaction "{{ $labels.transactional_id }}" has been open in topic {{ $labels.topic }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
+            for more than five minutes. Consumers with read_committed get no later record. millrace lag {{ $labels.group }} names its producer.

@@ -52,12 +52,67 @@ descriptions:
   controller.quota.window.size.seconds: Length of a sample window of the controller mutation quota.
   default.replication.factor: Replication factor of a new topic or stream queue that does not specify one.
   delete.topic.enable: Whether Kafka's `DeleteTopics` is allowed. It does not affect the admin API or the deletion of a stream queue.
+  errors.deadletterqueue.auto.create.topics.enable: Whether the broker creates the missing dead-letter topic of a share group.
+  errors.deadletterqueue.topic.name.prefix: Required beginning of the name of a share group's dead-letter topic.
+  errors.deadletterqueue.group.enable: Whether the topic accepts the dead letters of share groups.
+  errors.deadletterqueue.topic.name: Dead-letter topic of a share group.
+  errors.deadletterqueue.copy.record.enable: Whether a dead letter has the key and value of its record.
+  consumer.assignment.interval.ms: Shortest time between two target assignments.
+  consumer.heartbeat.interval.ms: Heartbeat interval of the settled group.
+  consumer.session.timeout.ms: Time without a heartbeat after which a member leaves the group.
+  share.assignment.interval.ms: Shortest time between two target assignments.
+  share.heartbeat.interval.ms: Heartbeat interval of the settled group.
+  share.session.timeout.ms: Time without a heartbeat after which a member leaves the group.
+  share.auto.offset.reset: Start offset in a partition that the group has not read yet.
+  share.isolation.level: With `read_committed`, the group gets no record of an open or aborted transaction.
+  share.renew.acknowledge.enable: Whether members may renew their locks.
+  share.delivery.count.limit: Deliveries after which a record is treated as rejected.
+  group.share.delivery.count.limit: Deliveries after which a record is treated as rejected.
+  group.share.min.delivery.count.limit: Lower bound of a group's `share.delivery.count.limit`.
+  group.share.max.delivery.count.limit: Upper bound of a group's `share.delivery.count.limit`.
+  share.partition.max.record.locks: Offsets by which deliveries may run ahead of the start offset in one partition.
+  group.share.partition.max.record.locks: Offsets by which deliveries may run ahead of the start offset in one partition.
+  group.share.min.partition.max.record.locks: Lower bound of a group's `share.partition.max.record.locks`.
+  group.share.max.partition.max.record.locks: Upper bound of a group's `share.partition.max.record.locks`.
+  share.record.lock.duration.ms: Time for which a delivered record stays locked for its member.
+  group.share.record.lock.duration.ms: Time for which a delivered record stays locked for its member.
+  group.share.min.record.lock.duration.ms: Lower bound of a group's `share.record.lock.duration.ms`.
+  group.share.max.record.lock.duration.ms: Upper bound of a group's `share.record.lock.duration.ms`.
+  group.share.max.share.sessions: Maximum number of share sessions on one broker.
+  share.coordinator.state.topic.min.isr: "`min.insync.replicas` with which `__share_group_state` is created."
+  share.coordinator.state.topic.num.partitions: Partitions with which `__share_group_state` is created.
+  share.coordinator.state.topic.replication.factor: Replicas of `__share_group_state`. A smaller cluster has one on each broker, and adds more as it grows.
+  share.coordinator.state.topic.segment.bytes: "`segment.bytes` with which `__share_group_state` is created."
+  share.coordinator.write.timeout.ms: Time that an acknowledgement may wait for its write to `__share_group_state`.
   fetch.max.bytes: Maximum bytes of records in one fetch response.
   follower.replication.throttled.rate: Bytes per second that this broker fetches for throttled replicas.
+  group.consumer.assignment.interval.ms: Shortest time between two target assignments of a group of type `consumer`.
+  group.consumer.assignors: Assignors that members may choose, out of `uniform` and `range`. The first is the default.
+  group.consumer.heartbeat.interval.ms: Heartbeat interval of a settled group of type `consumer`.
+  group.consumer.max.assignment.interval.ms: Upper bound of a group's `consumer.assignment.interval.ms`.
+  group.consumer.max.heartbeat.interval.ms: Upper bound of a group's `consumer.heartbeat.interval.ms`.
+  group.consumer.max.session.timeout.ms: Upper bound of a group's `consumer.session.timeout.ms`.
+  group.consumer.max.size: Maximum number of members of a group of type `consumer`.
+  group.consumer.migration.policy: Directions in which a group with members may change between the types `classic` and `consumer`.
+  group.consumer.min.assignment.interval.ms: Lower bound of a group's `consumer.assignment.interval.ms`.
+  group.consumer.min.heartbeat.interval.ms: Lower bound of a group's `consumer.heartbeat.interval.ms`.
+  group.consumer.min.session.timeout.ms: Lower bound of a group's `consumer.session.timeout.ms`.
+  group.consumer.session.timeout.ms: Time without a heartbeat after which a member leaves a group of type `consumer`.
+  group.coordinator.rebalance.protocols: Without `consumer` in this list, the broker refuses members with `group.protocol=consumer`. Other entries have no effect.
   group.initial.rebalance.delay.ms: Time that an empty group waits for more members before its first rebalance.
   group.max.session.timeout.ms: Longest session timeout that a member may request.
   group.max.size: Maximum number of members of a group.
   group.min.session.timeout.ms: Shortest session timeout that a member may request.
+  group.share.assignment.interval.ms: Shortest time between two target assignments of a share group.
+  group.share.heartbeat.interval.ms: Heartbeat interval of a settled share group.
+  group.share.max.assignment.interval.ms: Upper bound of a group's `share.assignment.interval.ms`.
+  group.share.max.heartbeat.interval.ms: Upper bound of a group's `share.heartbeat.interval.ms`.
+  group.share.max.session.timeout.ms: Upper bound of a group's `share.session.timeout.ms`.
+  group.share.max.size: Maximum number of members of a share group.
+  group.share.min.assignment.interval.ms: Lower bound of a group's `share.assignment.interval.ms`.
+  group.share.min.heartbeat.interval.ms: Lower bound of a group's `share.heartbeat.interval.ms`.
+  group.share.min.session.timeout.ms: Lower bound of a group's `share.session.timeout.ms`.
+  group.share.session.timeout.ms: Time without a heartbeat after which a member leaves a share group.
   leader.imbalance.check.interval.seconds: Interval between checks for partitions that are not led by their preferred replica.
   leader.replication.throttled.rate: Bytes per second that this broker sends for throttled replicas.
   listener.security.protocol.map: Gives a listener `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT` or `SASL_SSL`, as `NAME:PROTOCOL` with commas between.
@@ -93,6 +148,7 @@ descriptions:
   replica.selector.class: With the rack-aware selector, a consumer that sets `client.rack` fetches from an in-sync replica in its rack. Any other value sends it to the leader.
   replication.quota.window.size.seconds: Time for which an unused replication throttle accumulates for a burst.
   socket.request.max.bytes: Maximum size of one Kafka request.
+  telemetry.max.bytes: Maximum bytes of metrics in one PushTelemetry request.
 
   millrace.amqp.anonymous.login.password: Password of `millrace.amqp.anonymous.login.user`.
   millrace.amqp.anonymous.login.user: User for clients that log in with the mechanism `ANONYMOUS`. Without it, the broker does not offer that mechanism.
@@ -129,6 +185,16 @@ descriptions:
   millrace.kafka.group.bytes: Memory for the member metadata and assignments of all groups that this broker coordinates. At the limit, joins get the retriable `COORDINATOR_NOT_AVAILABLE`.
   millrace.kafka.inflight.bytes: Memory for requests, over all connections. At the limit, the broker reads one request at a time.
   millrace.kafka.reply.bytes: Memory for responses that clients have not read yet. At the limit, the broker serves one fetch at a time.
+  millrace.group.rebalance.heartbeat.interval.ms: Heartbeat interval just after a group of type `consumer` or `share` has changed. With 0, members always get the usual interval, as in Kafka.
+  millrace.transaction.bytes: Memory for transactional ids and their open transactions, in equal shares for the partitions of `__transaction_state`.
+  transaction.max.timeout.ms: Longest transaction timeout that a producer may ask for.
+  transaction.partition.verification.enable: Whether a leader asks the coordinator before a producer of transaction version 1 opens a transaction in a partition.
+  transaction.remove.expired.transaction.cleanup.interval.ms: Interval between two searches for expired transactional ids.
+  transaction.state.log.min.isr: "`min.insync.replicas` with which `__transaction_state` is created."
+  transaction.state.log.num.partitions: Partitions with which `__transaction_state` is created.
+  transaction.state.log.replication.factor: Replicas of `__transaction_state`. A smaller cluster has one on each broker, and adds more as it grows.
+  transaction.state.log.segment.bytes: "`segment.bytes` with which `__transaction_state` is created."
+  transactional.id.expiration.ms: Time after which a transactional id without a transaction is forgotten.
   millrace.lag.interval.ms: Interval between two measurements of consumer lag.
   millrace.log.open.files: Maximum number of segment files that are kept open.
   millrace.log.scrub.bytes.per.second: Maximum read rate of the scrub, over all logs of the broker.
@@ -189,6 +255,7 @@ defaults:
   millrace.dead.letter: by the topic's name
   millrace.disk.free.limit.bytes: 1/8 of the volume, at least 9/8 of `millrace.wal.file.bytes`, at most 128 MiB
   millrace.kafka.group.bytes: 1/64 of the memory limit, at most 128 MiB
+  millrace.transaction.bytes: 1/32 of the memory limit, at most 256 MiB
   millrace.kafka.inflight.bytes: 1/16 of the memory limit, at most 256 MiB
   millrace.kafka.reply.bytes: 1/16 of the memory limit, at most 256 MiB
   millrace.log.open.files: 3/5 of the limit on open files

@@ -41,6 +41,19 @@ descriptions:
   millrace_group_lag_seconds_max: Highest `millrace_group_lag_seconds` among the partitions of the topic.
   millrace_group_lost_records_total: Records that were deleted before the group committed them.
   millrace_group_members: Members of the group.
+  millrace_group_epoch: Epoch of the group, or generation of a classic group. It rises with each rebalance.
+  millrace_group_state: Always 1. The labels give the type and the state of the group.
+  millrace_group_held_back_seconds: Time for which one open transaction has held back a partition that the group reads. Present from 5 seconds on.
+  millrace_share_dead_letter_failures_total: Failed attempts to write dead letters of share groups.
+  millrace_share_dead_letters_total: Dead letters that share groups wrote.
+  millrace_share_locked_records: Records that the members of a share group hold.
+  millrace_share_partitions: Share partitions in this broker's memory.
+  millrace_share_records_total: Records of share groups, by the event in their delivery.
+  millrace_share_sessions: Open share sessions.
+  millrace_share_state_write_failures_total: Failed attempts to write to `__share_group_state`.
+  millrace_share_state_writes_total: Writes to `__share_group_state`.
+  millrace_share_waiting_dead_letters: Records of a share group whose dead letter is not written yet.
+  millrace_transactions_ended_total: Transactions that this broker's coordinators have ended. The outcome is `committed`, `aborted`, `fenced` or `timed_out`.
   millrace_group_overtaken_records: Deleted records between the group's committed offsets and the log start offsets. It returns to 0 when the group commits past them.
   millrace_group_partitions_uncommitted: Assigned partitions on which the group has never committed. They have no lag series.
   millrace_kafka_quota_throttle_ms_total: Throttle time that a quota imposed, in milliseconds. The labels name the quota and its entity.
@@ -102,6 +115,7 @@ descriptions:
   MillraceDiskFilling: A broker's disk has less than 15 % free.
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.
   MillraceDriftUncorrected: A resource has had the condition `Drifted` for more than 30 minutes.
+  MillraceTransactionHoldsBackGroup: One open transaction has held back the last stable offset of a group's partition for more than 5 minutes.
   MillraceGroupOvertaken: A group's committed offset is below the log start offset, or the group lost records in the last 15 minutes.
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.
   MillraceLagTimeAboveSLO: A group's lag on a declared topic exceeds `spec.slo.maxLagTime` of its `ConsumerGroup`.

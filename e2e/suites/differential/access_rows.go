@@ -12,17 +12,21 @@ var (
 	deleteGroup     = Need{opDelete, onGroup}
 	alterCluster    = Need{opAlter, onCluster}
 	describeCluster = Need{opDescribe, onCluster}
+
+	writeTopic              = Need{opWrite, onTopic}
+	writeTransactionalID    = Need{opWrite, onTransaction}
+	describeTransactionalID = Need{opDescribe, onTransaction}
 )
 
 // table has a row for every API that Millrace offers. checkAccess fails for one without a row.
 var table = map[kmsg.Key]Row{
 	// Records.
-	kmsg.Produce:     {needs: []Need{{opWrite, onTopic}}, request: func(f *Fixture) kmsg.Request { return f.writeTo(f.topic) }, unchanged: logOfFixture},
+	kmsg.Produce:     {needs: []Need{writeTopic}, request: func(f *Fixture) kmsg.Request { return f.writeTo(f.topic) }, unchanged: logOfFixture},
 	kmsg.Fetch:       {needs: []Need{readTopic}, request: logOfFixture},
 	kmsg.ListOffsets: {needs: []Need{describeTopic}, request: func(f *Fixture) kmsg.Request { return f.OffsetsAt(f.topic, -1) }},
 	kmsg.DeleteRecords: {needs: []Need{{opDelete, onTopic}}, unchanged: logOfFixture,
 		request: func(f *Fixture) kmsg.Request { return f.DeleteBefore(f.topic, 0, 1) }},
-	kmsg.InitProducerID: {needs: []Need{{opWrite, onTopic}}, codesOnly: true, prepare: func(f *Fixture) { f.awaitProducerIDs() },
+	kmsg.InitProducerID: {needs: []Need{writeTopic}, codesOnly: true, prepare: func(f *Fixture) { f.awaitProducerIDs() },
 		request: func(*Fixture) kmsg.Request { return newProducerID(nil) }},
 	kmsg.OffsetForLeaderEpoch: {needs: []Need{describeTopic}, request: func(f *Fixture) kmsg.Request { return epochsOf(f.topic) }},
 	kmsg.DescribeProducers:    {needs: []Need{readTopic}, request: func(f *Fixture) kmsg.Request { return producersOf(f.topic, 0) }},
@@ -58,6 +62,40 @@ var table = map[kmsg.Key]Row{
 	kmsg.OffsetFetch: {needs: []Need{describeGroup, describeTopic}, request: offsetsOfFixture},
 	kmsg.OffsetDelete: {needs: []Need{deleteGroup, readTopic}, unchanged: offsetsOfFixture,
 		request: func(f *Fixture) kmsg.Request { return offsetRemovalOf(f.group, f.topic) }},
+
+	// Transactions.
+	kmsg.AddPartitionsToTxn: {needs: []Need{writeTransactionalID, writeTopic}, versions: [2]int16{0, 3},
+		prepare: (*Fixture).withProducer, request: (*Fixture).addPartition, unchanged: (*Fixture).describeTransaction},
+	kmsg.AddOffsetsToTxn: {needs: []Need{writeTransactionalID, readGroup},
+		prepare: (*Fixture).withProducer, request: (*Fixture).addOffsets, unchanged: (*Fixture).describeTransaction},
+	kmsg.TxnOffsetCommit: {needs: []Need{writeTransactionalID, readGroup, readTopic},
+		prepare: (*Fixture).withProducer, request: (*Fixture).commitInTransaction, unchanged: (*Fixture).describeTransaction},
+	kmsg.EndTxn: {needs: []Need{writeTransactionalID}, finish: (*Fixture).awaitCommit,
+		prepare: (*Fixture).withOpenTransaction, request: (*Fixture).endTransaction, unchanged: (*Fixture).describeTransaction},
+	kmsg.WriteTxnMarkers: {needs: []Need{alterCluster},
+		prepare: (*Fixture).withProducer, request: (*Fixture).abortByMarker, unchanged: logOfFixture},
+	kmsg.DescribeTransactions: {needs: []Need{describeTransactionalID}, prepare: (*Fixture).withProducer, request: (*Fixture).describeTransaction},
+	kmsg.ListTransactions:     {needs: []Need{describeTransactionalID}, prepare: (*Fixture).withProducer, request: (*Fixture).listTransaction},
+
+	// Consumer groups and share groups. Epochs depend on when the coordinator computes an assignment.
+	kmsg.ConsumerGroupHeartbeat: {needs: []Need{readGroup, describeTopic}, codesOnly: true,
+		prepare: (*Fixture).withMemberID, request: (*Fixture).joinAsConsumer, unchanged: groupOfFixture},
+	kmsg.ConsumerGroupDescribe: {needs: []Need{describeGroup, describeTopic}, codesOnly: true,
+		prepare: (*Fixture).withConsumer, request: (*Fixture).describeConsumers},
+	kmsg.ShareGroupHeartbeat: {needs: []Need{readGroup, describeTopic}, codesOnly: true,
+		prepare: (*Fixture).withShareGroupID, request: (*Fixture).joinShareGroup, unchanged: (*Fixture).describeShareGroup},
+	kmsg.ShareGroupDescribe: {needs: []Need{describeGroup, describeTopic}, codesOnly: true,
+		prepare: (*Fixture).withShareConsumer, request: (*Fixture).describeShareGroup},
+	kmsg.ShareFetch: {needs: []Need{readGroup, readTopic}, codesOnly: true,
+		prepare: (*Fixture).withShareConsumer, request: (*Fixture).openShareSession},
+	kmsg.ShareAcknowledge: {needs: []Need{readGroup, readTopic}, codesOnly: true,
+		prepare: (*Fixture).withShareConsumer, request: (*Fixture).acceptNewRecord},
+	kmsg.DescribeShareGroupOffsets: {needs: []Need{describeGroup, describeTopic},
+		prepare: (*Fixture).withShareOffset, request: (*Fixture).describeShareOffsets},
+	kmsg.AlterShareGroupOffsets: {needs: []Need{readGroup, readTopic}, unchanged: (*Fixture).describeShareOffsets,
+		prepare: (*Fixture).withShareOffset, request: func(f *Fixture) kmsg.Request { return f.setShareOffset(1) }},
+	kmsg.DeleteShareGroupOffsets: {needs: []Need{deleteGroup, readTopic}, unchanged: (*Fixture).describeShareOffsets,
+		prepare: (*Fixture).withShareOffset, request: (*Fixture).deleteShareOffsets},
 
 	// Configuration and quotas.
 	kmsg.DescribeConfigs: {needs: []Need{{opDescribeConfigs, onTopic}}, request: retentionOfFixture},
@@ -138,6 +176,22 @@ var table = map[kmsg.Key]Row{
 	kmsg.ExpireDelegationToken: {prepare: tokenFixture, request: func(f *Fixture) kmsg.Request {
 		return &kmsg.ExpireDelegationTokenRequest{HMAC: f.hmac, ExpiryPeriodMillis: -1}
 	}},
+}
+
+// variants are further rows for APIs whose ACLs depend on what is asked.
+var variants = []struct {
+	key  kmsg.Key
+	name string
+	row  Row
+}{
+	{kmsg.Produce, "in a transaction", Row{needs: []Need{writeTransactionalID, writeTopic},
+		prepare: (*Fixture).withProducer, request: (*Fixture).writeInTransaction, unchanged: logOfFixture}},
+	{kmsg.InitProducerID, "of a transaction", Row{needs: []Need{writeTransactionalID},
+		prepare: (*Fixture).withProducer, request: (*Fixture).initTransaction, unchanged: (*Fixture).describeTransaction}},
+	{kmsg.FindCoordinator, "of a transaction", Row{needs: []Need{describeTransactionalID}, versions: [2]int16{1, 6},
+		prepare: (*Fixture).withProducer, request: (*Fixture).findTransaction}},
+	{kmsg.AddPartitionsToTxn, "of a broker", Row{needs: []Need{{opClusterAction, onCluster}}, versions: [2]int16{4, 5},
+		prepare: (*Fixture).withProducer, request: (*Fixture).addPartition, unchanged: (*Fixture).describeTransaction}},
 }
 
 func logOfFixture(f *Fixture) kmsg.Request      { return f.Read(f.topic, 0) }

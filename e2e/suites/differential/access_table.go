@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,10 @@ type Row struct {
 	unchanged func(*Fixture) kmsg.Request
 	// The allowed answer depends on the cluster, so only its error codes are compared.
 	codesOnly bool
+	// The lowest and the highest version to ask in. Without them, all.
+	versions [2]int16
+	// Waits for what the allowed request has started, before it is sent again.
+	finish func(*Fixture)
 }
 
 // A Need is an operation on the fixture's resource of a type.
@@ -36,13 +41,17 @@ type Fixture struct {
 	topic, group string
 	member       string
 	hmac         []byte
+	producer     int64
+	epoch        int16
 }
 
 // subject is the user, client or principal that a request is about.
 func (f *Fixture) subject() string { return f.Name("subject") }
 
 func (f *Fixture) acl(n Need) ACL {
-	names := map[kmsg.ACLResourceType]string{onTopic: f.topic, onGroup: f.group, onCluster: clusterName, onUser: "User:" + f.subject()}
+	names := map[kmsg.ACLResourceType]string{
+		onTopic: f.topic, onGroup: f.group, onCluster: clusterName, onUser: "User:" + f.subject(), onTransaction: f.transaction(),
+	}
 	return allow(n.op, n.kind, names[n.kind])
 }
 
@@ -62,15 +71,25 @@ var operations = []struct {
 	{onTopic, []kmsg.ACLOperation{opRead, opWrite, opCreate, opDelete, opAlter, opDescribe, opDescribeConfigs, opAlterConfigs}},
 	{onGroup, []kmsg.ACLOperation{opRead, opDelete, opDescribe, opDescribeConfigs, opAlterConfigs}},
 	{onCluster, []kmsg.ACLOperation{opCreate, opDelete, opAlter, opDescribe, opClusterAction, opDescribeConfigs, opAlterConfigs, opIdempotentWrite}},
+	{onTransaction, []kmsg.ACLOperation{opWrite, opDescribe}},
 }
 
 func init() {
 	for key, row := range table {
 		accessCases["table/"+key.Name()] = func(p *Probe) { playRow(p, key, row) }
 	}
+	for _, v := range variants {
+		accessCases["table/"+v.key.Name()+"-"+strings.ReplaceAll(v.name, " ", "-")] = func(p *Probe) { playRow(p, v.key, v.row) }
+	}
 }
 
 func playRow(p *Probe, key kmsg.Key, row Row) {
+	if row.versions != [2]int16{} {
+		narrowed := *p.target
+		narrowed.shared = maps.Clone(narrowed.shared)
+		narrowed.shared[key.Int16()] = row.versions
+		p.target = &narrowed
+	}
 	f := &Fixture{Probe: p, topic: p.topicWithRecord("t")}
 	f.group = p.groupWithOffsets("g", f.topic)
 	if row.prepare != nil {
@@ -91,6 +110,9 @@ func playRow(p *Probe, key kmsg.Key, row Row) {
 	// ListGroups and DescribeDelegationToken leave out what is denied, without an error.
 	if slices.Contains(refusals, codes) && codes != noErrors {
 		p.stop("the least ACLs are answered like too few: %s", codes)
+	}
+	if row.finish != nil {
+		row.finish(f)
 	}
 	singleOperations(f, row)
 }
@@ -149,6 +171,9 @@ func singleOperations(f *Fixture, row Row) {
 	var needs []Need
 	var acls []ACL
 	for _, resource := range operations {
+		if resource.kind == onTransaction && f.producers[f.producer] == "" {
+			continue
+		}
 		for _, op := range resource.ops {
 			need := Need{op, resource.kind}
 			needs, acls = append(needs, need), append(acls, f.acl(need).to(f.Name("only-"+need.String())))

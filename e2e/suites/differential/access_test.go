@@ -7,8 +7,8 @@ import (
 )
 
 func TestAnOfferedAPIWithoutARowIsNamed(t *testing.T) {
-	missing := withoutRow(map[int16][2]int16{0: {3, 13}, 26: {0, 5}})
-	if !slices.Equal(missing, []string{"EndTxn (26)"}) {
+	missing := withoutRow(map[int16][2]int16{0: {3, 13}, 88: {0, 0}})
+	if !slices.Equal(missing, []string{"StreamsGroupHeartbeat (88)"}) {
 		t.Fatal(missing)
 	}
 }

@@ -30,6 +30,7 @@ var brokerFields = map[string]bool{
 
 // Lists whose order is that of a hash table in Kafka, so that no client can go by it.
 var unordered = map[string]bool{
+	"ListTransactionsResponseTransactionState": true, "AddPartitionsToTxnResponseTopicPartition": true,
 	"MetadataResponseTopic": true, "MetadataResponseBroker": true, "DescribeClusterResponseBroker": true,
 	"DescribeConfigsResponseResourceConfig": true, "ListGroupsResponseGroup": true, "CreateTopicsResponseTopicConfig": true,
 	"CreateTopicsResponseTopic": true, "DeleteTopicsResponseTopic": true, "CreatePartitionsResponseTopic": true,
@@ -91,6 +92,7 @@ func (p *Probe) renderList(v reflect.Value, name, path string, out map[string]st
 	switch {
 	case v.Type().Elem().Kind() == reflect.Uint8 && name == "RecordBatches":
 		renderBatches(v.Bytes(), path, p.inflatesGzip, out)
+		p.txnNameProducers(path, out)
 	case v.Type().Elem().Kind() == reflect.Uint8:
 		out[path] = p.renamed(fmt.Sprintf("%q", v.Bytes()))
 	case v.Type().Elem().Kind() == reflect.Struct:

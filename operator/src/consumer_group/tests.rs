@@ -5,6 +5,8 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
     admin::Group {
         summary: admin::GroupSummary {
             id: "g".into(),
+            kind: "classic".into(),
+            epoch: 1,
             state: "Stable".into(),
             protocol_type: "consumer".into(),
             members: 2,
@@ -18,6 +20,7 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
         partitions: partitions
             .iter()
             .map(|(topic, records, seconds)| admin::GroupPartition {
+                held_back_by: None,
                 topic: (*topic).into(),
                 partition: 0,
                 committed: 0,

@@ -7,8 +7,14 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GroupSummary {
     pub id: String,
-    /// Kafka's name of the state: `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Stable`,
-    /// `Dead`.
+    /// `classic`, `consumer` or `share`.
+    #[serde(rename = "type", default = "classic")]
+    pub kind: String,
+    /// The group epoch, or the generation of a classic group.
+    #[serde(default)]
+    pub epoch: i32,
+    /// Kafka's name of the state: `Empty`, `PreparingRebalance`, `CompletingRebalance`, `Assigning`,
+    /// `Reconciling`, `Stable`, `Dead`.
     pub state: String,
     pub protocol_type: String,
     pub members: usize,
@@ -20,6 +26,11 @@ pub struct GroupSummary {
     /// Sum of [`GroupPartition::lost_records`].
     #[serde(default)]
     pub lost_records: i64,
+}
+
+/// Brokers that report no type have only classic groups.
+fn classic() -> String {
+    "classic".to_owned()
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -75,13 +86,29 @@ pub struct GroupPartition {
     pub committed: i64,
     /// The first offset that the log still has; absent while it is not known.
     pub start: Option<i64>,
-    /// High watermark; absent while the partition's leader cannot be asked.
+    /// The last stable offset; absent while the partition's leader cannot be asked.
     pub end: Option<i64>,
     pub lag_records: Option<i64>,
     pub lag_seconds: Option<f64>,
     /// Records that were deleted before the group committed them, as counted by its present coordinator.
     #[serde(default)]
     pub lost_records: i64,
+    /// Set while one transaction keeps `end` from moving.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_back_by: Option<OpenTransaction>,
+}
+
+/// The transaction at a partition's last stable offset.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OpenTransaction {
+    pub producer_id: i64,
+    /// Absent if no transaction coordinator knows the producer.
+    pub transactional_id: Option<String>,
+    pub first_offset: i64,
+    /// The offsets between the last stable offset and the high watermark.
+    pub records: i64,
+    /// The time since the group's coordinator first saw the transaction there.
+    pub seconds: f64,
 }
 
 impl GroupPartition {

@@ -9,8 +9,10 @@ use std::{
 };
 
 use bytes::Bytes;
+use model::batch::txn::{Committed, Marker};
 use model::batch::{Batch, Candidate, Header, Kept};
 
+use super::markers::{Fate, Markers};
 use super::{Compaction, Means, install, newest::Newest, whole};
 use crate::{
     Error,
@@ -24,11 +26,12 @@ pub(super) struct Rewrite<'a> {
     pub task: &'a Compaction,
     pub newest: &'a Newest,
     pub means: &'a Means<'a>,
+    pub markers: &'a mut Markers,
 }
 
 impl Rewrite<'_> {
     /// Writes and syncs the segment that stands for `old`. Answers its bytes; `None` when stopped.
-    pub(super) fn run(&self, old: &[Arc<Segment>]) -> Result<Option<u64>, Error> {
+    pub(super) fn run(&mut self, old: &[Arc<Segment>]) -> Result<Option<u64>, Error> {
         let Some(first) = old.first() else {
             return Ok(Some(0));
         };
@@ -68,16 +71,19 @@ impl Rewrite<'_> {
     }
 
     /// False when stopped.
-    fn copy(&self, segment: &Arc<Segment>, out: &mut Out<'_>) -> Result<bool, Error> {
+    fn copy(&mut self, segment: &Arc<Segment>, out: &mut Out<'_>) -> Result<bool, Error> {
+        let committed = self.task.committed(segment, self.means)?;
         let mut failed = Ok(());
         let walked = scan::batches(segment, 0, |batch, _| {
             if self.means.stop.load(Ordering::Relaxed) {
                 return ControlFlow::Break(());
             }
-            failed = self.left_of(batch, segment).and_then(|left| match left {
-                Some((header, bytes)) => out.push(&header, &bytes),
-                None => Ok(()),
-            });
+            failed = self
+                .left_of(batch, &committed, segment)
+                .and_then(|left| match left {
+                    Some((header, bytes)) => out.push(&header, &bytes),
+                    None => Ok(()),
+                });
             match failed {
                 Ok(()) => ControlFlow::Continue(()),
                 Err(_) => ControlFlow::Break(()),
@@ -93,17 +99,23 @@ impl Rewrite<'_> {
 
     /// The batch as it stays; `None` when nothing does.
     fn left_of(
-        &self,
+        &mut self,
         batch: &Batch,
+        committed: &Committed,
         segment: &Arc<Segment>,
     ) -> Result<Option<(Header, Bytes)>, Error> {
         let header = &batch.header;
         if header.last_offset() < self.task.start {
             return Ok(None);
         }
-        if header.is_control() || header.base_offset >= self.newest.upto() {
+        if header.base_offset >= self.newest.upto() {
             return Ok(Some((*header, batch.bytes.clone())));
         }
+        if header.is_control() {
+            return self.left_of_marker(batch);
+        }
+        self.markers.note_batch(header);
+        let is_aborted = committed.is_aborted(header);
         let payload = self
             .means
             .codec
@@ -112,7 +124,9 @@ impl Rewrite<'_> {
         let tombstones_go = header
             .delete_horizon_ms()
             .is_some_and(|at| at <= self.task.now_ms);
-        let kept = Kept::of(header, &payload, |record| self.stays(record, tombstones_go))?;
+        let kept = Kept::of(header, &payload, |record| {
+            !is_aborted && self.stays(record, tombstones_go)
+        })?;
         if kept.is_empty() && !self.is_needed(header) {
             return Ok(None);
         }
@@ -133,6 +147,24 @@ impl Rewrite<'_> {
             _ => kept.build(kept.payload()),
         };
         Ok(Some((Header::parse(&bytes)?, bytes)))
+    }
+
+    fn left_of_marker(&mut self, batch: &Batch) -> Result<Option<(Header, Bytes)>, Error> {
+        let (header, now_ms) = (&batch.header, self.task.now_ms);
+        let may_go = self.means.removes_markers && !self.is_needed(header);
+        let fate =
+            Marker::of(batch).map(|marker| self.markers.decide(header, marker, may_go, now_ms));
+        match fate {
+            None | Some(Fate::Stays) => Ok(Some((*header, batch.bytes.clone()))),
+            Some(Fate::Goes) => Ok(None),
+            Some(Fate::GetsHorizon) => {
+                let kept = Kept::of(header, &batch.payload(), |_| true)?;
+                let kept =
+                    kept.with_horizon(now_ms.saturating_add(self.task.policy.tombstones_ms))?;
+                let bytes = kept.build(kept.payload());
+                Ok(Some((Header::parse(&bytes)?, bytes)))
+            }
+        }
     }
 
     fn stays(&self, record: Candidate<'_>, tombstones_go: bool) -> bool {

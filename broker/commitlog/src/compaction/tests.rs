@@ -75,6 +75,8 @@ fn means(stop: &AtomicBool) -> Means<'_> {
         codec: &Plain,
         keys_bytes_max: 1 << 20,
         producers: HashMap::new(),
+        aborted: &|_| Ok(Vec::new()),
+        removes_markers: true,
         stop,
     }
 }

@@ -314,9 +314,11 @@ fn command(verb: &str, fresh: MemberId, words: &Words<'_>) -> Command {
             })
         }
         "commit" => Command::Commit(Commit {
+            knows_member_epochs: true,
             member_id,
             instance_id,
             generation,
+            producer: None,
             retention_ms: words.get("retention").map(|r| r.parse().unwrap()),
             partitions: words
                 .list("offsets")
@@ -403,6 +405,8 @@ fn print_record(record: &Record) -> String {
                 key.group, key.topic, key.partition
             )
         }
+        Record::Modern { entry, .. } => format!("record {entry:?}"),
+        Record::PendingOffset { key, .. } => format!("record pending offset {key:?}"),
         Record::Group { group, value: None } => format!("record group {group} removed"),
         Record::Group {
             group,
@@ -453,6 +457,10 @@ fn print_reply(reply: &Reply) -> String {
             each(&left.iter().map(|l| l.result.clone()).collect::<Vec<_>>())
         }),
         Reply::Commit(result) => one("commit", result, |r| each(r)),
+        Reply::MemberHeartbeat(_) | Reply::PatternTopics | Reply::CreateShareGroup(_) => {
+            format!("{reply:?}")
+        }
+        Reply::Marker(result) => one("marker", result, |()| "ok".into()),
         Reply::Delete(result) => one("delete", result, |()| "ok".into()),
         Reply::DeleteOffsets(result) => one("delete offsets", result, |r| each(r)),
     }

@@ -6,7 +6,7 @@ use broker_partition::{Handle, Limit, Read, Role, Roster};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::{
     BrokerId, Offset, TopicId, TopicPartition,
-    batch::{self, Header},
+    batch::{self, Header, txn::Committed},
 };
 use parking_lot::Mutex;
 use uuid::Uuid;
@@ -22,11 +22,21 @@ pub(crate) struct Ask {
 pub(crate) struct Position {
     /// The first offset that the log still has. `None` from a leader of an older build.
     pub start: Option<Offset>,
-    /// Of what consumers can read.
+    /// The last stable offset. It is the asked offset if only markers and aborted records follow that.
     pub end: Offset,
+    pub held_back: Option<HeldBack>,
     /// When the first record at or after the offset was written, or could be read where the topic delays
     /// delivery, in milliseconds since 1970; `None` at the end of the log and for records without a time.
     pub(crate) written_ms: Option<i64>,
+}
+
+/// The open transaction at the last stable offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct HeldBack {
+    pub producer_id: i64,
+    pub first_offset: Offset,
+    /// The offsets that consumers could read without it.
+    pub records: i64,
 }
 
 /// Batches without records that are looked over for one with some.
@@ -79,42 +89,67 @@ fn position(handle: &Handle, ask: Ask, known: Option<i64>) -> Option<Position> {
     if status.role != Role::Leader {
         return None;
     }
-    let (start, end) = (Some(status.log_start), status.readable_end);
+    let end = status.last_stable_offset;
+    let undecided = status.undecided.filter(|_| end < status.readable_end);
+    let mut position = Position {
+        start: Some(status.log_start),
+        end,
+        held_back: undecided.map(|open| HeldBack {
+            producer_id: open.producer.id,
+            first_offset: open.first_offset,
+            records: status.readable_end.0 - end.0,
+        }),
+        written_ms: None,
+    };
     // What retention has removed cannot be read any more: the oldest that is left counts.
     let offset = ask.offset.max(status.log_start);
     if offset >= end {
-        return Some(Position {
-            start,
-            end,
-            written_ms: None,
-        });
+        return Some(position);
     }
-    let removed = offset != ask.offset;
-    let written_ms = known.filter(|_| !removed).or_else(|| {
-        let mut offset = offset;
-        for _ in 0..EMPTY_MAX {
-            let read = Read {
-                offset,
-                max_bytes: 1,
-                limit: Limit::HighWatermark,
-                leader_epoch: None,
-                last_fetched_epoch: None,
-            };
-            let data = handle.read(read).ok()?;
-            let run = data.batches.first()?;
-            // Nobody can be late for what is not there: records wait in such a batch, or are gone.
-            match Header::parse(run).ok()? {
-                header if header.record_count == 0 => offset = header.next_offset(),
-                _ => return written_at(run, offset),
-            }
+    match known.filter(|_| offset == ask.offset).map_or_else(
+        || first_unread(handle, offset, end),
+        |ms| Unread::Written(Some(ms)),
+    ) {
+        Unread::Written(written_ms) => position.written_ms = written_ms,
+        Unread::Nothing => position.end = offset,
+    }
+    Some(position)
+}
+
+/// The first record that a consumer would get.
+enum Unread {
+    Nothing,
+    /// Its time, if that is known.
+    Written(Option<i64>),
+}
+
+/// A consumer commits the offset after its last record, which in a transactional topic is that of a marker. Neither
+/// markers nor aborted, waiting or compacted records are lag.
+fn first_unread(handle: &Handle, mut offset: Offset, end: Offset) -> Unread {
+    for _ in 0..EMPTY_MAX {
+        if offset >= end {
+            return Unread::Nothing;
         }
-        None
-    });
-    Some(Position {
-        start,
-        end,
-        written_ms,
-    })
+        let read = Read {
+            offset,
+            max_bytes: 1,
+            limit: Limit::LastStable,
+            leader_epoch: None,
+            last_fetched_epoch: None,
+        };
+        let Ok(data) = handle.read(read) else {
+            break;
+        };
+        let Some((run, Ok(header))) = data.batches.first().map(|run| (run, Header::parse(run)))
+        else {
+            break;
+        };
+        if header.record_count > 0 && Committed::new(data.aborted).shows(&header) {
+            return Unread::Written(written_at(run, offset));
+        }
+        offset = header.next_offset();
+    }
+    Unread::Written(None)
 }
 
 /// The time of the record at `offset`, by the producer's or the broker's clock as the topic has it. In
@@ -140,7 +175,7 @@ pub(super) fn written_at(run: &Bytes, offset: Offset) -> Option<i64> {
 }
 
 // Between brokers: 28 bytes a question, 17 an answer, in the order asked. The log starts follow the last answer,
-// 8 bytes each. An older build sends none, and ignores what follows the answers to its questions.
+// 8 bytes each, and then the open transactions, 24 bytes each. An older build sends neither, and ignores what follows the answers to its questions.
 
 pub(crate) fn put_asks(out: &mut BytesMut, asks: &[Ask]) {
     for ask in asks {
@@ -178,6 +213,12 @@ pub(crate) fn put_positions(out: &mut BytesMut, positions: &[Option<Position>]) 
     for position in positions {
         out.put_i64(position.and_then(|p| p.start).map_or(-1, |start| start.0));
     }
+    for position in positions {
+        let held_back = position.and_then(|p| p.held_back);
+        out.put_i64(held_back.map_or(-1, |by| by.producer_id));
+        out.put_i64(held_back.map_or(-1, |by| by.first_offset.0));
+        out.put_i64(held_back.map_or(0, |by| by.records));
+    }
 }
 
 pub(crate) fn get_positions(mut bytes: Bytes, asked: usize) -> Vec<Option<Position>> {
@@ -191,7 +232,21 @@ pub(crate) fn get_positions(mut bytes: Bytes, asked: usize) -> Vec<Option<Positi
             position.start = start.map(Offset);
         }
     }
+    for position in &mut positions {
+        let held_back = get_held_back(&mut bytes).filter(|by| by.producer_id >= 0);
+        if let Some(position) = position {
+            position.held_back = held_back;
+        }
+    }
     positions
+}
+
+fn get_held_back(bytes: &mut Bytes) -> Option<HeldBack> {
+    Some(HeldBack {
+        producer_id: bytes.try_get_i64().ok()?,
+        first_offset: Offset(bytes.try_get_i64().ok()?),
+        records: bytes.try_get_i64().ok()?,
+    })
 }
 
 fn get_position(bytes: &mut Bytes) -> Option<Option<Position>> {
@@ -201,6 +256,7 @@ fn get_position(bytes: &mut Bytes) -> Option<Option<Position>> {
     Some(known.then_some(Position {
         start: None,
         end,
+        held_back: None,
         written_ms: (written_ms >= 0).then_some(written_ms),
     }))
 }

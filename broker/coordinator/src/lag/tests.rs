@@ -5,6 +5,7 @@ use model::batch;
 
 fn at(end: i64, written_ms: Option<i64>) -> Position {
     Position {
+        held_back: None,
         start: Some(Offset(2)),
         end: Offset(end),
         written_ms,
@@ -126,6 +127,7 @@ fn an_offset_of_an_earlier_topic_of_the_same_name_has_no_lag() {
         topic_id,
         partition: 0,
         offset: 1,
+        complete: 0,
     };
     let earlier = TopicId(uuid::Uuid::from_u128(1));
     assert_eq!(question(&committed(earlier), &image), None);

@@ -36,6 +36,7 @@ fn text(report: Report, dead: Vec<DeadLettered>) -> String {
 
 fn partition(partition: i32, lag: Option<(i64, f64)>) -> GroupPartition {
     GroupPartition {
+        held_back_by: None,
         topic: "flights".into(),
         partition,
         committed: 5,
@@ -51,6 +52,8 @@ fn group() -> Group {
     Group {
         summary: GroupSummary {
             id: "g".into(),
+            kind: "classic".into(),
+            epoch: 1,
             state: "Stable".into(),
             protocol_type: "consumer".into(),
             members: 2,

@@ -84,7 +84,7 @@ fn bytes_are_those_of_kafka() {
 
 #[test]
 fn keys_of_other_kinds_are_passed_over() {
-    let newer = Bytes::from_static(b"\0\x03\0\x01g");
+    let newer = Bytes::from_static(b"\0\x11\0\x01g");
     assert_eq!(decode(Some(&newer), None).unwrap(), None);
 }
 

@@ -4,7 +4,7 @@ use kafka_wire::messages::api_versions::{ApiVersion, Request, Response};
 use kafka_wire::{ApiKey, ErrorCode, Versions};
 
 use super::dispatch::{self, Answer, Call, Serve};
-use super::features;
+use super::{client_telemetry, features};
 
 impl Serve for Request {
     const OFFERED: Versions = Versions::new(0, 5);
@@ -21,7 +21,10 @@ impl Serve for Request {
         let image = call.front.metadata.image();
         Response {
             error_code: ErrorCode::None.code(),
-            api_keys: dispatch::offered().map(|(key, v)| line(key, v)).collect(),
+            api_keys: dispatch::offered()
+                .filter(|(key, _)| !client_telemetry::is_unlisted(*key))
+                .map(|(key, versions)| line(key, versions))
+                .collect(),
             supported_features: features::supported(call.version),
             finalized_features_epoch: i64::try_from(image.index).unwrap_or(i64::MAX),
             finalized_features: features::finalized(&image),

@@ -223,6 +223,7 @@ impl Pipeline {
             client: Client {
                 session,
                 request_bytes: 0,
+                share_sessions: Arc::default(),
             },
             serving: FuturesOrdered::new(),
             concurrent: true,

@@ -97,8 +97,7 @@ fn state(producer: ActiveProducer) -> ProducerState {
         producer_epoch: producer.epoch.into(),
         last_sequence: producer.last_sequence.unwrap_or(-1),
         last_timestamp: producer.last_ms,
-        // Only transactions set these two.
-        coordinator_epoch: -1,
-        current_txn_start_offset: -1,
+        coordinator_epoch: producer.coordinator_epoch.unwrap_or(-1),
+        current_txn_start_offset: producer.transaction_start.map_or(-1, |offset| offset.0),
     }
 }

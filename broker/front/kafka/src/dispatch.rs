@@ -13,19 +13,25 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use kafka_wire::frame::{HeaderError, RequestHeader, encode_response_header};
 use kafka_wire::messages::{
-    add_raft_voter, alter_client_quotas, alter_configs, alter_partition_reassignments,
-    alter_replica_log_dirs, alter_user_scram_credentials, api_versions, create_acls,
-    create_delegation_token, create_partitions, create_topics, delete_acls, delete_groups,
-    delete_records, delete_topics, describe_acls, describe_client_quotas, describe_cluster,
-    describe_configs, describe_delegation_token, describe_groups, describe_log_dirs,
-    describe_producers, describe_quorum, describe_topic_partitions,
-    describe_user_scram_credentials, elect_leaders, expire_delegation_token, fetch,
-    find_coordinator, heartbeat, incremental_alter_configs, init_producer_id, join_group,
-    leave_group, list_config_resources, list_groups, list_offsets, list_partition_reassignments,
-    metadata, offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch, produce,
+    add_offsets_to_txn, add_partitions_to_txn, add_raft_voter, alter_client_quotas, alter_configs,
+    alter_partition_reassignments, alter_replica_log_dirs, alter_user_scram_credentials,
+    api_versions, create_acls, create_delegation_token, create_partitions, create_topics,
+    delete_acls, delete_groups, delete_records, delete_topics, describe_acls,
+    describe_client_quotas, describe_cluster, describe_configs, describe_delegation_token,
+    describe_groups, describe_log_dirs, describe_producers, describe_quorum,
+    describe_topic_partitions, describe_transactions, describe_user_scram_credentials,
+    elect_leaders, end_txn, expire_delegation_token, fetch, find_coordinator, heartbeat,
+    incremental_alter_configs, init_producer_id, join_group, leave_group, list_config_resources,
+    list_groups, list_offsets, list_partition_reassignments, list_transactions, metadata,
+    offset_commit, offset_delete, offset_fetch, offset_for_leader_epoch, produce,
     remove_raft_voter, renew_delegation_token, sasl_authenticate, sasl_handshake, sync_group,
-    unregister_broker, update_features,
+    txn_offset_commit, unregister_broker, update_features, write_txn_markers,
 };
+use kafka_wire::messages::{
+    alter_share_group_offsets, delete_share_group_offsets, describe_share_group_offsets,
+    share_acknowledge, share_fetch,
+};
+use kafka_wire::messages::{get_telemetry_subscriptions, push_telemetry};
 use kafka_wire::{ApiKey, DecodeError, Message, Reader, Request, Str, Versions, Writer};
 
 use machine::metadata::command::{Command, Refusal, Reply};
@@ -43,6 +49,7 @@ pub(crate) struct Client {
     pub(crate) session: Arc<Session>,
     /// Bytes of this request.
     pub(crate) request_bytes: usize,
+    pub(crate) share_sessions: Arc<super::share::Opened>,
 }
 
 /// What a handler gets beside the request.
@@ -176,6 +183,11 @@ const TABLE: &[Entry] = &[
     Entry::of::<delete_records::Request>(),
     Entry::of::<init_producer_id::Request>(),
     Entry::of::<offset_for_leader_epoch::Request>(),
+    Entry::of::<add_partitions_to_txn::Request>(),
+    Entry::of::<add_offsets_to_txn::Request>(),
+    Entry::of::<end_txn::Request>(),
+    Entry::of::<write_txn_markers::Request>(),
+    Entry::of::<txn_offset_commit::Request>(),
     Entry::of::<describe_acls::Request>(),
     Entry::of::<create_acls::Request>(),
     Entry::of::<delete_acls::Request>(),
@@ -191,6 +203,10 @@ const TABLE: &[Entry] = &[
     Entry::of::<describe_delegation_token::Request>(),
     Entry::of::<elect_leaders::Request>(),
     Entry::of::<offset_delete::Request>(),
+    Entry::of::<kafka_wire::messages::consumer_group_heartbeat::Request>(),
+    Entry::of::<kafka_wire::messages::consumer_group_describe::Request>(),
+    Entry::of::<kafka_wire::messages::share_group_heartbeat::Request>(),
+    Entry::of::<kafka_wire::messages::share_group_describe::Request>(),
     Entry::of::<incremental_alter_configs::Request>(),
     Entry::of::<alter_partition_reassignments::Request>(),
     Entry::of::<list_partition_reassignments::Request>(),
@@ -203,10 +219,19 @@ const TABLE: &[Entry] = &[
     Entry::of::<describe_cluster::Request>(),
     Entry::of::<describe_producers::Request>(),
     Entry::of::<unregister_broker::Request>(),
+    Entry::of::<describe_transactions::Request>(),
+    Entry::of::<list_transactions::Request>(),
+    Entry::of::<get_telemetry_subscriptions::Request>(),
+    Entry::of::<push_telemetry::Request>(),
     Entry::of::<list_config_resources::Request>(),
     Entry::of::<add_raft_voter::Request>(),
     Entry::of::<remove_raft_voter::Request>(),
     Entry::of::<describe_topic_partitions::Request>(),
+    Entry::of::<share_fetch::Request>(),
+    Entry::of::<share_acknowledge::Request>(),
+    Entry::of::<describe_share_group_offsets::Request>(),
+    Entry::of::<alter_share_group_offsets::Request>(),
+    Entry::of::<delete_share_group_offsets::Request>(),
 ];
 
 /// Key and versions of every API that is offered.

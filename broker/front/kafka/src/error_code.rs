@@ -28,6 +28,10 @@ pub(crate) fn append(error: &AppendError) -> ErrorCode {
         AppendError::OutOfOrderSequence { .. } => ErrorCode::OutOfOrderSequenceNumber,
         // Never PRODUCER_FENCED on produce (KIP-588).
         AppendError::InvalidProducerEpoch { .. } => ErrorCode::InvalidProducerEpoch,
+        AppendError::NotInTransaction | AppendError::TransactionOpen => ErrorCode::InvalidTxnState,
+        // Kafka's choice: old producers do not retry on a coordinator's error in a produce response.
+        AppendError::Unverified => ErrorCode::NotEnoughReplicas,
+        AppendError::CoordinatorFenced { .. } => ErrorCode::TransactionCoordinatorFenced,
         AppendError::Storage(_) => ErrorCode::KafkaStorageError,
     }
 }
@@ -118,5 +122,70 @@ pub(crate) fn group(error: &group::Error) -> ErrorCode {
         group::Error::SubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
         group::Error::OffsetMetadataTooLarge => ErrorCode::OffsetMetadataTooLarge,
         group::Error::CommitTooLarge => ErrorCode::InvalidCommitOffsetSize,
+        group::Error::StaleMemberEpoch => ErrorCode::StaleMemberEpoch,
+        group::Error::MemberEpochsUnsupported => ErrorCode::UnsupportedVersion,
+        group::Error::Explained(fault, _) => match fault {
+            group::Fault::InvalidRequest => ErrorCode::InvalidRequest,
+            group::Fault::GroupNotFound => ErrorCode::GroupIdNotFound,
+            group::Fault::GroupFull => ErrorCode::GroupMaxSizeReached,
+            group::Fault::UnknownMember => ErrorCode::UnknownMemberId,
+            group::Fault::FencedEpoch => ErrorCode::FencedMemberEpoch,
+            group::Fault::FencedInstance => ErrorCode::FencedInstanceId,
+            group::Fault::UnreleasedInstance => ErrorCode::UnreleasedInstanceId,
+            group::Fault::UnsupportedAssignor => ErrorCode::UnsupportedAssignor,
+            group::Fault::NoMemory => ErrorCode::CoordinatorNotAvailable,
+        },
+        group::Error::InvalidProducerEpoch => ErrorCode::InvalidProducerEpoch,
+        group::Error::TransactionEnded => ErrorCode::InvalidTxnState,
+        group::Error::CoordinatorFenced => ErrorCode::TransactionCoordinatorFenced,
+    }
+}
+
+/// A failed fetch gets only codes that the Java share consumer knows.
+pub(crate) fn share(error: &broker_share::Error) -> ErrorCode {
+    use broker_share::Error;
+    match error {
+        Error::NotLeader | Error::Unloaded => ErrorCode::NotLeaderOrFollower,
+        Error::NotLoaded => ErrorCode::UnknownTopicOrPartition,
+        Error::NoMembers | Error::TooManyLoaded => ErrorCode::UnknownServerError,
+        Error::WriteTimedOut => ErrorCode::RequestTimedOut,
+        Error::Refused(group::share::Refusal::NeverAcquired(_)) => ErrorCode::InvalidRequest,
+        Error::Refused(_) => ErrorCode::InvalidRecordState,
+        Error::Storage(_) => ErrorCode::KafkaStorageError,
+    }
+}
+
+pub(crate) fn share_session(error: group::share::SessionError) -> ErrorCode {
+    match error {
+        group::share::SessionError::NotFound => ErrorCode::ShareSessionNotFound,
+        group::share::SessionError::WrongEpoch(_) => ErrorCode::InvalidShareSessionEpoch,
+        group::share::SessionError::LimitReached => ErrorCode::ShareSessionLimitReached,
+    }
+}
+
+/// `knows_fenced` is false for request versions that predate `PRODUCER_FENCED`, and for batches (KIP-588).
+pub(crate) fn transaction(failed: &broker_txn::Failed, knows_fenced: bool) -> ErrorCode {
+    use group::txn::Error;
+    match failed {
+        broker_txn::Failed::Unavailable(unavailable) => coordinator(unavailable),
+        broker_txn::Failed::Refused(error) => match error {
+            Error::InvalidTimeout => ErrorCode::InvalidTransactionTimeout,
+            Error::UnknownProducer => ErrorCode::InvalidProducerIdMapping,
+            Error::Fenced if knows_fenced => ErrorCode::ProducerFenced,
+            Error::Fenced => ErrorCode::InvalidProducerEpoch,
+            Error::Concurrent => ErrorCode::ConcurrentTransactions,
+            Error::InvalidState => ErrorCode::InvalidTxnState,
+            Error::Full => ErrorCode::PolicyViolation,
+        },
+    }
+}
+
+pub(crate) fn marker(error: &broker_txn::MarkerError) -> ErrorCode {
+    use broker_txn::MarkerError;
+    match error {
+        MarkerError::UnknownPartition => ErrorCode::UnknownTopicOrPartition,
+        MarkerError::NoReplica | MarkerError::GroupUnavailable(_) => ErrorCode::NotLeaderOrFollower,
+        MarkerError::Append(error) => append(error),
+        MarkerError::Group(error) => group(error),
     }
 }

@@ -1,7 +1,7 @@
 //! Features with their levels, as Kafka's clients and `kafka-features` know them (KIP-584).
 //!
 //! One is this project's own: [`machine::metadata::feature`]. The others tell clients what to expect,
-//! and are what they are: their levels do not change.
+//! and cannot be set: those of groups, share groups and transactions follow the project's own level.
 
 use kafka_wire::Str;
 use kafka_wire::messages::api_versions::{FinalizedFeatureKey, SupportedFeatureKey};
@@ -20,14 +20,20 @@ struct Feature {
 const METADATA: &str = "metadata.version";
 const ELIGIBLE: &str = "eligible.leader.replicas.version";
 
-/// In the order of their names. `transaction.version` is missing on purpose: without it clients do not
-/// expect transactions of the second kind.
+const GROUP: &str = "group.version";
+const SHARE: &str = "share.version";
+const TRANSACTION: &str = "transaction.version";
+
+/// In the order of their names.
 const FEATURES: &[Feature] = &[
     Feature::of(ELIGIBLE, 0, 1),
+    Feature::of(GROUP, 0, 1),
     Feature::of("kraft.version", 0, 1),
     // 7 is what Kafka 4 can be set back to.
     Feature::of(METADATA, 7, 33),
     Feature::of(feature::NAME, Levels::BUILD.min, Levels::BUILD.max),
+    Feature::of(SHARE, 0, 2),
+    Feature::of(TRANSACTION, 0, 2),
 ];
 
 impl Feature {
@@ -43,6 +49,9 @@ impl Feature {
         match self.name {
             feature::NAME => image.level.0,
             ELIGIBLE => i16::from(image.keeps_eligible()),
+            GROUP if !image.has_consumer_groups() => 0,
+            SHARE if !image.has_share_groups() => 0,
+            TRANSACTION if !image.has_transactions() => 0,
             _ => self.supported.max,
         }
     }

@@ -221,7 +221,15 @@ fn success(partition_index: i32, data: ReadData, committed: bool, version: i16) 
             })
             .unwrap_or_default(),
         // Null unless the client asked for committed records only.
-        aborted_transactions: committed.then(Vec::new),
+        aborted_transactions: committed.then(|| {
+            let told = data.aborted.iter().map(|aborted| {
+                kafka_wire::messages::fetch::AbortedTransaction {
+                    producer_id: aborted.producer_id,
+                    first_offset: aborted.first_offset.0,
+                }
+            });
+            told.collect()
+        }),
         records: Some(Records::from(data.batches)),
         ..PartitionData::default()
     }

@@ -1,4 +1,4 @@
-//! `FindCoordinator`: which broker a group has to talk to.
+//! `FindCoordinator`: which broker coordinates a group or a transactional id.
 
 use kafka_wire::messages::find_coordinator::{Coordinator, Request, Response};
 use kafka_wire::{ErrorCode, Str, Versions};
@@ -49,11 +49,16 @@ async fn find(call: &Call, key_type: i8, key: Str) -> Coordinator {
             return failed(key, ErrorCode::TransactionalIdAuthorizationFailed);
         }
         GROUP => {}
+        TRANSACTION if call.front.metadata.image().has_transactions() => {}
         // Every producer gives up at once on this code, with a text that names the cause.
         TRANSACTION => return failed(key, ErrorCode::UnsupportedVersion),
         _ => return failed(key, ErrorCode::InvalidRequest),
     }
-    let broker = match call.front.groups.find(&key).await {
+    let found = match key_type {
+        TRANSACTION => call.front.transactions.find(&key).await,
+        _ => call.front.groups.find(&key).await,
+    };
+    let broker = match found {
         Ok(broker) => broker,
         Err(unavailable) => return failed(key, error_code::coordinator(&unavailable)),
     };

@@ -2,14 +2,17 @@
 //! group's coordinator, replies and codes out.
 
 mod admin;
+mod describe;
+mod heartbeat;
 mod kept;
 mod membership;
+mod pattern;
 #[cfg(test)]
 mod tests;
 
 use std::sync::Arc;
 
-use broker_coordinator_machine::{Command, GroupId, Reply};
+use broker_coordinator_machine::{Command, GroupId, GroupKind, Reply};
 use kafka_wire::{ErrorCode, Str};
 
 use super::dispatch::Call;
@@ -51,6 +54,66 @@ impl Failed {
             Self::Refused(error) => error_code::group(error),
         }
     }
+}
+
+/// An error for a response that has a message.
+pub(super) struct Refusal {
+    pub(super) code: ErrorCode,
+    pub(super) message: Option<Str>,
+}
+
+impl Refusal {
+    fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        let message = Some(Str::from(message.into()));
+        Self { code, message }
+    }
+}
+
+impl From<Failed> for Refusal {
+    fn from(failed: Failed) -> Self {
+        match &failed {
+            Failed::Refused(error) => Self::new(failed.code(), error.to_string()),
+            Failed::Unavailable(code) => Self {
+                code: *code,
+                message: None,
+            },
+        }
+    }
+}
+
+/// Refuses the APIs of a type of group that the feature level or the broker's config does not allow.
+fn refuse_unless_enabled(call: &Call, kind: GroupKind) -> Result<(), Refusal> {
+    let image = call.front.metadata.image();
+    let is_share = kind == GroupKind::Share;
+    let has_level = if is_share {
+        image.has_share_groups()
+    } else {
+        image.has_consumer_groups()
+    };
+    let protocols = call
+        .front
+        .config
+        .setting("group.coordinator.rebalance.protocols");
+    let is_listed = |list: &str| {
+        list.split(',')
+            .any(|name| name.trim().eq_ignore_ascii_case("consumer"))
+    };
+    let message = if !has_level {
+        format!(
+            "Groups of type {} need a higher feature level. Upgrade all brokers and raise the level.",
+            kind.name()
+        )
+    } else if !is_share && !protocols.is_none_or(is_listed) {
+        "The broker's group.coordinator.rebalance.protocols does not list consumer.".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::new(ErrorCode::UnsupportedVersion, message))
+}
+
+/// The client's address as Kafka shows it.
+fn client_host(call: &Call) -> Arc<str> {
+    format!("/{}", call.client.session.permissions.origin.address.ip()).into()
 }
 
 /// Text that outlives the request's buffer: groups keep it.

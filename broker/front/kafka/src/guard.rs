@@ -7,12 +7,15 @@
 mod cluster;
 mod configs;
 mod groups;
+mod share;
 mod topics;
+mod transactions;
 
 use kafka_wire::messages::*;
 use kafka_wire::{ErrorCode, Request, Str};
 use machine::access::acl::{Operation, ResourceType};
 
+pub(crate) use self::share::may_share;
 use super::dispatch::{Answer, Call, Serve};
 use super::session::Rights;
 
@@ -36,6 +39,7 @@ macro_rules! served_directly {
 
 // Kafka asks no ACL for these.
 served_directly!(api_versions, sasl_handshake, sasl_authenticate);
+served_directly!(get_telemetry_subscriptions, push_telemetry);
 // These handlers ask `Call::rights` themselves, because the checks are part of finding the topic, the token or the list.
 served_directly!(
     produce,
@@ -48,6 +52,11 @@ served_directly!(
     renew_delegation_token,
     expire_delegation_token,
     describe_delegation_token,
+    add_partitions_to_txn,
+    txn_offset_commit,
+    write_txn_markers,
+    describe_transactions,
+    list_transactions,
 );
 
 /// Takes out the items that are not allowed.

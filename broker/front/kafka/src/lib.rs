@@ -13,6 +13,7 @@
 
 mod acls;
 mod api_versions;
+mod client_telemetry;
 mod configs;
 mod connection;
 mod delegation_tokens;
@@ -44,7 +45,9 @@ mod replicas;
 mod sasl;
 mod scram_credentials;
 mod session;
+mod share;
 mod topics;
+mod transactions;
 mod unregister_broker;
 
 use std::sync::Arc;
@@ -58,6 +61,7 @@ use broker_net::{self as net, Connections, PendingLogins, Room};
 use broker_partition::Roster;
 use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
+use broker_share::Shares;
 use futures::future::BoxFuture;
 
 use tokio_util::sync::CancellationToken;
@@ -71,11 +75,14 @@ pub struct Front {
     metadata: cluster_metadata::Handle,
     roster: Roster,
     groups: Coordinators,
+    shares: Shares,
+    transactions: broker_txn::Transactions,
     producer_ids: cluster_metadata::ProducerIds,
     fetch_sessions: fetch::Sessions,
     creations: topics::Creations,
     quotas: quotas::Quotas,
     ignored_keys: configs::IgnoredKeys,
+    client_instances: parking_lot::Mutex<client_telemetry::Instances>,
     /// For requests, from their first byte until they are answered.
     requests: Arc<Room>,
     /// For replies, until their clients have taken them.
@@ -92,18 +99,40 @@ pub struct Front {
     stop: CancellationToken,
 }
 
+/// The parts of the broker that the front uses.
+pub struct Parts {
+    pub config: Arc<Config>,
+    pub metadata: cluster_metadata::Handle,
+    pub roster: Roster,
+    pub groups: Coordinators,
+    pub shares: Shares,
+    pub security: Security,
+    pub mesh: Mesh,
+    pub stop: CancellationToken,
+}
+
 impl Front {
-    pub fn new(
-        config: Arc<Config>,
-        metadata: cluster_metadata::Handle,
-        roster: Roster,
-        groups: Coordinators,
-        security: Security,
-        mesh: Mesh,
-        stop: CancellationToken,
-    ) -> Arc<Self> {
+    pub fn new(parts: Parts) -> Arc<Self> {
+        let Parts {
+            config,
+            metadata,
+            roster,
+            groups,
+            shares,
+            security,
+            mesh,
+            stop,
+        } = parts;
         let limits = Limits::from_config(&config);
+        let transactions = broker_txn::Transactions::start(
+            &config,
+            metadata.clone(),
+            roster.clone(),
+            groups.clone(),
+            mesh.clone(),
+        );
         Arc::new(Self {
+            transactions,
             requests: Room::new(limits.inflight_bytes_max),
             replies: Room::new(limits.reply_bytes_max),
             members: Room::new(limits.group_bytes_max),
@@ -114,6 +143,7 @@ impl Front {
             forwarder: forwarding::Forwarder::start(mesh),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
             ignored_keys: configs::IgnoredKeys::default(),
+            client_instances: parking_lot::Mutex::default(),
             creations: topics::Creations::default(),
             quotas: quotas::Quotas::new(&config),
             producer_ids: cluster_metadata::ProducerIds::default(),
@@ -122,6 +152,7 @@ impl Front {
             metadata,
             roster,
             groups,
+            shares,
             stop,
         })
     }
@@ -143,6 +174,7 @@ impl Front {
     /// Puts the metrics of the front in.
     pub fn register(&self, telemetry: &Telemetry) {
         self.quotas.register(telemetry);
+        self.transactions.register(telemetry);
     }
 
     /// Connections open now.

@@ -2,6 +2,8 @@
 //!
 //! Opens no batch: what is in one is checked where it is appended.
 
+mod transactional;
+
 use std::time::Duration;
 
 use broker_auth::Listener;
@@ -17,6 +19,7 @@ use machine::metadata::image::Image;
 use model::batch::Header;
 use model::{BrokerId, TopicPartition};
 
+use self::transactional::Verified;
 use super::dispatch::{Answer, Call, Serve};
 use super::{Front, directory, error_code};
 
@@ -40,15 +43,17 @@ impl Serve for Request {
             -1 => Ok(Acks::All),
             _ => Err(Failed::code(ErrorCode::InvalidRequiredAcks)),
         };
-        // Transactions are not offered, so nobody can have begun one.
-        let refused = match &self.transactional_id {
-            Some(_) => Err(Failed::code(ErrorCode::TransactionalIdAuthorizationFailed)),
-            None => Ok(()),
+        let verified = match acks {
+            Ok(_) => transactional::verify(&self, &call).await,
+            Err(_) => Ok(Verified::default()),
         };
-        let terms = refused.and(acks).map(|acks| Terms {
-            acks,
-            timeout: Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default()),
-            version: call.version,
+        let terms = acks.and_then(|acks| {
+            Ok(Terms {
+                verified: verified.as_ref().map_err(Failed::clone)?,
+                acks,
+                timeout: Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default()),
+                version: call.version,
+            })
         });
         let image = call.front.metadata.image();
         // All appends are handed over before the first is waited for: that keeps the order of a
@@ -92,6 +97,7 @@ impl Serve for Request {
             }
         });
         let responses = join_all(topics).await;
+        drop(verified);
         if self.acks == 0 {
             let failed = responses
                 .iter()
@@ -123,7 +129,8 @@ impl Serve for Request {
 
 /// What holds for every partition of a request.
 #[derive(Clone)]
-struct Terms {
+struct Terms<'a> {
+    verified: &'a Verified<'a>,
     acks: Acks,
     timeout: Duration,
     version: i16,
@@ -191,7 +198,7 @@ impl From<AppendError> for Failed {
 async fn append(
     front: &Front,
     image: &Image,
-    terms: Result<Terms, Failed>,
+    terms: Result<Terms<'_>, Failed>,
     target: Result<TopicPartition, Failed>,
     partition: PartitionProduceData,
 ) -> PartitionProduceResponse {
@@ -222,7 +229,7 @@ async fn append(
 async fn append_to(
     front: &Front,
     image: &Image,
-    terms: &Terms,
+    terms: &Terms<'_>,
     target: TopicPartition,
     records: Option<Records>,
 ) -> Result<Appended, Failed> {
@@ -237,7 +244,7 @@ async fn append_to(
         return Err(Failed::invalid_record("records are null"));
     };
     let records = records.into_bytes();
-    check_offered(&records, terms.version)?;
+    let origin = check_offered(&records, terms, target)?;
     let replica = if known.replicas.contains(&front.metadata.this_broker()) {
         front.roster.get_for(target, &records)
     } else {
@@ -253,7 +260,7 @@ async fn append_to(
         batches: records,
         acks: terms.acks,
         timeout: terms.timeout,
-        origin: Origin::Client,
+        origin,
     };
     replica.append(append).await.map_err(|error| {
         let leader = match &error {
@@ -268,17 +275,22 @@ async fn append_to(
 }
 
 /// What this request must not bring, whatever the topic allows. Bytes that are no batch are the log's to refuse.
-fn check_offered(records: &[u8], version: i16) -> Result<(), Failed> {
+fn check_offered(
+    records: &[u8],
+    terms: &Terms<'_>,
+    target: TopicPartition,
+) -> Result<Origin, Failed> {
     let Ok(header) = Header::parse(records) else {
-        return Ok(());
+        return Ok(Origin::Client);
     };
-    if header.is_transactional() {
-        return Err(Failed::code(ErrorCode::TransactionalIdAuthorizationFailed));
-    }
-    if header.compression() == ZSTD && version < ZSTD_FROM {
+    let origin = match header.is_transactional() {
+        true => terms.verified.origin(target)?,
+        false => Origin::Client,
+    };
+    if header.compression() == ZSTD && terms.version < ZSTD_FROM {
         return Err(Failed::code(ErrorCode::UnsupportedCompressionType));
     }
-    Ok(())
+    Ok(origin)
 }
 
 fn hint(leader: Option<BrokerId>, leader_epoch: i32) -> Option<LeaderIdAndEpoch> {

@@ -20,6 +20,8 @@ pub(crate) struct Session {
     pub(crate) mechanism: Option<Mechanism>,
     /// After this the client must log in again (KIP-368).
     pub(crate) expires: Option<Instant>,
+    /// Keeps the order of pipelined transactional batches while one of them waits for the transaction coordinator.
+    pub(crate) transaction_turn: tokio::sync::Mutex<()>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -50,6 +52,7 @@ impl Session {
             expires: login.ends.into_iter().chain(reauth).min(),
             login,
             mechanism,
+            transaction_turn: tokio::sync::Mutex::default(),
         })
     }
 

@@ -8,6 +8,7 @@ use broker_coordinator as coordinator;
 use broker_metadata as metadata;
 use broker_net as net;
 use broker_partition::Roster;
+use broker_partition::leaders::Leaders;
 use bytes::{Bytes, BytesMut};
 use kafka_wire::frame::{RequestHeader, parse_response_header};
 use kafka_wire::{ApiKey, Message, Request, Str, Writer};
@@ -33,15 +34,28 @@ pub(super) async fn serve(settings: &str) -> Server {
     let listener = net::bind("127.0.0.1", 0).await.unwrap().remove(0);
     let address = listener.local_addr().unwrap();
     let metadata = metadata::Handle::in_memory(BrokerId(1), image(address.port()));
-    let front = Front::new(
-        Arc::new(config),
-        metadata.clone(),
-        Roster::default(),
-        coordinator::testing::coordinators(metadata.clone()).await,
-        broker_auth::testing::open(metadata),
-        broker_peer::Mesh::alone(BrokerId(1)),
-        CancellationToken::new(),
-    );
+    let config = Arc::new(config);
+    let mesh = broker_peer::Mesh::alone(BrokerId(1));
+    let groups = coordinator::testing::coordinators(metadata.clone()).await;
+    let shares = broker_share::Parts {
+        config: config.clone(),
+        metadata: metadata.clone(),
+        roster: Roster::default(),
+        mesh: mesh.clone(),
+        leaders: Leaders::start(metadata.clone(), Roster::default(), mesh.clone()),
+        groups: groups.clone(),
+    };
+    let shares = broker_share::Shares::start(shares, &Default::default());
+    let front = Front::new(super::Parts {
+        config,
+        metadata: metadata.clone(),
+        roster: Roster::default(),
+        groups,
+        shares,
+        security: broker_auth::testing::open(metadata),
+        mesh,
+        stop: CancellationToken::new(),
+    });
     tokio::spawn(super::serve((listener, self::listener()), front.clone()));
     Server { address, front }
 }

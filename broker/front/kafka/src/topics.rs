@@ -136,8 +136,8 @@ impl Creations {
     }
 }
 
-/// The topic of Kafka's transactions, which are not built: clients would get one that is none.
-const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// Only their coordinators create these topics, with the partitions and configs that they need.
+const COORDINATORS_TOPICS: [&str; 2] = [broker_txn::TOPIC, broker_share::TOPIC];
 
 /// `auto.create.topics.enable`.
 pub(super) fn creates_on_first_use(front: &Front) -> bool {
@@ -150,7 +150,7 @@ pub(super) fn creates_on_first_use(front: &Front) -> bool {
 
 /// Begins to create a topic that a client has asked for. Returns at once; false if the creation is under way already.
 pub(super) fn create_on_first_use(front: &Arc<Front>, name: &str) -> bool {
-    if name == TRANSACTIONS_TOPIC || !front.creations.begin(name) {
+    if COORDINATORS_TOPICS.contains(&name) || !front.creations.begin(name) {
         return false;
     }
     let (front, name) = (front.clone(), name.to_owned());

@@ -19,6 +19,7 @@
 //! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
 //! reports its held dead letters.
 //! Level 9 also has cordons, rebalances, zone rules and owners, and the requests of [`super::security`].
+//! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -147,6 +148,21 @@ impl Image {
             });
         }
         Ok(())
+    }
+
+    /// Whether every broker understands transactional batches, markers and `__transaction_state`.
+    pub fn has_transactions(&self) -> bool {
+        self.level.0 >= 9
+    }
+
+    /// Whether every broker understands the records of groups of the consumer protocol (KIP-848).
+    pub fn has_consumer_groups(&self) -> bool {
+        self.level.0 >= 9
+    }
+
+    /// Whether every broker understands the records of share groups (KIP-932).
+    pub fn has_share_groups(&self) -> bool {
+        self.level.0 >= 9
     }
 
     /// Whether the level is to be raised to `newest` without anybody asking: the cluster is new, so that nobody

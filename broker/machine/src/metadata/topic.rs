@@ -97,7 +97,10 @@ pub(super) fn create(
 
 /// Whether a topic of that name is the cluster's own, there or not.
 pub(super) fn is_internal(name: &str) -> bool {
-    matches!(name, "__consumer_offsets" | "__transaction_state")
+    matches!(
+        name,
+        "__consumer_offsets" | "__transaction_state" | "__share_group_state"
+    )
 }
 
 pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {

@@ -2,6 +2,7 @@
 
 use model::{Epoch, Offset, batch::Header};
 
+use super::transactions::{OPEN_MAX, Verification, Writer};
 use super::{Ack, Replica, Token, missed::KEPT_MS, producers::Known};
 
 /// What becomes of a batch.
@@ -50,6 +51,16 @@ pub enum Refusal {
         given: i16,
         current: i16,
     },
+    /// A transactional batch whose transaction is not open in this log, or has ended since it was verified.
+    #[error("the partition is not part of the transaction")]
+    NotInTransaction,
+    #[error("the producer has an open transaction, and the batch is not transactional")]
+    TransactionOpen,
+    /// The client retries.
+    #[error("the transaction coordinator has not confirmed the transaction")]
+    Unverified,
+    #[error("coordinator epoch {given}, {current} is current")]
+    CoordinatorFenced { given: i32, current: i32 },
     #[error("{0}")]
     Storage(String),
 }
@@ -65,12 +76,28 @@ impl Replica {
         deadline_ms: i64,
         token: Token,
     ) -> Admission {
-        if let Some(why) = self.inability(ack) {
+        self.admit_from(header, Writer::Client, ack, (now_ms, deadline_ms), token)
+    }
+
+    /// As [`Self::admit`], for a batch of any writer.
+    pub fn admit_from(
+        &mut self,
+        header: &Header,
+        writer: Writer,
+        ack: Ack,
+        (now_ms, deadline_ms): (i64, i64),
+        token: Token,
+    ) -> Admission {
+        if let Some(why) = self.inability(ack).or_else(|| self.postponement(writer)) {
             let expected = self.producers.expected(header);
             self.missed.note_refused(header, expected, &why, now_ms);
             return Admission::Refused(why);
         }
-        let known = match self.producers.check(header) {
+        let checked = match writer {
+            Writer::Owner | Writer::OwnMarker(_) => Ok(Known::Next),
+            _ => self.producers.check(header),
+        };
+        let known = match checked {
             Err(refusal) => {
                 let missed = match refusal {
                     Refusal::OutOfOrder { expected, .. } => {
@@ -94,6 +121,11 @@ impl Replica {
             }
             Ok(known) => known,
         };
+        if header.is_idempotent()
+            && let Err(why) = self.check_transaction(header, writer, &known)
+        {
+            return Admission::Refused(why);
+        }
         let epoch = self.membership.leader_epoch;
         let Some(leading) = &mut self.leading else {
             return Admission::Refused(Refusal::NotLeader);
@@ -110,11 +142,89 @@ impl Replica {
                     base_offset,
                     ..*header
                 };
-                self.producers.observe(&placed);
+                match writer {
+                    Writer::Marker(marker) | Writer::OwnMarker(marker) => {
+                        self.producers.observe_marker(&placed, marker)
+                    }
+                    _ => self.producers.observe(&placed),
+                }
                 leading.staged = placed.next_offset();
                 leading.waiting.add(ack, leading.staged, deadline_ms, token);
                 Admission::Write { base_offset, epoch }
             }
+        }
+    }
+
+    /// The reason why a batch that opens a transaction must come again later.
+    fn postponement(&self, writer: Writer) -> Option<Refusal> {
+        match writer {
+            Writer::Opening(Verification::Unanswered) => Some(Refusal::Unverified),
+            Writer::Opening(Verification::Confirmed { leader_epoch, .. })
+                if leader_epoch != self.membership.leader_epoch =>
+            {
+                Some(Refusal::Unverified)
+            }
+            Writer::Opening(_) if self.producers.transactions().open().len() >= OPEN_MAX => {
+                Some(Refusal::Storage(format!(
+                    "the partition has {OPEN_MAX} open transactions; one must end first"
+                )))
+            }
+            _ => None,
+        }
+    }
+
+    /// Checks a batch with a valid epoch and sequence against its producer's transaction.
+    fn check_transaction(
+        &self,
+        header: &Header,
+        writer: Writer,
+        known: &Known,
+    ) -> Result<(), Refusal> {
+        let (producer, epoch) = (header.producer_id, header.producer_epoch);
+        let open = self.producers.transactions().open().get(&producer);
+        let continues = open.is_some_and(|open| open.producer.epoch == epoch);
+        let last_marker = || self.producers.last_marker(producer);
+        match writer {
+            Writer::Owner | Writer::OwnMarker(_) => Ok(()),
+            // The transaction with the marker's own epoch is the one after the marker's transaction.
+            Writer::Marker(marker) if marker.raises_epoch && continues => {
+                Err(Refusal::StaleProducer {
+                    producer,
+                    given: epoch,
+                    current: epoch,
+                })
+            }
+            Writer::Marker(marker) => match last_marker() {
+                Some(last) if marker.coordinator_epoch < last.coordinator_epoch => {
+                    Err(Refusal::CoordinatorFenced {
+                        given: marker.coordinator_epoch,
+                        current: last.coordinator_epoch,
+                    })
+                }
+                _ => Ok(()),
+            },
+            _ if matches!(known, Known::Before(_)) => Ok(()),
+            _ if !header.is_transactional() => {
+                open.map_or(Ok(()), |_| Err(Refusal::TransactionOpen))
+            }
+            _ if continues => Ok(()),
+            Writer::Client => Err(Refusal::NotInTransaction),
+            Writer::Opening(Verification::Confirmed { log_end, .. })
+                if last_marker().is_some_and(|last| last.offset >= log_end) =>
+            {
+                Err(Refusal::NotInTransaction)
+            }
+            // With version 2 every transaction has an epoch of its own, whose sequences begin at 0.
+            Writer::Opening(Verification::Added)
+                if header.base_sequence != 0 && matches!(known, Known::First) =>
+            {
+                Err(Refusal::OutOfOrder {
+                    producer,
+                    given: header.base_sequence,
+                    expected: 0,
+                })
+            }
+            Writer::Opening(_) => Ok(()),
         }
     }
 

@@ -4,9 +4,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use model::batch::txn::{self, Marker};
 use model::{Offset, batch::Header};
 
 use super::admission::{Placed, Refusal};
+use super::transactions::Transactions;
 
 /// Batches of a producer that are recognised when they come again.
 const BATCHES_KEPT: usize = 5;
@@ -18,7 +20,10 @@ pub const PRODUCERS_MAX: usize = 1 << 14;
 
 /// Idempotent producers of one log, by id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Producers(BTreeMap<i64, Producer>);
+pub struct Producers {
+    by_id: BTreeMap<i64, Producer>,
+    transactions: Transactions,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Producer {
@@ -27,6 +32,14 @@ struct Producer {
     batches: VecDeque<Seen>,
     /// Newest timestamp of its last batch, milliseconds since 1970.
     last_ms: i64,
+    marker: Option<LastMarker>,
+}
+
+/// The newest transaction marker of a producer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct LastMarker {
+    pub(super) offset: Offset,
+    pub(super) coordinator_epoch: i32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +58,10 @@ pub struct ActiveProducer {
     pub last_sequence: Option<i32>,
     /// Newest timestamp of its last batch, milliseconds since 1970.
     pub last_ms: i64,
+    /// The coordinator epoch of its last marker.
+    pub coordinator_epoch: Option<i32>,
+    /// The first offset of its open transaction.
+    pub transaction_start: Option<Offset>,
 }
 
 pub(super) enum Known {
@@ -77,7 +94,7 @@ impl Producers {
                 current,
             })
         };
-        let Some(producer) = self.0.get(&header.producer_id) else {
+        let Some(producer) = self.by_id.get(&header.producer_id) else {
             return if header.producer_epoch < 0 {
                 stale(0)
             } else {
@@ -86,6 +103,9 @@ impl Producers {
         };
         if header.producer_epoch < producer.epoch {
             return stale(producer.epoch);
+        }
+        if header.is_control() {
+            return Ok(Known::Next);
         }
         if header.producer_epoch == producer.epoch {
             let (first, last) = sequences(header);
@@ -110,18 +130,21 @@ impl Producers {
 
     /// The sequence with which the producer of this batch goes on; `None` when any will do.
     pub(super) fn expected(&self, header: &Header) -> Option<i32> {
-        let producer = self.0.get(&header.producer_id)?;
+        let producer = self.by_id.get(&header.producer_id)?;
         if header.producer_epoch > producer.epoch {
             return Some(0);
         }
-        let newest = producer.batches.back()?;
-        Some(after(newest.last_sequence, 1))
+        match producer.batches.back() {
+            Some(newest) => Some(after(newest.last_sequence, 1)),
+            // A marker has begun this epoch.
+            None => producer.marker.map(|_| 0),
+        }
     }
 
     /// Whether this batch leaves out sequences of a producer that has written nothing from `since` on.
     pub(super) fn resumes_behind_gap(&self, header: &Header, since: Offset) -> bool {
         let given = Lost::from(header);
-        let end = self.0.get(&header.producer_id).and_then(Producer::end);
+        let end = self.by_id.get(&header.producer_id).and_then(Producer::end);
         let next = self
             .expected(header)
             .map(|sequence| Lost { sequence, ..given });
@@ -133,19 +156,16 @@ impl Producers {
         if !header.is_idempotent() || header.is_control() {
             return;
         }
-        if self.0.len() >= PRODUCERS_MAX && !self.0.contains_key(&header.producer_id) {
-            self.make_room();
+        if header.is_transactional() {
+            self.transactions
+                .begin(header.producer(), header.base_offset);
+        }
+        let producer = self.entry(header.producer(), header.max_timestamp);
+        // The transactional offsets that a group coordinator writes have no sequence.
+        if header.base_sequence < 0 {
+            return;
         }
         let (first_sequence, last_sequence) = sequences(header);
-        let producer = self.0.entry(header.producer_id).or_insert(Producer {
-            epoch: header.producer_epoch,
-            batches: VecDeque::new(),
-            last_ms: header.max_timestamp,
-        });
-        if producer.epoch != header.producer_epoch {
-            producer.epoch = header.producer_epoch;
-            producer.batches.clear();
-        }
         if producer.batches.len() == BATCHES_KEPT {
             producer.batches.pop_front();
         }
@@ -158,17 +178,68 @@ impl Producers {
                 timestamp: header.max_timestamp,
             },
         });
-        producer.last_ms = header.max_timestamp;
+    }
+
+    /// Takes note of a marker in the log.
+    pub fn observe_marker(&mut self, header: &Header, marker: Marker) {
+        self.transactions.end(marker, header.base_offset);
+        self.entry(marker.producer, header.max_timestamp).marker = Some(LastMarker {
+            offset: header.base_offset,
+            coordinator_epoch: marker.coordinator_epoch,
+        });
+    }
+
+    /// The state of a producer that has just written with this epoch.
+    fn entry(&mut self, writer: txn::Producer, last_ms: i64) -> &mut Producer {
+        if self.by_id.len() >= PRODUCERS_MAX && !self.by_id.contains_key(&writer.id) {
+            self.make_room();
+        }
+        let producer = self.by_id.entry(writer.id).or_insert(Producer {
+            epoch: writer.epoch,
+            batches: VecDeque::new(),
+            last_ms,
+            marker: None,
+        });
+        if producer.epoch != writer.epoch {
+            producer.epoch = writer.epoch;
+            producer.batches.clear();
+        }
+        producer.last_ms = last_ms;
+        producer
+    }
+
+    /// Whether a remembered producer has used a transaction.
+    pub fn has_transactions(&self) -> bool {
+        !self.transactions.is_empty()
+            || self
+                .by_id
+                .values()
+                .any(|producer| producer.marker.is_some())
+    }
+
+    pub fn transactions(&self) -> &Transactions {
+        &self.transactions
+    }
+
+    pub fn transactions_mut(&mut self) -> &mut Transactions {
+        &mut self.transactions
+    }
+
+    pub(super) fn last_marker(&self, id: i64) -> Option<LastMarker> {
+        self.by_id.get(&id)?.marker
     }
 
     /// Forgets a quarter: those whose last batches are oldest. By offset, so that all replicas forget the same.
-    /// When such a one comes again it is taken as new.
+    /// When such a one comes again it is taken as new. A producer with an open transaction stays.
     fn make_room(&mut self) {
-        let mut ends: Vec<_> = self.0.values().map(Producer::end).collect();
-        let surplus = ends.len().saturating_sub(PRODUCERS_MAX / 4 * 3);
-        if let Some(last) = surplus.checked_sub(1) {
+        let open = self.transactions.open();
+        let idle = self.by_id.iter().filter(|(id, _)| !open.contains_key(*id));
+        let mut ends: Vec<_> = idle.map(|(_, producer)| producer.newest()).collect();
+        let surplus = self.by_id.len().saturating_sub(PRODUCERS_MAX / 4 * 3);
+        if let Some(last) = surplus.min(ends.len()).checked_sub(1) {
             let (_, newest_to_go, _) = ends.select_nth_unstable(last);
-            self.0.retain(|_, producer| producer.end() > *newest_to_go);
+            self.by_id
+                .retain(|id, producer| producer.newest() > *newest_to_go || open.contains_key(id));
         }
     }
 
@@ -176,8 +247,9 @@ impl Producers {
     /// producer. What they pushed out of memory stays forgotten: a batch that comes again is then out of
     /// order, never taken twice.
     pub(super) fn retract(&mut self, from: Offset) -> Vec<Lost> {
+        self.transactions.retract(from);
         let mut lost = Vec::new();
-        for (id, producer) in &mut self.0 {
+        for (id, producer) in &mut self.by_id {
             let batches = &mut producer.batches;
             let mut first = None;
             while let Some(seen) = batches.pop_back_if(|b| b.placed.base_offset >= from) {
@@ -194,40 +266,64 @@ impl Producers {
 
     /// Forgets producers whose last batch is of `before_ms` or earlier.
     pub fn expire(&mut self, before_ms: i64) {
-        self.0.retain(|_, p| p.last_ms > before_ms);
+        let open = self.transactions.open();
+        self.by_id
+            .retain(|id, p| p.last_ms > before_ms || open.contains_key(id));
     }
 
-    /// Where the last batch of each producer ends.
+    /// Where the last batch of each producer ends, or its marker if it has no batch in its epoch.
     pub fn last_offsets(&self) -> impl Iterator<Item = (i64, Offset)> + '_ {
-        self.0.iter().filter_map(|(id, p)| Some((*id, p.end()?)))
+        self.by_id
+            .iter()
+            .filter_map(|(id, p)| Some((*id, p.end().or_else(|| p.newest())?)))
     }
 
     /// Every remembered producer, by id.
     pub fn active(&self) -> impl Iterator<Item = ActiveProducer> + '_ {
-        self.0.iter().map(|(id, producer)| ActiveProducer {
+        self.by_id.iter().map(|(id, producer)| ActiveProducer {
             id: *id,
             epoch: producer.epoch,
             last_sequence: producer.batches.back().map(|seen| seen.last_sequence),
             last_ms: producer.last_ms,
+            coordinator_epoch: producer.marker.map(|marker| marker.coordinator_epoch),
+            transaction_start: self
+                .transactions
+                .open()
+                .get(id)
+                .map(|open| open.first_offset),
         })
     }
 
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.by_id.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.by_id.is_empty()
     }
 
     /// Everything, in a form that [`Self::decode`] reads.
     pub fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
-        out.put_u8(FORMAT);
-        for (id, producer) in &self.0 {
+        let has_transactions = self.has_transactions();
+        if has_transactions {
+            out.put_u8(FORMAT_WITH_TRANSACTIONS);
+            self.transactions.encode(&mut out);
+        } else {
+            out.put_u8(FORMAT);
+        }
+        for (id, producer) in &self.by_id {
             out.put_i64(*id);
             out.put_i16(producer.epoch);
             out.put_i64(producer.last_ms);
+            if has_transactions {
+                out.put_i64(producer.marker.map_or(-1, |marker| marker.offset.0));
+                out.put_i32(
+                    producer
+                        .marker
+                        .map_or(-1, |marker| marker.coordinator_epoch),
+                );
+            }
             out.put_u8(u8::try_from(producer.batches.len()).unwrap_or(0));
             for seen in &producer.batches {
                 out.put_i32(seen.first_sequence);
@@ -242,14 +338,23 @@ impl Producers {
 
     /// `None` when the bytes are not those of [`Self::encode`].
     pub fn decode(mut bytes: Bytes) -> Option<Self> {
-        if bytes.try_get_u8().ok()? != FORMAT {
-            return None;
-        }
+        let transactions = match bytes.try_get_u8().ok()? {
+            FORMAT => None,
+            FORMAT_WITH_TRANSACTIONS => Some(Transactions::decode(&mut bytes)?),
+            _ => return None,
+        };
         let mut producers = BTreeMap::new();
         while bytes.has_remaining() {
             let id = bytes.try_get_i64().ok()?;
             let epoch = bytes.try_get_i16().ok()?;
             let last_ms = bytes.try_get_i64().ok()?;
+            let marker = match transactions {
+                Some(_) => Some(LastMarker {
+                    offset: Offset(bytes.try_get_i64().ok()?),
+                    coordinator_epoch: bytes.try_get_i32().ok()?,
+                }),
+                None => None,
+            };
             let count = bytes.try_get_u8().ok()?;
             let mut batches = VecDeque::new();
             for _ in 0..count {
@@ -267,16 +372,25 @@ impl Producers {
                 epoch,
                 batches,
                 last_ms,
+                marker: marker.filter(|marker| marker.offset != Offset::UNKNOWN),
             };
             producers.insert(id, producer);
         }
-        Some(Self(producers))
+        Some(Self {
+            by_id: producers,
+            transactions: transactions.unwrap_or_default(),
+        })
     }
 }
 
 // === impl Producer ===
 
 impl Producer {
+    /// The offset of its last record or marker.
+    fn newest(&self) -> Option<Offset> {
+        self.end().max(self.marker.map(|marker| marker.offset))
+    }
+
     /// Where its last batch ends.
     fn end(&self) -> Option<Offset> {
         self.batches.back().map(|seen| seen.placed.last_offset)
@@ -308,6 +422,8 @@ impl Lost {
 const SEQUENCES_AHEAD_MAX: i32 = i32::MAX / 2;
 
 const FORMAT: u8 = 1;
+/// Only written for a log with transactions, which no build below level 9 opens.
+const FORMAT_WITH_TRANSACTIONS: u8 = 2;
 
 fn sequences(header: &Header) -> (i32, i32) {
     // Not by the record count, of which compaction may have left less.

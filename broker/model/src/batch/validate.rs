@@ -134,7 +134,8 @@ pub fn envelope(bytes: &Bytes, rules: &Rules) -> Result<Batch, Rejected> {
         )));
     }
     // A negative epoch is not malformed: the producer's state answers it as one that is too old.
-    if header.is_idempotent() && header.base_sequence < 0 {
+    // Markers and the transactional offsets of coordinators have no sequence.
+    if header.is_idempotent() && header.base_sequence < 0 && !rules.allow_control {
         return Err(malformed("idempotent batch has no sequence number"));
     }
     Ok(batch)

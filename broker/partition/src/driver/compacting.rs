@@ -51,7 +51,10 @@ impl Hosted {
             return;
         }
         // A record that waits must not take the place of one that can be read.
-        let upto = self.local.readable_end();
+        // Nor must one whose transaction may yet be aborted.
+        let upto = self.local.last_stable_offset();
+        let membership = self.local.machine().membership();
+        let removes_markers = membership.in_sync.len() >= membership.replicas.len();
         let log = self.local.log_mut();
         let rolled = log.roll_if_due(now_ms);
         let begun = rolled.and_then(|_| log.begin_compaction(upto, clock::wall_ms()));
@@ -62,6 +65,8 @@ impl Hosted {
                 self.compacting.stop = Some(stop.clone());
                 self.context.cleaner.run(Pending {
                     compaction,
+                    aborted: self.local.aborted().clone(),
+                    removes_markers,
                     producers: self.local.machine().producers().last_offsets().collect(),
                     stop,
                     mailbox: self.shared.mailbox.clone(),
@@ -85,7 +90,14 @@ impl Hosted {
         let finished = match outcome {
             Ok(Some(done)) => {
                 self.compacting.failing = false;
-                self.local.log_mut().finish_compaction(done)
+                let unlisted = self.local.aborted().remove(done.removed_aborts());
+                match unlisted.map_err(Error::io(
+                    "rewrite the aborted transactions of",
+                    self.local.directory(),
+                )) {
+                    Ok(()) => self.local.log_mut().finish_compaction(done),
+                    Err(error) => return self.not_compacted(&error),
+                }
             }
             // The log was cut while it was read: that it ended early is no damage.
             Err(_) if stop.load(Ordering::Relaxed) => return,

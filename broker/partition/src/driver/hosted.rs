@@ -3,14 +3,14 @@
 use std::{collections::HashMap, sync::Arc};
 
 use broker_runtime::disk::Disk;
-use machine::replica::{Admission, Membership, Position, Refusal, Token};
+use machine::replica::{Ack, Admission, Membership, Position, Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition, batch::Batch};
 use replica::{Answer, Effect, Local, NotDeleted};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{Context, compacting::Compacting, news::News, scrubbing::Scrubbing};
 use crate::{
-    append::{Acks, AppendError, Appended},
+    append::{Acks, AppendError, Appended, Origin},
     clock,
     handle::{DeleteError, Handle, Progress, Role, Shared, Snapshot},
     settings::Settings,
@@ -39,6 +39,8 @@ pub(super) struct Hosted {
     pub(super) scrubbing: Scrubbing,
     /// It has records that compaction cannot read.
     pub(super) uncleanable: bool,
+    /// The open transactions that handles see.
+    pub(super) shown_open: machine::replica::transactions::OpenByProducer,
     /// In the driver's set of deadlines.
     pub(super) deadline_ms: Option<i64>,
 }
@@ -89,11 +91,21 @@ impl Hosted {
         self.following = wanted;
     }
 
+    /// The replica refuses a coordinator's batch only when it takes no batch at all, so the answer to the next batch holds
+    /// for this one too.
+    pub(super) fn admit_unanswered(&mut self, batch: Batch, origin: Origin, times_ms: (i64, i64)) {
+        let token = self.next_token;
+        self.next_token += 1;
+        let writer = origin.writer(&batch);
+        self.local
+            .admit_from(batch, writer, Ack::InSync, times_ms, token);
+    }
+
     pub(super) fn admit(
         &mut self,
-        batch: Batch,
+        (batch, origin): (Batch, Origin),
         acks: Acks,
-        (now_ms, deadline_ms): (i64, i64),
+        times_ms: (i64, i64),
         log_append_time: Option<i64>,
         answer: oneshot::Sender<Result<Appended, AppendError>>,
         permit: OwnedSemaphorePermit,
@@ -102,9 +114,10 @@ impl Hosted {
         self.next_token += 1;
         let log_start = self.local.log().start_offset();
         let delta = i64::from(batch.header.last_offset_delta);
+        let writer = origin.writer(&batch);
         match self
             .local
-            .admit(batch, acks.into(), now_ms, deadline_ms, token)
+            .admit_from(batch, writer, acks.into(), times_ms, token)
         {
             Admission::Write { base_offset, .. } => {
                 let appended = Appended {
@@ -302,6 +315,13 @@ impl Hosted {
         self.deliver();
         let (machine, log) = (self.local.machine(), self.local.log());
         let m = machine.membership();
+        let transactions = machine.producers().transactions();
+        let is_shown = transactions.open().is_empty() && self.shown_open.is_empty()
+            || transactions.open().ptr_eq(&self.shown_open);
+        if !is_shown {
+            self.shown_open = transactions.open().clone();
+            *self.shared.open.write() = self.shown_open.clone();
+        }
         let leading = machine.is_leading();
         let snapshot = Snapshot {
             role: if leading {
@@ -318,6 +338,8 @@ impl Hosted {
             min_isr: machine.required(),
             high_watermark: machine.high_watermark(),
             readable_end: self.local.readable_end(),
+            last_stable_offset: self.local.last_stable_offset(),
+            undecided: transactions.oldest_undecided(machine.high_watermark()),
             hidden_upto: self.local.hidden_upto(),
             held: self.local.held().0,
             watermark_settled: machine.is_watermark_settled(),
@@ -325,7 +347,7 @@ impl Hosted {
         let progress = Progress {
             high_watermark: snapshot.high_watermark,
             readable_end: snapshot.readable_end,
-            last_stable_offset: snapshot.readable_end,
+            last_stable_offset: snapshot.last_stable_offset,
             log_end: log.end_offset(),
             log_start: log.start_offset(),
             leader_epoch: snapshot.leader_epoch,

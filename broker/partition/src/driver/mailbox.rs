@@ -32,6 +32,8 @@ pub(crate) enum Job {
     Remove { partition: TopicPartition },
     Append {
         partition: TopicPartition,
+        /// Batches of the partition's coordinator that share the write and the answer of `batch`.
+        preceding: Vec<Batch>,
         batch: Batch,
         acks: Acks,
         timeout: Duration,

@@ -64,6 +64,8 @@ impl Hosted {
             partition,
             mailbox: mailbox.clone(),
             reader: local.reader().clone(),
+            aborted: local.aborted().clone(),
+            open: RwLock::default(),
             settings: ArcSwap::new(settings),
             snapshot: RwLock::new(Snapshot {
                 role: Role::Follower,
@@ -76,6 +78,8 @@ impl Hosted {
                 min_isr: 1,
                 high_watermark: local.machine().high_watermark(),
                 readable_end: local.readable_end(),
+                last_stable_offset: local.last_stable_offset(),
+                undecided: None,
                 hidden_upto: local.hidden_upto(),
                 held: local.held().0,
                 watermark_settled: true,
@@ -103,6 +107,7 @@ impl Hosted {
             compacting: Compacting::default(),
             scrubbing: Scrubbing::default(),
             uncleanable: false,
+            shown_open: Default::default(),
             deadline_ms: None,
         })
     }

@@ -78,7 +78,7 @@ impl Server {
         let read = Read {
             offset: from,
             max_bytes: bytes_max.min(READ_BYTES_MAX),
-            limit: Limit::HighWatermark,
+            limit: Limit::LastStable,
             leader_epoch: None,
             last_fetched_epoch: None,
         };
@@ -94,7 +94,7 @@ impl Server {
             }
         };
         match data {
-            Ok(data) => Answer::Read(data.batches),
+            Ok(data) => data.without_aborted().map_or(Answer::Again, Answer::Read),
             Err(ReadError::OffsetOutOfRange { start, end }) => Answer::Ends(Ends { start, end }),
             Err(ReadError::Beyond { epoch, start, end }) => {
                 match self.metadata.leadership().await.covers(partition, epoch) {
@@ -113,7 +113,7 @@ impl Server {
     async fn tell(self, to: BrokerId, partition: TopicPartition, beyond: Offset) {
         if let Some(replica) = self.roster.get(partition) {
             let mut progress = replica.progress();
-            let moved = progress.wait_for(|now| !now.leading || now.readable_end > beyond);
+            let moved = progress.wait_for(|now| !now.leading || now.last_stable_offset > beyond);
             if timeout(TOLD_FOR, moved).await.is_err() {
                 return;
             }
@@ -181,7 +181,7 @@ fn ends(replica: &Handle) -> Option<Ends> {
     let knows = status.role == Role::Leader && status.watermark_settled && !replica.is_cut_off();
     knows.then_some(Ends {
         start: status.log_start,
-        end: status.readable_end,
+        end: status.last_stable_offset,
     })
 }
 

@@ -18,9 +18,12 @@ use super::entry::Entry;
 #[derive(Debug, Default)]
 pub(super) struct Ahead {
     /// As many as are due soon.
-    records: BTreeMap<Entry, Record>,
+    records: BTreeMap<Entry, (Record, Option<Source>)>,
     last: Option<Walk>,
 }
+
+/// The producer id and the base offset of a transactional batch.
+pub(super) type Source = (i64, Offset);
 
 /// The way through a batch.
 #[derive(Debug)]
@@ -123,18 +126,39 @@ impl Ahead {
             if let Some(entry) = wanted.get(&record.offset)
                 && *entry == Entry::of(&record)
             {
-                self.records.insert(*entry, copy(&record));
+                let source = (walk.header.producer_id, walk.header.base_offset);
+                let source = walk.header.is_transactional().then_some(source);
+                self.records.insert(*entry, (copy(&record), source));
             }
         }
         self.last = Some(walk);
         Ok(())
     }
 
+    /// The batch of a record that was taken along, if that batch is transactional.
+    pub(super) fn source(&self, entry: &Entry) -> Option<Source> {
+        self.records.get(entry)?.1
+    }
+
+    /// Drops aborted records. Returns a batch that ends their wait and shows nothing to consumers.
+    pub(super) fn discard(&mut self, aborted: &[Entry], wall_ms: i64) -> Option<Bytes> {
+        for entry in aborted {
+            self.records.remove(entry);
+        }
+        let last = aborted.last()?;
+        let (place, due) = (last.offset.to_string(), last.due_ms.to_string());
+        let mut headers = vec![(HELD_OFFSET.as_bytes(), Some(place.as_bytes()))];
+        if last.due_ms >= 0 {
+            headers.push((batch::DELIVER_AT.as_bytes(), Some(due.as_bytes())));
+        }
+        batch::hand_over_nothing(wall_ms, &headers)
+    }
+
     /// A batch of these, which are not taken along any longer; `None` when there are none.
     pub(super) fn assemble(&mut self, due: &[Entry]) -> Option<Bytes> {
         let mut builder = Builder::default().handed_over();
         for entry in due {
-            let Some(record) = self.records.remove(entry) else {
+            let Some((record, _)) = self.records.remove(entry) else {
                 continue;
             };
             let place = entry.offset.to_string();
@@ -158,7 +182,7 @@ impl Ahead {
 
     #[cfg(test)]
     pub(super) fn records(&self) -> impl Iterator<Item = &Record> {
-        self.records.values()
+        self.records.values().map(|(record, _)| record)
     }
 }
 

@@ -118,7 +118,13 @@ fn producers_are_written_down_as_the_log_grows_and_that_there_are_none() {
         }
         let written = std::fs::read(directory.path().join("log/producers")).unwrap();
         assert_eq!(written[..8], local.log().end_offset().0.to_be_bytes());
-        let known = producers::recount(&directory.path().join("log"), local.reader());
+        let known = producers::recount(
+            &directory.path().join("log"),
+            local.reader(),
+            local.aborted(),
+            Offset(0),
+        )
+        .unwrap();
         assert_eq!(&known.producers, local.machine().producers());
         assert_eq!(known.producers.is_empty(), !is_idempotent);
         assert_eq!(known.bytes, 0);

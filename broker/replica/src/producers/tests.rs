@@ -20,12 +20,16 @@ fn append_in(log: &mut Log, epoch: Epoch, producer: i64, sequence: i32) {
 }
 
 fn write_down(path: &Path, log: &Log, producers: &Producers) {
-    let snapshot = Snapshot::of(path, &log.reader(), producers);
+    let snapshot = Snapshot::of(path, &log.reader(), producers, &AbortedIndex::new(path));
     snapshot.unwrap().store("tmp");
 }
 
+fn recounted(path: &Path, log: &Log) -> Counted {
+    recount(path, &log.reader(), &AbortedIndex::new(path), Offset(0)).unwrap()
+}
+
 fn counted(path: &Path, log: &Log) -> Producers {
-    recount(path, &log.reader()).producers
+    recounted(path, log).producers
 }
 
 /// What the log alone says.
@@ -64,11 +68,11 @@ fn what_comes_to_be_written_down_after_a_cut_is_not_believed_when_another_leader
     append(&mut log, 1, 0);
     write_down(&path, &log, &of(&log));
     append(&mut log, 1, 1);
-    let late = Snapshot::of(&path, &log.reader(), &of(&log)).unwrap();
+    let late = Snapshot::of(&path, &log.reader(), &of(&log), &AbortedIndex::new(&path)).unwrap();
     log.truncate_to(Offset(1)).unwrap();
     append_in(&mut log, Epoch(1), 2, 0);
     late.store("synced");
-    let found = recount(&path, &log.reader());
+    let found = recounted(&path, &log);
     assert_eq!(found.producers, of(&log));
     // The one before was, and only what came since was read.
     assert!(found.bytes < log.reader().size_bytes());
@@ -124,6 +128,6 @@ fn file_of_a_build_that_named_no_epoch_is_believed() {
     bytes.extend(of(&log).encode());
     bytes.extend(commitlog::seal_of(&bytes));
     fs::write(path.join(FILE), bytes).unwrap();
-    let found = recount(&path, &log.reader());
+    let found = recounted(&path, &log);
     assert_eq!((found.producers, found.bytes), (of(&log), 0));
 }

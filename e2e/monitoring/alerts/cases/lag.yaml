@@ -61,3 +61,20 @@ MillraceGroupOvertaken:
   pod replaced:
     millrace_group_overtaken_records{$billing}: 6x4 | 6x3
     firing: [0, 10]
+
+MillraceTransactionHoldsBackGroup:
+  labels: $billing,transactional_id="copier"
+  fires:
+    millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 10+60x10
+    firing: [5, 10]
+  quiet:
+    millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 10+60x4 10+60x4
+  recovers:
+    millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 400x4 10x5
+    firing: [0, 4]
+  leader moves:
+    millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 400x4 | 400x4
+    firing: [0, 10]
+  pod replaced:
+    millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 400x4 | 400x3
+    firing: [0, 10]

@@ -5,7 +5,7 @@ use api::admin::{Group, GroupSummary};
 use clap::Subcommand;
 
 use super::Target;
-use crate::output::{Table, known, print, show};
+use crate::output::{Format, Table, known, print, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -58,12 +58,30 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
     let format = args.target.output;
     match args.group {
         None => show(format, &admin.groups().await?, |groups| summary(groups)),
-        Some(group) => show(format, &admin.group(&group).await?, partitions),
+        Some(group) => {
+            let group = admin.group(&group).await?;
+            show(format, &group, partitions)?;
+            if matches!(format, Format::Table)
+                && group.partitions.iter().any(|p| p.held_back_by.is_some())
+            {
+                print("\n")?;
+                show(format, &group, open_transactions)?;
+            }
+            Ok(())
+        }
     }
 }
 
-fn summary(groups: &[GroupSummary]) -> Table<6> {
-    let mut table = Table::new(["GROUP", "STATE", "MEMBERS", "LAG", "LAG SECONDS", "LOST"]);
+fn summary(groups: &[GroupSummary]) -> Table<7> {
+    let mut table = Table::new([
+        "GROUP",
+        "STATE",
+        "MEMBERS",
+        "LAG",
+        "LAG SECONDS",
+        "LOST",
+        "TYPE",
+    ]);
     for group in groups {
         table.row([
             group.id.clone(),
@@ -72,6 +90,7 @@ fn summary(groups: &[GroupSummary]) -> Table<6> {
             group.lag_records.to_string(),
             seconds(group.lag_seconds),
             group.lost_records.to_string(),
+            group.kind.clone(),
         ]);
     }
     table
@@ -135,4 +154,30 @@ fn partitions(group: &Group) -> Table<7> {
 
 fn seconds(value: Option<f64>) -> String {
     known(value.map(|s| format!("{s:.1}")))
+}
+
+fn open_transactions(group: &Group) -> Table<7> {
+    let mut table = Table::new([
+        "TOPIC",
+        "PARTITION",
+        "OPEN TRANSACTION",
+        "PRODUCER",
+        "FIRST OFFSET",
+        "HELD BACK",
+        "SECONDS",
+    ]);
+    for partition in &group.partitions {
+        if let Some(by) = &partition.held_back_by {
+            table.row([
+                partition.topic.clone(),
+                partition.partition.to_string(),
+                known(by.transactional_id.as_ref()),
+                by.producer_id.to_string(),
+                by.first_offset.to_string(),
+                by.records.to_string(),
+                seconds(Some(by.seconds)),
+            ]);
+        }
+    }
+    table
 }

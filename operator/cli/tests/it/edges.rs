@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 30] = [
+const ARROWS: [(&str, &[&str]); 32] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -17,7 +17,16 @@ const ARROWS: [(&str, &[&str]); 30] = [
     ("commitlog", &["model"]),
     ("machine", &["model"]),
     ("replica", &["model", "commitlog", "machine"]),
-    ("simulation", &["model", "commitlog", "machine", "replica"]),
+    (
+        "simulation",
+        &[
+            "model",
+            "commitlog",
+            "machine",
+            "replica",
+            "broker-coordinator-machine",
+        ],
+    ),
     ("broker-runtime", &[]),
     ("broker-net", &[]),
     ("broker-peer", &["broker-net", "model"]),
@@ -76,6 +85,38 @@ const ARROWS: [(&str, &[&str]); 30] = [
         ],
     ),
     (
+        "broker-share",
+        &[
+            "api",
+            "broker-config",
+            "broker-coordinator",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-runtime",
+            "kafka-wire",
+            "machine",
+            "model",
+        ],
+    ),
+    (
+        "broker-txn",
+        &[
+            "api",
+            "broker-config",
+            "broker-coordinator",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-runtime",
+            "kafka-wire",
+            "machine",
+            "model",
+        ],
+    ),
+    (
         "broker-queue-store",
         &["amqp-wire", "commitlog", "machine", "model"],
     ),
@@ -109,6 +150,8 @@ const ARROWS: [(&str, &[&str]); 30] = [
             "broker-partition",
             "broker-peer",
             "broker-runtime",
+            "broker-share",
+            "broker-txn",
             "kafka-wire",
             "machine",
             "model",
@@ -199,6 +242,7 @@ const ARROWS: [(&str, &[&str]); 30] = [
             "broker-raft",
             "broker-rebalancer",
             "broker-runtime",
+            "broker-share",
             "commitlog",
             "machine",
             "model",

@@ -28,9 +28,12 @@ async fn features_with_a_minimum_level_of_zero_are_left_out_below_version_4() {
         supported_features(4).await,
         [
             "eligible.leader.replicas.version from 0",
+            "group.version from 0",
             "kraft.version from 0",
             "metadata.version from 7",
-            "millrace.version from 1"
+            "millrace.version from 1",
+            "share.version from 0",
+            "transaction.version from 0"
         ]
     );
 }

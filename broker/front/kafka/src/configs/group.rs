@@ -13,6 +13,7 @@ use crate::topics::Failure;
 pub(super) fn check(front: &Front, changes: &[Change]) -> Result<(), Failure> {
     let image = front.metadata.image();
     for (name, value) in changes {
+        crate::share::check_config(name, value.as_deref().unwrap_or_default())?;
         let value = value.as_ref().and_then(|text| text.trim().parse().ok());
         let (Some((kind, rest)), Some(value)) = (name.split_once('.'), value) else {
             continue;

@@ -52,6 +52,7 @@ pub(super) async fn first(
                 let client = Client {
                     session: session.clone(),
                     request_bytes: 0,
+                    share_sessions: Arc::default(),
                 };
                 let served = dispatch::decode(header, body)?
                     .serve(front.clone(), client)

@@ -146,6 +146,9 @@ fn judge(
         if direction != Direction::Up {
             return invalid("Can't downgrade to a newer version.");
         }
+        if [super::GROUP, super::SHARE, super::TRANSACTION].contains(&name) {
+            return invalid(&format!("It follows {}: raise that to 9.", feature::NAME));
+        }
         if name != feature::NAME {
             // Off for as long as the controller has not made it so by itself, a moment after the start.
             return invalid("The cluster is still starting; try again.");

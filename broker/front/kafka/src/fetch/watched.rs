@@ -130,6 +130,7 @@ impl Watched {
             let status = replica.status();
             if let Ok(data) = &mut self.outcome {
                 data.batches.clear();
+                data.aborted.clear();
                 data.high_watermark = status.readable_end;
                 data.last_stable_offset = status.last_stable_offset;
                 data.log_start = status.log_start;
@@ -190,6 +191,7 @@ impl Watched {
             && let Ok(data) = &mut self.outcome
         {
             data.batches.clear();
+            data.aborted.clear();
         }
     }
 }
@@ -202,6 +204,7 @@ fn stated(epoch: i32) -> Option<Epoch> {
 fn nothing() -> ReadData {
     ReadData {
         batches: Vec::new(),
+        aborted: Vec::new(),
         high_watermark: Offset::UNKNOWN,
         last_stable_offset: Offset::UNKNOWN,
         log_start: Offset::UNKNOWN,

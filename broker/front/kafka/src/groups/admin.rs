@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use broker_coordinator_machine::{Command, Description, Listed, Reply};
+use broker_coordinator_machine::{Command, Description, GroupKind, Listed, Reply};
 use futures::future::join_all;
 use kafka_wire::messages::{delete_groups, describe_groups, list_groups};
 use kafka_wire::{ErrorCode, Str, Versions};
@@ -13,11 +13,9 @@ use crate::dispatch::{Answer, Call, Serve};
 use crate::error_code;
 
 /// The client did not ask which operations it may do.
-const NOT_ASKED: i32 = i32::MIN;
+pub(super) const NOT_ASKED: i32 = i32::MIN;
 /// From here on an unknown group is an error rather than a dead group (KIP-1043).
 const NOT_FOUND_FROM: i16 = 6;
-/// The only kind of group there is.
-const CLASSIC: &str = "classic";
 
 impl Serve for describe_groups::Request {
     const OFFERED: Versions = Versions::new(0, 6);
@@ -56,12 +54,17 @@ async fn describe(call: &Call, group: &Str) -> describe_groups::DescribedGroup {
         .query(group, move |s| s.describe(&id))
         .await;
     match found {
-        Ok(Some(description)) => fill(&mut described, description),
-        Ok(None) => {
+        Ok(Some(description)) if description.kind == GroupKind::Classic => {
+            fill(&mut described, description)
+        }
+        Ok(other) => {
             described.group_state = Str::from_static("Dead");
             if call.version >= NOT_FOUND_FROM {
                 described.error_code = ErrorCode::GroupIdNotFound.code();
-                described.error_message = Some(Str::from(format!("Group {group} not found.")));
+                described.error_message = Some(Str::from(match other {
+                    Some(_) => format!("Group {group} is not a classic group."),
+                    None => format!("Group {group} not found."),
+                }));
             }
         }
         Err(unavailable) => {
@@ -99,12 +102,12 @@ impl Serve for list_groups::Request {
         let groups = listed
             .into_iter()
             .filter(|group| wanted(&self.states_filter, group.condition.name()))
-            .filter(|_| wanted(&self.types_filter, CLASSIC))
+            .filter(|group| wanted(&self.types_filter, group.kind.name()))
             .map(|group: Listed| list_groups::ListedGroup {
                 group_id: wire(&group.group),
                 protocol_type: wire(&group.protocol_type),
                 group_state: Str::from_static(group.condition.name()),
-                group_type: Str::from_static(CLASSIC),
+                group_type: Str::from_static(group.kind.name()),
             })
             .collect();
         let code = incomplete.map_or(ErrorCode::None, |why| error_code::coordinator(&why));

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use broker_coordinator_machine::MemoryBudget;
 use broker_net::{Claim, Room};
 use bytes::Bytes;
 
@@ -33,6 +34,21 @@ pub(super) fn keep(room: &Arc<Room>, beside_bytes: usize, parts: &[&[u8]]) -> Op
         _claim: claim,
     });
     Some(parts.iter().map(|p| whole.split_to(p.len())).collect())
+}
+
+/// The room, for members of consumer groups and share groups.
+pub(super) struct Budget(pub(super) Arc<Room>);
+
+impl std::fmt::Debug for Budget {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_tuple("Budget").field(&self.0.free_bytes()).finish()
+    }
+}
+
+impl MemoryBudget for Budget {
+    fn reserve(&self, bytes: usize) -> Option<Bytes> {
+        keep(&self.0, bytes, &[b""])?.pop()
+    }
 }
 
 #[cfg(test)]

@@ -65,7 +65,7 @@ fn join(request: &join_group::Request, call: &Call) -> Option<Join> {
         member_id: shared(&request.member_id),
         fresh_member_id: format!("{stem}-{}", Uuid::new_v4()).into(),
         instance_id: shared_option(request.group_instance_id.as_ref()),
-        client_host: format!("/{}", call.client.session.permissions.origin.address.ip()).into(),
+        client_host: super::client_host(call),
         session_timeout_ms: request.session_timeout_ms,
         // Version 0 had one time-out for both.
         rebalance_timeout_ms: if call.version == 0 {

@@ -29,6 +29,64 @@ macro_rules! of_members {
 
 of_members!(sync_group, heartbeat, leave_group);
 
+/// A member also needs `Describe` on the topics that it names. The topics of a pattern are filtered instead.
+macro_rules! of_subscribers {
+    ($($api:ident),+) => {$(
+        impl Guard for $api::Request {
+            async fn guard(self, call: Call) -> Answer<Self::Response> {
+                let rights = call.rights();
+                let mut topics = self.subscribed_topic_names.iter().flatten();
+                let error_code = if !rights.may(Operation::Read, Group, &self.group_id) {
+                    GROUP_DENIED
+                } else if !topics.all(|topic| rights.may(Operation::Describe, Topic, topic)) {
+                    TOPIC_DENIED
+                } else {
+                    return self.serve(call).await;
+                };
+                $api::Response { error_code, ..Default::default() }.into()
+            }
+        }
+    )+};
+}
+of_subscribers!(consumer_group_heartbeat, share_group_heartbeat);
+
+/// A description needs `Describe` on the group and on every topic in the given assignments of its members.
+macro_rules! of_descriptions {
+    ($api:ident: $($assignment:ident),+) => {
+        impl Guard for $api::Request {
+            async fn guard(mut self, call: Call) -> Answer<Self::Response> {
+                let rights = call.rights();
+                let denied = take_denied(&mut self.group_ids, |group| {
+                    rights.may(Operation::Describe, Group, group)
+                });
+                let refused = |group_id, error_code, error_message| $api::DescribedGroup {
+                    group_id,
+                    error_code,
+                    error_message,
+                    ..Default::default()
+                };
+                self.serve(call).await.amend(|response| {
+                    for group in &mut response.groups {
+                        let is_allowed = (group.members.iter())
+                            .flat_map(|member| [$(&member.$assignment),+])
+                            .flat_map(|assignment| &assignment.topic_partitions)
+                            .all(|topic| rights.may(Operation::Describe, Topic, &topic.topic_name));
+                        if !is_allowed {
+                            let message = Str::from_static("The group reads a topic that the client may not describe.");
+                            *group = refused(group.group_id.clone(), TOPIC_DENIED, Some(message));
+                        }
+                    }
+                    // Kafka lists the refused groups first.
+                    let denied = denied.into_iter().map(|id| refused(id, GROUP_DENIED, None));
+                    response.groups.splice(..0, denied);
+                })
+            }
+        }
+    };
+}
+of_descriptions!(consumer_group_describe: assignment, target_assignment);
+of_descriptions!(share_group_describe: assignment);
+
 impl Guard for join_group::Request {
     async fn guard(self, call: Call) -> Answer<Self::Response> {
         if call.rights().may(Operation::Read, Group, &self.group_id) {

@@ -15,6 +15,8 @@ use crate::{directory, error_code};
 
 /// From here on an unknown group is told apart from an old generation (KIP-848).
 const GROUP_NOT_FOUND_FROM: i16 = 9;
+/// From this version on the generation may be a member epoch (KIP-848).
+const MEMBER_EPOCHS_FROM: i16 = 9;
 
 impl Serve for Request {
     const OFFERED: Versions = Versions::new(2, 10);
@@ -29,6 +31,8 @@ impl Serve for Request {
             member_id: shared(&self.member_id),
             instance_id: shared_option(self.group_instance_id.as_ref()),
             generation: self.generation_id_or_member_epoch,
+            knows_member_epochs: call.version >= MEMBER_EPOCHS_FROM,
+            producer: None,
             retention_ms: (self.retention_time_ms >= 0).then_some(self.retention_time_ms),
             partitions,
         });

@@ -4,7 +4,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use broker_coordinator_machine::{Committed, State};
+use broker_coordinator_machine::{Committed, GroupId, State};
 use futures::future::join_all;
 use kafka_wire::messages::offset_fetch::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponseGroup,
@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::{TOPIC_IDS_FROM, topic};
 use crate::dispatch::{Answer, Call, Serve};
+use crate::groups::shared;
 use crate::{directory, error_code};
 
 /// From here on one request asks for several groups.
@@ -34,7 +35,7 @@ impl Serve for Request {
             once_each(&mut groups);
             let fetched = groups
                 .into_iter()
-                .map(|group| fetch(&call, group.group_id, group.topics));
+                .map(|group| fetch(&call, group, self.require_stable));
             return Response {
                 groups: join_all(fetched).await,
                 ..Response::default()
@@ -52,7 +53,12 @@ impl Serve for Request {
             topics
         });
         let asked = topics.clone().unwrap_or_default();
-        let group = fetch(&call, self.group_id, topics).await;
+        let group = OffsetFetchRequestGroup {
+            group_id: self.group_id,
+            topics,
+            ..OffsetFetchRequestGroup::default()
+        };
+        let group = fetch(&call, group, self.require_stable).await;
         single(group, &asked, call.version).into()
     }
 }
@@ -85,86 +91,104 @@ fn drop_repeated(topics: &mut [OffsetFetchRequestTopics], asked: &mut Asked) {
 
 async fn fetch(
     call: &Call,
-    group: Str,
-    topics: Option<Vec<OffsetFetchRequestTopics>>,
+    request: OffsetFetchRequestGroup,
+    require_stable: bool,
 ) -> OffsetFetchResponseGroup {
-    let image = call.front.metadata.image();
-    let version = call.version;
-    let id = group.clone();
-    let found = call
-        .front
-        .groups
-        .query(&group, move |state| match topics {
-            Some(topics) => asked(state, &id, &topics, version, &image),
-            None => all(state, &id, version, &image),
+    let (image, version) = (call.front.metadata.image(), call.version);
+    let group_id = request.group_id.clone();
+    let look = move |state: &State| {
+        let group = &shared(&request.group_id);
+        let checked =
+            state.validate_fetch(group, request.member_id.as_deref(), request.member_epoch);
+        checked.map_err(|error| error_code::group(&error))?;
+        let lookup = Lookup {
+            state,
+            group,
+            image: &image,
+            version,
+            require_stable,
+        };
+        Ok(match &request.topics {
+            Some(topics) => lookup.asked(topics),
+            None => lookup.all(),
         })
-        .await;
-    let (topics, code) = match found {
+    };
+    let found = call.front.groups.query(&group_id, look).await;
+    let (topics, code) = match found.unwrap_or_else(|why| Err(error_code::coordinator(&why))) {
         Ok(topics) => (topics, ErrorCode::None),
         // Never an empty success: the client would start from its reset policy.
-        Err(unavailable) => (Vec::new(), error_code::coordinator(&unavailable)),
+        Err(code) => (Vec::new(), code),
     };
     OffsetFetchResponseGroup {
-        group_id: group,
+        group_id,
         topics,
         error_code: code.code(),
     }
 }
 
-fn asked(
-    state: &State,
-    group: &str,
-    topics: &[OffsetFetchRequestTopics],
+/// Reads the offsets of one group.
+struct Lookup<'a> {
+    state: &'a State,
+    group: &'a GroupId,
+    image: &'a Image,
     version: i16,
-    image: &Image,
-) -> Vec<OffsetFetchResponseTopics> {
-    let answer = |asked: &OffsetFetchRequestTopics| {
-        let found = topic(image, version, &asked.name, asked.topic_id);
-        // A topic that is named but gone has no offsets; an id that is unknown is an error.
-        let code = match found {
-            Err(code) if version >= TOPIC_IDS_FROM => code,
-            _ => ErrorCode::None,
-        };
-        let partitions = asked.partition_indexes.iter().map(|partition| {
-            let committed = found
-                .ok()
-                .and_then(|topic| current(state, group, topic, *partition));
-            position(*partition, committed, code)
-        });
-        OffsetFetchResponseTopics {
-            name: asked.name.clone(),
-            topic_id: asked.topic_id,
-            partitions: partitions.collect(),
-        }
-    };
-    topics.iter().map(answer).collect()
+    /// The client waits for open transactions that have committed an offset (KIP-447).
+    require_stable: bool,
 }
 
-fn all(state: &State, group: &str, version: i16, image: &Image) -> Vec<OffsetFetchResponseTopics> {
-    let mut topics: Vec<OffsetFetchResponseTopics> = Vec::new();
-    for (name, partition, _) in state.offsets(group) {
-        let Some(topic) = directory::topic_named(image, name) else {
-            continue;
+impl Lookup<'_> {
+    fn asked(&self, topics: &[OffsetFetchRequestTopics]) -> Vec<OffsetFetchResponseTopics> {
+        let answer = |asked: &OffsetFetchRequestTopics| {
+            let found = topic(self.image, self.version, &asked.name, asked.topic_id);
+            let partitions = asked.partition_indexes.iter().map(|partition| match found {
+                Ok(topic) => self.position(topic, *partition),
+                // A topic that is named but gone has no offsets; an id that is unknown is an error.
+                Err(code) if self.version >= TOPIC_IDS_FROM => position(*partition, None, code),
+                Err(_) => position(*partition, None, ErrorCode::None),
+            });
+            OffsetFetchResponseTopics {
+                name: asked.name.clone(),
+                topic_id: asked.topic_id,
+                partitions: partitions.collect(),
+            }
         };
-        let Some(committed) = current(state, group, topic, partition) else {
-            continue;
-        };
-        let position = position(partition, Some(committed), ErrorCode::None);
-        match topics.last_mut().filter(|last| *last.name == **name) {
-            Some(last) => last.partitions.push(position),
-            None => topics.push(OffsetFetchResponseTopics {
-                name: Str::from(&**name),
-                topic_id: topic.id.0,
-                partitions: vec![position],
-            }),
-        }
+        topics.iter().map(answer).collect()
     }
-    if version >= TOPIC_IDS_FROM {
-        for topic in &mut topics {
-            topic.name = Str::default();
+
+    fn all(&self) -> Vec<OffsetFetchResponseTopics> {
+        let mut topics: Vec<OffsetFetchResponseTopics> = Vec::new();
+        for (name, partition, _) in self.state.offsets(self.group) {
+            let topic = directory::topic_named(self.image, name);
+            let Some(topic) =
+                topic.filter(|t| current(self.state, self.group, t, partition).is_some())
+            else {
+                continue;
+            };
+            let position = self.position(topic, partition);
+            match topics.last_mut().filter(|last| *last.name == **name) {
+                Some(last) => last.partitions.push(position),
+                None => topics.push(OffsetFetchResponseTopics {
+                    name: Str::from(&**name),
+                    topic_id: topic.id.0,
+                    partitions: vec![position],
+                }),
+            }
         }
+        if self.version >= TOPIC_IDS_FROM {
+            for topic in &mut topics {
+                topic.name = Str::default();
+            }
+        }
+        topics
     }
-    topics
+
+    fn position(&self, topic: &Arc<Topic>, partition: i32) -> OffsetFetchResponsePartitions {
+        if self.require_stable && self.state.is_pending(self.group, &topic.name, partition) {
+            return position(partition, None, ErrorCode::UnstableOffsetCommit);
+        }
+        let committed = current(self.state, self.group, topic, partition);
+        position(partition, committed, ErrorCode::None)
+    }
 }
 
 /// The offset, unless it is one of an earlier topic of the same name.

@@ -7,7 +7,7 @@ use kafka_wire::{ErrorCode, Str};
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::ConfigResource;
 
-use super::{TRANSACTIONS_TOPIC, create_on_first_use};
+use super::create_on_first_use;
 use crate::testing::{self, Client, Server};
 
 async fn connect(settings: &str) -> (Server, Client) {
@@ -266,7 +266,7 @@ async fn configs_change_one_by_one_and_tell_where_they_come_from() {
 }
 
 #[tokio::test]
-async fn producer_ids_are_never_given_twice_and_transactions_are_refused() {
+async fn producer_ids_are_never_given_twice_and_transactions_need_their_feature_level() {
     let (_server, mut client) = connect("").await;
     let request = init_producer_id::Request::default();
     let first = client.call(4, &request).await;
@@ -308,13 +308,12 @@ async fn asking_for_the_offsets_topic_makes_it_as_the_coordinator_does() {
 }
 
 #[tokio::test]
-async fn the_topic_of_transactions_is_not_made_on_first_use() {
+async fn the_topics_of_transactions_and_share_groups_are_not_made_on_first_use() {
     let (server, _client) = connect("").await;
-    create_on_first_use(&server.front, TRANSACTIONS_TOPIC);
-    assert!(
-        server.front.creations.begin(TRANSACTIONS_TOPIC),
-        "under way"
-    );
+    for name in ["__transaction_state", "__share_group_state"] {
+        assert!(!create_on_first_use(&server.front, name));
+        assert!(server.front.creations.begin(name), "under way");
+    }
 }
 
 #[test]

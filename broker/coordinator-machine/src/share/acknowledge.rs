@@ -1,0 +1,181 @@
+//! Checks and applies a member's acknowledgements for one partition.
+
+use std::ops::Range;
+
+use super::partition::{Cause, Phase, Rules, SharePartition, records};
+use crate::MemberId;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Verdict {
+    /// The offset holds no record.
+    Gap,
+    Accept,
+    Release,
+    Reject,
+    /// Extends the lock (KIP-1222).
+    Renew,
+}
+
+/// Well-formed acknowledgements: in order of offsets, and without overlap.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Acknowledgements(Vec<(Range<i64>, Verdict)>);
+
+/// The request is wrong whatever the state of the partition is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Malformed {
+    #[error("An acknowledgement batch has an invalid range of offsets.")]
+    Offsets,
+    #[error("Acknowledgement batches must be in ascending order and must not overlap.")]
+    Order,
+    #[error("An acknowledgement batch needs one type, or one type for each offset.")]
+    TypeCount,
+    #[error("Acknowledge type {0} is not known.")]
+    Type(i8),
+    #[error("A renewal needs version 2 of the request with IsRenewAck set.")]
+    Renewal,
+}
+
+/// The acknowledgements do not fit the state of the partition. None of them is applied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    #[error("No record of the partition is in flight.")]
+    NothingInFlight,
+    #[error("Offset {0} is past the acquired records.")]
+    NeverAcquired(i64),
+    #[error("The record at offset {0} is not locked by this member. Its lock may have expired.")]
+    NotHeld(i64),
+    #[error("The group does not allow renewals: share.renew.acknowledge.enable is false.")]
+    RenewalDisabled,
+}
+
+impl Acknowledgements {
+    /// Reads batches as the wire has them: first offset, last offset and acknowledge types.
+    ///
+    /// # Errors
+    /// [`Malformed`].
+    pub fn parse<'a>(
+        batches: impl IntoIterator<Item = (i64, i64, &'a [i8])>,
+        is_renewal: bool,
+    ) -> Result<Self, Malformed> {
+        let mut runs: Vec<(Range<i64>, Verdict)> = Vec::new();
+        for (first, last, types) in batches {
+            if first < 0 || first > last || last == i64::MAX {
+                return Err(Malformed::Offsets);
+            }
+            if runs.last().is_some_and(|(before, _)| first < before.end) {
+                return Err(Malformed::Order);
+            }
+            let offsets_each = match types.len() {
+                1 => last - first + 1,
+                n if i64::try_from(n) == Ok(last - first + 1) => 1,
+                _ => return Err(Malformed::TypeCount),
+            };
+            let mut next = first;
+            for number in types {
+                let verdict = match number {
+                    0 => Verdict::Gap,
+                    1 => Verdict::Accept,
+                    2 => Verdict::Release,
+                    3 => Verdict::Reject,
+                    4 if is_renewal => Verdict::Renew,
+                    4 => return Err(Malformed::Renewal),
+                    _ => return Err(Malformed::Type(*number)),
+                };
+                match runs.last_mut() {
+                    Some((run, same)) if run.end == next && *same == verdict => {
+                        run.end += offsets_each
+                    }
+                    _ => runs.push((next..next + offsets_each, verdict)),
+                }
+                next += offsets_each;
+            }
+        }
+        Ok(Self(runs))
+    }
+}
+
+impl SharePartition {
+    /// Applies all acknowledgements or none. Offsets below the start offset are finished, and are ignored.
+    ///
+    /// # Errors
+    /// [`Refusal`].
+    pub fn acknowledge(
+        &mut self,
+        member: &MemberId,
+        acknowledgements: &Acknowledgements,
+        rules: &Rules,
+        now_ms: i64,
+    ) -> Result<(), Refusal> {
+        for (offsets, verdict) in &acknowledgements.0 {
+            self.check(member, offsets, *verdict, rules)?;
+        }
+        for (offsets, verdict) in &acknowledgements.0 {
+            for (run, count) in self.find(offsets.clone(), |_| true) {
+                self.apply(member, run, count, *verdict, rules, now_ms);
+            }
+        }
+        self.advance();
+        Ok(())
+    }
+
+    fn check(
+        &self,
+        member: &str,
+        offsets: &Range<i64>,
+        verdict: Verdict,
+        rules: &Rules,
+    ) -> Result<(), Refusal> {
+        if verdict == Verdict::Renew && !rules.may_renew {
+            return Err(Refusal::RenewalDisabled);
+        }
+        if offsets.end > self.end {
+            return Err(if self.start == self.end {
+                Refusal::NothingInFlight
+            } else {
+                Refusal::NeverAcquired(offsets.start.max(self.end))
+            });
+        }
+        let is_held = |phase: &Phase| matches!(phase, Phase::Acquired { member: holder, .. } if **holder == *member);
+        let mut runs = self.runs.within(offsets.clone());
+        match runs.find(|(_, delivery)| !is_held(&delivery.phase)) {
+            Some((run, _)) => Err(Refusal::NotHeld(run.start)),
+            None => Ok(()),
+        }
+    }
+
+    fn apply(
+        &mut self,
+        member: &MemberId,
+        run: Range<i64>,
+        count: i16,
+        verdict: Verdict,
+        rules: &Rules,
+        now_ms: i64,
+    ) {
+        let records = records(&run);
+        match verdict {
+            Verdict::Gap => self.change(run, Phase::Archived, count),
+            Verdict::Accept => {
+                self.tally.accepted += records;
+                self.change(run, Phase::Acknowledged, count);
+            }
+            Verdict::Release => {
+                self.tally.released += records;
+                self.fail(run, count, rules);
+            }
+            Verdict::Reject => {
+                self.tally.rejected += records;
+                self.give_up(run, count, Cause::Rejected, rules);
+            }
+            Verdict::Renew => {
+                self.tally.renewed += records;
+                self.lock(
+                    run,
+                    member,
+                    count,
+                    now_ms.saturating_add(rules.lock_ms.into()),
+                );
+            }
+        }
+    }
+}

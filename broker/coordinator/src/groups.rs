@@ -1,0 +1,179 @@
+//! The machine of groups on the coordinator runtime: one [`State`] for each partition of `__consumer_offsets`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use broker_coordinator_machine::{Command, Context, GroupId, Record, Reply, State, Ticket};
+use machine::metadata::image::Image;
+use model::TopicId;
+use model::batch::txn::{Marker, Producer};
+
+use super::cluster::{Timeouts, View};
+use super::runtime::{Gone, Machine, Step, Unreadable};
+use super::{Config, record};
+
+pub const TOPIC: &str = "__consumer_offsets";
+
+pub(crate) struct Groups {
+    pub(crate) state: State,
+    timeouts: Timeouts,
+}
+
+pub(crate) enum Input {
+    Group(Command),
+    /// Ends a transaction in every group of the partition.
+    Marker(Marker),
+}
+
+impl Machine for Groups {
+    const TOPIC: &'static str = TOPIC;
+
+    type Settings = Config;
+    type Command = Input;
+    type Reply = Reply;
+
+    fn new(config: &Config) -> Self {
+        Self {
+            state: State::new(config.group.clone()),
+            timeouts: config.timeouts.clone(),
+        }
+    }
+
+    fn load(
+        &mut self,
+        stored: &model::batch::Record,
+        transaction: Option<Producer>,
+    ) -> Result<(), Unreadable> {
+        match (
+            record::decode(stored.key.as_ref(), stored.value.as_ref())?,
+            transaction,
+        ) {
+            (
+                Some(Record::Offset {
+                    key,
+                    value: Some(value),
+                }),
+                Some(producer),
+            ) => {
+                self.state.apply(&Record::PendingOffset {
+                    producer,
+                    key,
+                    value,
+                });
+            }
+            (Some(record), _) => self.state.apply(&record),
+            (None, _) => {}
+        }
+        Ok(())
+    }
+
+    fn load_marker(&mut self, marker: Marker, timestamp: i64) {
+        self.state.apply_marker(marker, timestamp);
+    }
+
+    fn lead(&mut self, step: &mut Step<Self>) {
+        let cluster = &View {
+            image: step.image(),
+            timeouts: &self.timeouts,
+        };
+        self.state.lead_all(Context {
+            now_ms: step.now_ms(),
+            cluster,
+        });
+        let gone = self.deleted_topics(&step.image());
+        self.forget(&gone, step);
+    }
+
+    fn run(&mut self, group: &GroupId, ticket: Ticket, input: Input, step: &mut Step<Self>) {
+        match input {
+            Input::Group(command) => self.decide(group, ticket, command, step),
+            Input::Marker(marker) => {
+                let result = self.state.check_marker(marker);
+                if result.is_ok() {
+                    self.state.apply_marker(marker, step.now_ms());
+                    step.write_marker(marker);
+                }
+                step.reply(ticket, Reply::Marker(result));
+            }
+        }
+    }
+
+    fn next_deadline_ms(&self) -> Option<i64> {
+        self.state.next_deadline_ms()
+    }
+
+    fn elapse(&mut self, step: &mut Step<Self>) {
+        for group in self.state.due(step.now_ms()) {
+            self.decide(&group, step.ticket(), Command::Elapse, step);
+        }
+    }
+
+    fn sweep(&mut self, step: &mut Step<Self>) {
+        self.decide_for_all(&Command::ExpireOffsets, step);
+    }
+
+    fn forget(&mut self, gone: &Gone, step: &mut Step<Self>) {
+        if !gone.is_empty() {
+            self.decide_for_all(&Command::ForgetTopics(Arc::clone(gone)), step);
+        }
+    }
+}
+
+impl Groups {
+    fn decide(&mut self, group: &GroupId, ticket: Ticket, command: Command, step: &mut Step<Self>) {
+        let cluster = &View {
+            image: step.image(),
+            timeouts: &self.timeouts,
+        };
+        let context = Context {
+            now_ms: step.now_ms(),
+            cluster,
+        };
+        let decision = self.state.run(group, ticket, command, context);
+        for record in &decision.records {
+            match (record::encode(record), record) {
+                (Ok((key, value)), Record::PendingOffset { producer, .. }) => {
+                    step.write_in_transaction(*producer, &key, value.as_deref());
+                }
+                (Ok((key, value)), _) => step.write(&key, value.as_deref()),
+                // Every text came in by the same protocol with the same limits.
+                (Err(error), _) => {
+                    tracing::error!(%group, %error, "a group's record cannot be written")
+                }
+            }
+        }
+        for (ticket, reply) in decision.replies {
+            step.reply(ticket, reply);
+        }
+    }
+
+    fn decide_for_all(&mut self, command: &Command, step: &mut Step<Self>) {
+        let groups: Vec<GroupId> = self.state.groups().cloned().collect();
+        for group in groups {
+            self.decide(&group, step.ticket(), command.clone(), step);
+        }
+    }
+
+    /// A topic may have been deleted while no broker coordinated. The image is at least as new as this leadership, and every
+    /// offset in the log was committed for a topic that existed before it.
+    fn deleted_topics(&self, image: &Image) -> Gone {
+        let mut gone = BTreeSet::new();
+        for group in self.state.groups() {
+            let committed = self
+                .state
+                .offsets(group)
+                .map(|(topic, _, committed)| (topic, committed));
+            for (topic, committed) in committed.chain(self.state.pending_offsets(group)) {
+                let exists = if committed.topic_id == TopicId::default() {
+                    image.topic_names.contains_key(topic)
+                } else {
+                    image.topics.contains_key(&committed.topic_id)
+                };
+                if !exists {
+                    gone.insert((Arc::clone(topic), committed.topic_id));
+                }
+            }
+        }
+        gone.into_iter().collect()
+    }
+}

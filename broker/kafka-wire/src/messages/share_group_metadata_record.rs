@@ -1,0 +1,61 @@
+//! `ShareGroupMetadata` in `__consumer_offsets`; int16 11 goes in front of the key, an int16 version in front of the value.
+//!
+//! Generated from `schema/coordinator-group-11-share-group-metadata.txt` by `tests/it/codegen.rs`; edits are overwritten.
+
+use crate::message::{Message, Versions};
+use crate::reader::{DecodeError, Reader};
+use crate::string::Str;
+use crate::writer::Writer;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Key {
+    pub group_id: Str,
+}
+
+impl Message for Key {
+    const VERSIONS: Versions = Versions::new(0, 0);
+    const FLEXIBLE_FROM: i16 = i16::MAX;
+
+    fn decode(r: &mut Reader, _version: i16) -> Result<Self, DecodeError> {
+        r.set_flexible(false);
+        let message = Self {
+            group_id: r.string()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(message)
+    }
+
+    fn encode(&self, w: &mut Writer, _version: i16) {
+        w.set_flexible(false);
+        w.string(Some(&self.group_id));
+        w.end_plain_struct();
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Value {
+    pub epoch: i32,
+    pub metadata_hash: i64,
+}
+
+impl Message for Value {
+    const VERSIONS: Versions = Versions::new(0, 0);
+    const FLEXIBLE_FROM: i16 = 0;
+
+    fn decode(r: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+        r.set_flexible(version >= Self::FLEXIBLE_FROM);
+        let message = Self {
+            epoch: r.int32()?,
+            metadata_hash: r.int64()?,
+        };
+        r.skip_tagged_fields()?;
+        Ok(message)
+    }
+
+    fn encode(&self, w: &mut Writer, version: i16) {
+        w.set_flexible(version >= Self::FLEXIBLE_FROM);
+        w.int32(self.epoch);
+        w.int64(self.metadata_hash);
+        w.end_plain_struct();
+    }
+}

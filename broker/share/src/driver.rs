@@ -1,0 +1,207 @@
+//! The task of one share partition: it loads the state, writes it, and ends locks.
+//!
+//! One write is in flight at a time. It carries every acknowledgement that arrived during the write before it.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use broker_coordinator_machine::ShareStanding;
+use broker_coordinator_machine::share::{Command, Fence, Reply, Reset, SharePartition, Stored};
+use broker_partition::Role;
+use broker_partition::leaders::Gone;
+use broker_runtime::clock::wall_ms;
+use tokio::time::{sleep, sleep_until};
+
+use crate::hosted::Hosted;
+use crate::{Error, Shares, dead_letters};
+
+/// A share partition is unloaded when no request has used it for between one and two such periods.
+const IDLE: Duration = Duration::from_secs(60);
+/// The pause after a call that failed.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// The writer's place in the ledger.
+struct Writer<'a> {
+    shares: &'a Shares,
+    hosted: &'a Hosted,
+    fence: Fence,
+    sequence: i32,
+}
+
+pub(crate) async fn run(shares: Shares, hosted: Arc<Hosted>) {
+    let mut status = hosted.status.subscribe();
+    let closed = async { drop(status.wait_for(|status| status.closed.is_some()).await) };
+    tokio::select! {
+        Err(reason) = serve(&shares, &hosted) => hosted.close(reason),
+        () = deposed(&shares, &hosted) => hosted.close(Error::NotLeader),
+        () = close_when_idle(&hosted) => {}
+        () = closed => {}
+    }
+    tracing::debug!(group = %hosted.group, partition = %hosted.partition, reason = ?hosted.closed(), "share partition closed");
+    shares.unlist(&hosted);
+}
+
+async fn serve(shares: &Shares, hosted: &Hosted) -> Result<(), Error> {
+    let (fence, mut stored) = open(shares, hosted).await?;
+    let mut writer = Writer {
+        shares,
+        hosted,
+        fence,
+        sequence: 0,
+    };
+    let settings = shares.settings(&hosted.group);
+    if stored.start < 0 {
+        // Written before any delivery: the next leader would otherwise find a later end, and skip records.
+        let start = first_offset(shares, hosted, settings.reset).await;
+        stored = Stored::starting_at(start.map_err(|Gone| Error::NotLeader)?);
+        writer.write(stored.clone(), 0).await?;
+    }
+    hosted.serve(SharePartition::load(&stored, &settings.rules));
+    tokio::select! {
+        written = writer.follow() => written,
+        () = expire_locks(shares, hosted) => Ok(()),
+        () = dead_letters::forward(shares, hosted) => Ok(()),
+    }
+}
+
+/// Becomes the writer. State is created only for a share group that has members.
+async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error> {
+    let (partition, leader_epoch) = (hosted.partition, hosted.leader_epoch);
+    let mut topic_partitions = None;
+    loop {
+        let command = Command::Open {
+            partition,
+            leader_epoch,
+            topic_partitions,
+        };
+        match shares.ask_ledger(&hosted.group, command).await {
+            Ok(Reply::Opened(fence, stored)) => return Ok((fence, stored)),
+            Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
+            Ok(_) => match shares.ask_standing(&hosted.group).await {
+                Some(ShareStanding::HasMembers) => {
+                    let image = shares.0.metadata.image();
+                    let topic = image.topics.get(&partition.topic).ok_or(Error::NotLeader)?;
+                    topic_partitions =
+                        Some(i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX));
+                }
+                Some(_) => return Err(Error::NoMembers),
+                None => sleep(RETRY).await,
+            },
+            Err(_) => sleep(RETRY).await,
+        }
+    }
+}
+
+async fn first_offset(shares: &Shares, hosted: &Hosted, reset: Reset) -> Result<i64, Gone> {
+    let (leaders, partition) = (&shares.0.leaders, hosted.partition);
+    let offset = match reset {
+        Reset::Earliest => leaders.ends(partition).await?.start,
+        Reset::Latest => leaders.ends(partition).await?.end,
+        Reset::ByDuration(age_ms) => {
+            leaders
+                .offset_for_time(partition, wall_ms().saturating_sub(age_ms).max(0))
+                .await?
+        }
+    };
+    Ok(offset.0)
+}
+
+impl Writer<'_> {
+    /// Writes each new version until the writer is fenced.
+    async fn follow(&mut self) -> Result<(), Error> {
+        let mut changes = self.hosted.changes.subscribe();
+        let mut written = 0;
+        loop {
+            changes.mark_unchanged();
+            let unwritten = self
+                .hosted
+                .look(|p| (p.version() > written).then(|| (p.stored(), p.version())));
+            match unwritten.flatten() {
+                Some((stored, version)) => {
+                    self.write(stored, version).await?;
+                    written = version;
+                }
+                None => changes.changed().await.map_err(|_| Error::NotLeader)?,
+            }
+        }
+    }
+
+    async fn write(&mut self, stored: Stored, version: u64) -> Result<(), Error> {
+        let hosted = self.hosted;
+        self.sequence = self.sequence.wrapping_add(1);
+        let command = Command::Write {
+            partition: hosted.partition,
+            fence: self.fence,
+            sequence: self.sequence,
+            stored,
+        };
+        let mut was_stalled = false;
+        loop {
+            match self.shares.ask_ledger(&hosted.group, command.clone()).await {
+                Ok(Reply::Done) => break,
+                Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
+                Ok(_) => return Err(Error::Unloaded),
+                Err(error) => {
+                    tracing::debug!(group = %hosted.group, %error, "share state was not written");
+                    self.shares.0.metrics.write_failures.inc();
+                    hosted.status.send_modify(|status| status.is_stalled = true);
+                    was_stalled = true;
+                    sleep(RETRY).await;
+                }
+            }
+        }
+        self.shares.0.metrics.writes.inc();
+        hosted
+            .status
+            .send_modify(|status| (status.written, status.is_stalled) = (version, false));
+        if was_stalled {
+            hosted.changes.send_replace(());
+        }
+        Ok(())
+    }
+}
+
+async fn expire_locks(shares: &Shares, hosted: &Hosted) {
+    let clock = shares.0.clock;
+    loop {
+        let Some(deadline_ms) = hosted.look(SharePartition::deadline_ms).flatten() else {
+            hosted.deadline_moved.notified().await;
+            continue;
+        };
+        tokio::select! {
+            () = hosted.deadline_moved.notified() => {}
+            () = sleep_until(clock.instant(deadline_ms)) => {
+                let rules = shares.settings(&hosted.group).rules;
+                hosted.change(|partition| partition.expire(&rules, clock.now_ms()));
+            }
+        }
+    }
+}
+
+/// Returns when this broker no longer leads the partition in the share partition's epoch.
+async fn deposed(shares: &Shares, hosted: &Hosted) {
+    let roster = &shares.0.roster;
+    let mut changes = roster.changes();
+    let leads = || {
+        let status = roster.get(hosted.partition).map(|replica| replica.status());
+        status.is_some_and(|status| {
+            status.role == Role::Leader && status.leader_epoch == hosted.leader_epoch
+        })
+    };
+    while leads() && changes.changed().await.is_ok() {}
+}
+
+async fn close_when_idle(hosted: &Hosted) {
+    while hosted.closed().is_none() {
+        sleep(IDLE).await;
+        if !hosted.is_used.swap(false, Ordering::Relaxed) {
+            let written = hosted.status.borrow().written;
+            hosted.close_if(Error::Unloaded, |partition| {
+                partition.is_none_or(|p| {
+                    p.version() == written && p.locked_records() + p.archiving_records() == 0
+                })
+            });
+        }
+    }
+}

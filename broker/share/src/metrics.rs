@@ -1,0 +1,156 @@
+//! Metrics of the share partitions that this broker leads.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use broker_coordinator_machine::share::Tally;
+use broker_runtime::telemetry::Telemetry;
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::gauge::ConstGauge;
+
+use crate::Inner;
+
+/// The values of the label `event`, in the order of [`Metrics::count`].
+const EVENTS: [&str; 7] = [
+    "acquired",
+    "accepted",
+    "released",
+    "rejected",
+    "renewed",
+    "expired",
+    "exhausted",
+];
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Metrics {
+    records: Arc<[Counter; EVENTS.len()]>,
+    pub(crate) writes: Counter,
+    pub(crate) write_failures: Counter,
+    pub(crate) dead_letters: Counter,
+    pub(crate) dead_letter_failures: Counter,
+}
+
+#[derive(Debug)]
+struct Gauges(Weak<Inner>);
+
+impl Metrics {
+    pub(crate) fn count(&self, tally: &Tally) {
+        let Tally {
+            acquired,
+            accepted,
+            released,
+            rejected,
+            renewed,
+            expired,
+            exhausted,
+        } = *tally;
+        let counts = [
+            acquired, accepted, released, rejected, renewed, expired, exhausted,
+        ];
+        for (counter, count) in self
+            .records
+            .iter()
+            .zip(counts)
+            .filter(|(_, count)| *count > 0)
+        {
+            counter.inc_by(count);
+        }
+    }
+}
+
+pub(crate) fn register(telemetry: &Telemetry, inner: &Arc<Inner>) {
+    let metrics = &inner.metrics;
+    telemetry.register("share", |registry| {
+        let counters = [
+            (
+                "state_writes",
+                "Writes of share partitions to __share_group_state",
+                &metrics.writes,
+            ),
+            (
+                "state_write_failures",
+                "Writes to __share_group_state that failed and were repeated",
+                &metrics.write_failures,
+            ),
+            (
+                "dead_letters",
+                "Dead letters that share groups wrote",
+                &metrics.dead_letters,
+            ),
+            (
+                "dead_letter_failures",
+                "Writes of dead letters that failed and were repeated",
+                &metrics.dead_letter_failures,
+            ),
+        ];
+        for (name, help, counter) in counters {
+            registry.register(name, help, counter.clone());
+        }
+        registry.register_collector(Box::new(Gauges(Arc::downgrade(inner))));
+    });
+}
+
+impl Collector for Gauges {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let Some(inner) = self.0.upgrade() else {
+            return Ok(());
+        };
+        let help = "Records of share groups, by the event in their delivery.";
+        let mut family = encoder.encode_descriptor("records", help, None, MetricType::Counter)?;
+        for (event, counter) in EVENTS.iter().zip(inner.metrics.records.iter()) {
+            counter.encode(family.encode_family(&[("event", *event)])?)?;
+        }
+
+        let hosted: Vec<_> = inner.hosted.read().values().cloned().collect();
+        let totals = [
+            (
+                "sessions",
+                "Open share sessions.",
+                inner.sessions.lock().count(),
+            ),
+            (
+                "partitions",
+                "Share partitions that are loaded.",
+                hosted.len(),
+            ),
+        ];
+        for (name, help, count) in totals {
+            ConstGauge::new(count as u64).encode(encoder.encode_descriptor(
+                name,
+                help,
+                None,
+                MetricType::Gauge,
+            )?)?;
+        }
+
+        let mut groups: BTreeMap<&str, [u64; 2]> = BTreeMap::new();
+        for hosted in &hosted {
+            if let Some((locked, archiving)) =
+                hosted.look(|p| (p.locked_records(), p.archiving_records()))
+            {
+                let sums = groups.entry(&hosted.group).or_default();
+                *sums = [sums[0] + locked, sums[1] + archiving];
+            }
+        }
+        let by_group = [
+            (
+                "locked_records",
+                "Records that members of a share group hold.",
+            ),
+            (
+                "waiting_dead_letters",
+                "Records of a share group whose dead letter is not written yet.",
+            ),
+        ];
+        for (n, (name, help)) in by_group.into_iter().enumerate() {
+            let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
+            for (group, sums) in &groups {
+                ConstGauge::new(sums[n]).encode(family.encode_family(&[("group", *group)])?)?;
+            }
+        }
+        Ok(())
+    }
+}

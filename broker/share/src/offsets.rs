@@ -1,0 +1,113 @@
+//! Describes, alters and deletes a group's start offsets. The group's coordinator calls these after its own checks.
+
+use std::sync::Weak;
+use std::time::Duration;
+
+use broker_coordinator::runtime::Runtime;
+use broker_coordinator::{ShareState, Unavailable};
+use broker_coordinator_machine::GroupId;
+use broker_coordinator_machine::share::{Command, Reply, Summary};
+use futures::future::BoxFuture;
+use model::{TopicId, TopicPartition};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::state::State;
+use crate::{Inner, Shares};
+
+/// The pause between attempts while the ledger is created, loaded or moved.
+const RETRY: Duration = Duration::from_millis(50);
+
+/// The group coordinator's way to the state.
+pub(crate) struct Hook(pub(crate) Weak<Inner>);
+
+impl Shares {
+    /// The group's share partitions, in order.
+    ///
+    /// # Errors
+    /// [`Unavailable::NotAvailable`].
+    pub async fn offsets(&self, group: &GroupId) -> Result<Vec<Summary>, Unavailable> {
+        self.administer(group, Command::Describe).await
+    }
+
+    /// Records that the group has not finished. `None` before it has a start offset, and without a leader.
+    pub async fn lag(&self, summary: &Summary) -> Option<i64> {
+        if summary.start < 0 {
+            return None;
+        }
+        let ends = timeout(self.0.write_timeout, self.0.leaders.ends(summary.partition)).await;
+        Some((ends.ok()?.ok()?.end.0 - summary.start - summary.complete).max(0))
+    }
+
+    /// # Errors
+    /// [`Unavailable::NotAvailable`]. The offsets may have been set.
+    pub async fn alter_offsets(
+        &self,
+        group: &GroupId,
+        starts: Vec<(TopicPartition, i64)>,
+    ) -> Result<(), Unavailable> {
+        self.0.ledgers.ensure_topic().await?;
+        self.change(group, Command::Alter(starts)).await.map(drop)
+    }
+
+    /// Returns the share partitions that were deleted.
+    ///
+    /// # Errors
+    /// [`Unavailable::NotAvailable`]. The offsets may have been deleted.
+    pub async fn delete_offsets(
+        &self,
+        group: &GroupId,
+        topics: Vec<TopicId>,
+    ) -> Result<Vec<Summary>, Unavailable> {
+        self.change(group, Command::DeleteTopics(topics)).await
+    }
+
+    async fn change(&self, group: &GroupId, command: Command) -> Result<Vec<Summary>, Unavailable> {
+        let changed = self.administer(group, command).await;
+        self.unload_everywhere(group).await;
+        changed
+    }
+
+    async fn administer(
+        &self,
+        group: &GroupId,
+        command: Command,
+    ) -> Result<Vec<Summary>, Unavailable> {
+        let is_alter = matches!(command, Command::Alter(_));
+        if !is_alter && Runtime::<State>::topic(&self.0.metadata.image()).is_none() {
+            return Ok(Vec::new());
+        }
+        let deadline = Instant::now() + self.0.write_timeout;
+        loop {
+            match self.ask_ledger(group, command.clone()).await {
+                Ok(Reply::Partitions(summaries)) => return Ok(summaries),
+                Ok(_) => return Ok(Vec::new()),
+                // The client's coordinator is the group's, so it must not be sent to look for another.
+                Err(_) if Instant::now() >= deadline => return Err(Unavailable::NotAvailable),
+                Err(_) => sleep(RETRY).await,
+            }
+        }
+    }
+}
+
+impl ShareState for Hook {
+    fn delete(&self, group: GroupId) -> BoxFuture<'static, Result<(), Unavailable>> {
+        let shares = self.0.upgrade().map(Shares);
+        Box::pin(async move {
+            let shares = shares.ok_or(Unavailable::NotAvailable)?;
+            shares.change(&group, Command::DeleteGroup).await.map(drop)
+        })
+    }
+
+    fn offsets(&self, group: GroupId) -> BoxFuture<'static, Option<Vec<Summary>>> {
+        let shares = self.0.upgrade().map(Shares);
+        Box::pin(async move {
+            let shares = shares?;
+            // A measurement must not create the topic.
+            shares.0.ledgers.coordinator(&group).ok()?;
+            match shares.ask_ledger(&group, Command::Describe).await.ok()? {
+                Reply::Partitions(summaries) => Some(summaries),
+                _ => None,
+            }
+        })
+    }
+}

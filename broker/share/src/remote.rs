@@ -1,0 +1,104 @@
+//! Calls between brokers: to a group's ledger, to its coordinator, and to the leaders of its partitions.
+
+use std::time::Duration;
+
+use broker_coordinator::Unavailable;
+use broker_coordinator_machine::share::{Command, Reply};
+use broker_coordinator_machine::{GroupId, ShareStanding};
+use broker_peer::{Handler, Service};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use model::BrokerId;
+use tokio::time::timeout;
+
+use crate::frame::{Field, Question};
+use crate::{Error, Shares};
+
+/// The time that brokers get to unload a group. One that misses the call is fenced at its next write.
+const UNLOAD_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl Shares {
+    /// The broker that holds the group's state. Creates `__share_group_state` at the first call.
+    ///
+    /// # Errors
+    /// [`Unavailable::NotAvailable`] while the topic cannot be created or the partition has no leader.
+    pub async fn find_coordinator(&self, group: &str) -> Result<BrokerId, Unavailable> {
+        self.0.ledgers.find(group).await
+    }
+
+    /// One attempt. A command that fails may have taken effect.
+    pub(crate) async fn ask_ledger(
+        &self,
+        group: &GroupId,
+        command: Command,
+    ) -> Result<Reply, Unavailable> {
+        let attempt = async {
+            let coordinator = self.find_coordinator(group).await?;
+            if coordinator == self.0.metadata.this_broker() {
+                return self.0.ledgers.submit(group, command).await;
+            }
+            let reply = self
+                .ask(coordinator, group, Question::Ledger(command))
+                .await;
+            reply.ok_or(Unavailable::NotAvailable)
+        };
+        timeout(self.0.write_timeout, attempt)
+            .await
+            .unwrap_or(Err(Unavailable::NotAvailable))
+    }
+
+    pub(crate) async fn ask_standing(&self, group: &GroupId) -> Option<ShareStanding> {
+        let coordinator = self.0.groups.find(group).await.ok()?;
+        let asked = self.ask(coordinator, group, Question::Standing);
+        timeout(self.0.write_timeout, asked).await.ok()?
+    }
+
+    /// Makes every broker drop the group's loaded share partitions.
+    pub(crate) async fn unload_everywhere(&self, group: &GroupId) {
+        let request = (group.clone(), Question::Unload).encode();
+        self.0
+            .mesh
+            .ask_all(Service::Shares, request, UNLOAD_TIMEOUT)
+            .await;
+    }
+
+    async fn ask<T: Field>(
+        &self,
+        broker: BrokerId,
+        group: &GroupId,
+        question: Question,
+    ) -> Option<T> {
+        let request = (group.clone(), question).encode();
+        T::decode(
+            self.0
+                .mesh
+                .call(broker, Service::Shares, request)
+                .await
+                .ok()?,
+        )
+    }
+
+    async fn answer(&self, request: Bytes) -> Option<Bytes> {
+        let (group, question) = <(GroupId, Question)>::decode(request)?;
+        match question {
+            Question::Ledger(command) => {
+                Some(self.0.ledgers.submit(&group, command).await.ok()?.encode())
+            }
+            Question::Standing => Some(self.0.groups.share_standing(&group).await.ok()?.encode()),
+            Question::Unload => {
+                let all = self.0.hosted.read();
+                for hosted in all.values().filter(|hosted| hosted.group == group) {
+                    hosted.close(Error::Unloaded);
+                }
+                None
+            }
+        }
+    }
+}
+
+impl Handler for Shares {
+    fn call(&self, _: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
+        let shares = self.clone();
+        Box::pin(async move { shares.answer(request).await.unwrap_or_default() })
+    }
+}

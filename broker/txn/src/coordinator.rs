@@ -1,0 +1,122 @@
+//! The machine of transactions on the coordinator runtime.
+
+use broker_coordinator::runtime::{Machine, Step, Ticket, Unreadable};
+use broker_coordinator_machine::txn::{
+    Command, Config, Error, Output, Reply, State, TransactionalId,
+};
+use model::batch::Record;
+use model::batch::txn::{Marker, Producer};
+
+use crate::metrics::Metrics;
+use crate::{Markers, record};
+
+pub const TOPIC: &str = "__transaction_state";
+
+#[derive(Clone)]
+pub(crate) struct Settings {
+    pub(crate) config: Config,
+    pub(crate) markers: Markers,
+    pub(crate) metrics: Metrics,
+}
+
+pub(crate) struct Coordinator {
+    pub(crate) state: State,
+    markers: Markers,
+    metrics: Metrics,
+}
+
+impl Machine for Coordinator {
+    const TOPIC: &'static str = TOPIC;
+
+    type Settings = Settings;
+    type Command = Command;
+    type Reply = Result<Reply, Error>;
+
+    fn new(settings: &Settings) -> Self {
+        let Settings {
+            config,
+            markers,
+            metrics,
+        } = settings.clone();
+        Self {
+            state: State::new(config),
+            markers,
+            metrics,
+        }
+    }
+
+    fn load(&mut self, stored: &Record, _: Option<Producer>) -> Result<(), Unreadable> {
+        let (id, transaction) = record::decode(stored)?;
+        self.state.apply(&id, transaction);
+        Ok(())
+    }
+
+    fn lead(&mut self, step: &mut Step<Self>) {
+        self.state.lead();
+        self.carry_out(step);
+    }
+
+    fn run(
+        &mut self,
+        id: &TransactionalId,
+        ticket: Ticket,
+        command: Command,
+        step: &mut Step<Self>,
+    ) {
+        self.state.run(id, ticket, command, step.now_ms());
+        self.carry_out(step);
+    }
+
+    fn next_deadline_ms(&self) -> Option<i64> {
+        self.state.next_deadline_ms()
+    }
+
+    fn elapse(&mut self, step: &mut Step<Self>) {
+        self.state.elapse(step.now_ms());
+        self.carry_out(step);
+    }
+
+    fn sweep(&mut self, step: &mut Step<Self>) {
+        self.state.expire(step.now_ms());
+        self.carry_out(step);
+    }
+}
+
+impl Coordinator {
+    fn carry_out(&mut self, step: &mut Step<Self>) {
+        for output in self.state.outputs() {
+            match output {
+                Output::Record(id, transaction) => {
+                    match record::encode(&id, transaction.as_ref()) {
+                        Ok((key, value)) => step.write(&key, value.as_deref()),
+                        // The front refuses an id that is too long for a key.
+                        Err(error) => {
+                            tracing::error!(?id, %error, "a transaction's record cannot be written")
+                        }
+                    }
+                }
+                Output::Reply(ticket, reply) => step.reply(ticket, reply),
+                Output::Mark {
+                    id,
+                    producer,
+                    is_commit,
+                    raises_epoch,
+                    partitions,
+                } => {
+                    let marker = Marker {
+                        producer,
+                        is_commit,
+                        coordinator_epoch: step.epoch().0,
+                        raises_epoch,
+                    };
+                    let markers = self.markers.clone();
+                    step.after_commit(id, async move {
+                        markers.write_everywhere(marker, partitions).await;
+                        Some(Command::Marked)
+                    });
+                }
+                Output::Ended(outcome) => self.metrics.count(outcome),
+            }
+        }
+    }
+}
