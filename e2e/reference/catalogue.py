@@ -39,7 +39,9 @@ def constant(name: str) -> list[str]:
 
 def is_read(key: Key) -> bool:
     """Whether the code names this key of a topic or a group, and does not declare it ignored."""
-    named = any(f'"{key.name}"' in code for path, code in rust_sources().items() if path.startswith("broker/"))
+    # The code derives the timeouts of a group from the broker keys, which have `group.` in front.
+    names = f'"{key.name}"', f'"group.{key.name}"'
+    named = any(name in code for path, code in rust_sources().items() if path.startswith("broker/") for name in names)
     return named and not key.name.startswith(tuple(constant("TOPIC_KEYS_IGNORED")))
 
 

@@ -22,6 +22,8 @@ TITLES = {
     "Kafka clients": r"kafka_",
     "Queues": r"queues?_",
     "Security": r"access_|audit_|certificate_|logins_",
+    "Share groups": r"share_",
+    "Transactions": r"transactions_",
     "Topics and partitions": r"topic_|partitions_|unclean_",
     "Other metrics": r"",
 }

@@ -37,11 +37,19 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     commit_offset(bootstrap)
     copier = open_transaction(bootstrap, TOPIC)
     limit_producer(bootstrap, "throttled")
+    member = confluent_kafka.ShareConsumer({"bootstrap.servers": bootstrap, "group.id": "sharers"})
+    member.subscribe([TOPIC])
     with contextlib.suppress(pika.exceptions.ProbableAuthenticationError):
         pika.BlockingConnection(pika.URLParameters(f"amqp://guest:wrong@127.0.0.1:{ports.amqp}"))
     with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", ports.amqp, heartbeat=0)) as connection:
         fill_queues(connection.channel())
-        yield produce
+
+        def between_scrapes() -> None:
+            produce()
+            member.poll(0.1)
+
+        yield between_scrapes
+    member.close()
     copier.abort_transaction(DEADLINE_S)
     producer.purge()
     producer.close()

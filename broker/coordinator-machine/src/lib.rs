@@ -1,5 +1,7 @@
-//! Classic consumer groups: who is in, which generation they share, what each was assigned, and how
-//! far each group has read. One [`State`] per partition of `__consumer_offsets`.
+//! The pure machines of the coordinators. [`txn`] decides transactions, and [`share`] the delivery to share groups.
+//!
+//! The rest is the group coordinator: the members, assignments and offsets of classic, consumer and share groups. One
+//! [`State`] per partition of `__consumer_offsets`. A classic group works like this:
 //!
 //! ```text
 //! Command --decide--> Decision { records, replies, next membership }
@@ -38,6 +40,8 @@ mod pending;
 mod rebalance;
 mod record;
 mod reply;
+#[cfg(test)]
+mod seeded;
 mod session;
 pub mod share;
 mod state;
@@ -58,7 +62,7 @@ pub use modern::{
     Assignor, ClassicProfile, Cluster, Context, Current, Entry, Fault, GroupEpoch, GroupKind,
     MemberHeartbeat, MemberStatus, MemoryBudget, MigrationPolicy, ModernConfig, ModernDescription,
     ModernMemberDescription, Outcome, Partitions, PatternTopics, Profile, Progress, Resolution,
-    ShareStanding, TargetEpoch, Timing, TopicShape,
+    ShareGroupStatus, TargetEpoch, Timing, TopicShape,
 };
 pub use offsets::Committed;
 pub use pending::{LastMarker, Transactional};

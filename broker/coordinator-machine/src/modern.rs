@@ -42,7 +42,7 @@ pub use assignor::Assignor;
 pub use cluster::{Cluster, MemoryBudget, Timing, TopicShape};
 pub use config::{MigrationPolicy, ModernConfig};
 pub(crate) use group::ModernGroup;
-pub use inspect::{ModernDescription, ModernMemberDescription, ShareStanding};
+pub use inspect::{ModernDescription, ModernMemberDescription, ShareGroupStatus};
 pub use member::{ClassicProfile, Current, Profile, Progress};
 pub use record::{Entry, GroupEpoch, Resolution, TargetEpoch};
 pub use request::{Fault, MemberHeartbeat, MemberStatus, PatternTopics};

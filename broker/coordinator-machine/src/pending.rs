@@ -66,7 +66,7 @@ impl Pending {
     pub(super) fn check_marker(&self, marker: Marker) -> Result<(), Error> {
         self.check_epoch(marker.producer)?;
         let open = self.open.get(&marker.producer.id);
-        // The transaction with the marker's own epoch is the one after the marker's transaction.
+        // The open transaction already has the marker's epoch, so it began after the marker (KIP-1228).
         if marker.raises_epoch && open.is_some_and(|(epoch, _)| *epoch == marker.producer.epoch) {
             return Err(Error::InvalidProducerEpoch);
         }

@@ -21,7 +21,7 @@ pub enum Reply {
     MemberHeartbeat(Result<super::MemberStatus, Error>),
     PatternTopics,
     /// The standing of the group id after the command.
-    CreateShareGroup(super::ShareStanding),
+    CreateShareGroup(super::ShareGroupStatus),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

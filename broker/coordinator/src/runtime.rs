@@ -12,6 +12,7 @@
 pub(crate) mod journal;
 mod leadership;
 mod load;
+pub mod prefixed;
 pub(crate) mod shard;
 mod step;
 mod topic;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use broker_coordinator_machine::share::Summary;
-use broker_coordinator_machine::{GroupId, ShareStanding};
+use broker_coordinator_machine::{GroupId, ShareGroupStatus};
 use futures::future::BoxFuture;
 
 use super::{Coordinators, Unavailable};
@@ -25,15 +25,21 @@ impl Coordinators {
 
     /// # Errors
     /// [`Unavailable`] unless this broker coordinates the group.
-    pub async fn share_standing(&self, group: &GroupId) -> Result<ShareStanding, Unavailable> {
+    pub async fn share_group_status(
+        &self,
+        group: &GroupId,
+    ) -> Result<ShareGroupStatus, Unavailable> {
         let id = group.clone();
         self.query(group, move |state| state.share_group(&id)).await
     }
 
     /// Deletes the state of an empty share group. The group is deleted afterwards, so a failure leaves no orphan.
     pub(crate) async fn before_delete(&self, group: &GroupId) -> Result<(), Unavailable> {
-        match (self.share_standing(group).await?, self.0.share_state.get()) {
-            (ShareStanding::Empty, Some(state)) => state.delete(group.clone()).await,
+        match (
+            self.share_group_status(group).await?,
+            self.0.share_state.get(),
+        ) {
+            (ShareGroupStatus::Empty, Some(state)) => state.delete(group.clone()).await,
             _ => Ok(()),
         }
     }

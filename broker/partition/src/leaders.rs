@@ -1,9 +1,8 @@
 //! The leaders of partitions, from any broker: whoever is no client of Kafka's appends and reads here.
 //!
 //! A Kafka client goes to the leader by itself. Queues are asked on whatever broker their client is connected
-//! to, so this asks the leader for them, over the mesh where that is another broker, until one answers: what
-//! an election or a restart takes nobody sees. Only what consumers may read is read, and of transactions only
-//! the committed ones.
+//! to, so this asks the leader for them, over the mesh where that is another broker, until one answers.
+//! Clients notice no election or restart. Reads return committed records only.
 //!
 //! ```text
 //! queues -> Leaders::append, read -> here: partition::Handle

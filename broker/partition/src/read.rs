@@ -129,7 +129,7 @@ pub(super) fn read(
         let aborted = index.overlapping(range);
         data.aborted = aborted.map_err(|error| ReadError::Storage(error.to_string()))?;
     }
-    Ok(data)
+    still_retained(reader, read, data)
 }
 
 /// See [`super::Handle::read_cached`].
@@ -147,11 +147,27 @@ pub(super) fn read_cached(
         }
     }
     if let Some(range) = committed_range(&data, index, read) {
-        return Ok(index
-            .overlapping_cached(range)
-            .map(|aborted| ReadData { aborted, ..data }));
+        let Some(aborted) = index.overlapping_cached(range) else {
+            return Ok(None);
+        };
+        data.aborted = aborted;
     }
-    Ok(Some(data))
+    still_retained(reader, read, data).map(Some)
+}
+
+/// Retention may have deleted the batches since they were read, and their entries in the aborted index with them.
+fn still_retained(reader: &Reader, read: &Read, data: ReadData) -> Result<ReadData, ReadError> {
+    if read.limit != Limit::LastStable || data.batches.is_empty() {
+        return Ok(data);
+    }
+    let start = reader.start_offset();
+    if read.offset < start {
+        return Err(ReadError::OffsetOutOfRange {
+            start,
+            end: reader.end_offset(),
+        });
+    }
+    Ok(data)
 }
 
 /// The offsets of the batches, if the reader needs their aborted transactions.

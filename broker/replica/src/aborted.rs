@@ -44,6 +44,8 @@ struct Inner {
     recent_from: Offset,
     /// The marker offset of the newest entry.
     last: Option<Offset>,
+    /// The index is being rebuilt from the log, and lacks entries that it had.
+    is_partial: bool,
 }
 
 impl AbortedIndex {
@@ -56,15 +58,21 @@ impl AbortedIndex {
             recent_stored: 0,
             recent_from: Offset(0),
             last: None,
+            is_partial: false,
         })))
     }
 
     /// The aborted transactions that overlap `range`. May wait for the disk.
     ///
     /// # Errors
-    /// The file cannot be read, or is damaged.
+    /// The file cannot be read or is damaged, or the index is being rebuilt.
     pub fn overlapping(&self, range: Range<Offset>) -> io::Result<Vec<Aborted>> {
         let inner = self.read();
+        if inner.is_partial {
+            return Err(io::Error::other(
+                "the index of aborted transactions is being rebuilt",
+            ));
+        }
         let mut search = Search {
             range,
             found: Vec::new(),
@@ -84,7 +92,7 @@ impl AbortedIndex {
             range,
             found: Vec::new(),
         };
-        (search.range.start >= inner.recent_from).then(|| {
+        (!inner.is_partial && search.range.start >= inner.recent_from).then(|| {
             inner.search_recent(&mut search);
             search.found
         })
@@ -94,7 +102,18 @@ impl AbortedIndex {
     pub fn reaches(&self, offset: Offset) -> bool {
         self.0
             .try_read()
-            .map_or(true, |inner| inner.last >= Some(offset))
+            .map_or(true, |inner| inner.is_partial || inner.last >= Some(offset))
+    }
+
+    /// Refuses searches until [`Self::end_rebuild`], unless the index is empty. Returns whether the log has ever had an abort.
+    pub(crate) fn begin_rebuild(&self) -> bool {
+        let mut inner = self.write();
+        inner.is_partial |= inner.last.is_some();
+        inner.is_partial || inner.path.exists()
+    }
+
+    pub(crate) fn end_rebuild(&self) {
+        self.write().is_partial = false;
     }
 
     /// Adds entries whose markers are in the log.
@@ -108,7 +127,7 @@ impl AbortedIndex {
         if inner.recent.len() >= 2 * RECENT
             && let Err(error) = inner.store()
         {
-            tracing::warn!(file = %inner.path.display(), %error, "aborted transactions stay in memory for now");
+            tracing::warn!(file = %inner.path.display(), %error, "the index of aborted transactions cannot be written; its entries stay in memory");
         }
     }
 

@@ -514,7 +514,7 @@ impl Local {
                 Decided::Committed(committed) => ahead.assemble(&committed),
                 Decided::Aborted(aborted) => ahead.discard(&aborted, wall_ms),
             };
-            // The marker of an open transaction has it looked at again.
+            // The first due record belongs to an open transaction. Its marker triggers the next attempt.
             let Some(bytes) = bytes else {
                 return Ok(None);
             };

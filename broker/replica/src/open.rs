@@ -7,7 +7,7 @@ use std::{
 
 use commitlog::{Config, Error, Log};
 use machine::replica::{Ends, Membership, Replica, Rules};
-use model::{BrokerId, TopicPartition};
+use model::{BrokerId, Offset, TopicPartition};
 
 use crate::{
     AbortedIndex, Local, Timing, Watermarks, delivering::Delivering, holding::Holding,
@@ -57,7 +57,8 @@ impl Opening<'_> {
         if self.damaged && elsewhere {
             set_aside(partition, &directory, self.wall_ms)?;
         }
-        let opened = match Log::open(&directory, self.log.clone()) {
+        let load = |config| Loaded::of(partition, &directory, config, &watermarks);
+        let loaded = match load(self.log.clone()) {
             Err(error @ Error::Corrupt { .. }) if elsewhere => {
                 tracing::error!(
                     %partition,
@@ -65,36 +66,19 @@ impl Opening<'_> {
                     "log is damaged"
                 );
                 set_aside(partition, &directory, self.wall_ms)?;
-                Log::open(&directory, self.log)
+                load(self.log)
             }
             other => other,
         };
-        let (log, recovered) = opened?;
-        if !recovered.damaged_files.is_empty() {
-            tracing::warn!(
-                %partition,
-                files = ?recovered.damaged_files,
-                "small files of the log were not whole; what they said was found in the log or is forgotten"
-            );
-        }
-        if recovered.cut_bytes > 0 {
-            tracing::warn!(
-                %partition,
-                bytes = recovered.cut_bytes,
-                end = %log.end_offset(),
-                "torn end of the log was cut"
-            );
-        }
+        let Loaded {
+            log,
+            ends,
+            watermark,
+            holding,
+            aborted,
+            counted,
+        } = loaded?;
         let reader = log.reader();
-        let ends = Ends {
-            start: reader.start_offset(),
-            end: reader.end_offset(),
-            synced: reader.synced_offset(),
-        };
-        let watermark = watermarks.of(partition).unwrap_or(ends.start);
-        let holding = Holding::open(&directory, &reader, watermark.min(ends.synced))?;
-        let aborted = AbortedIndex::new(&directory);
-        let counted = producers::recount(&directory, &reader, &aborted, watermark)?;
         let machine = Replica::new(this, rules, ends, watermark, counted.producers);
         Ok(Local {
             this,
@@ -117,6 +101,60 @@ impl Opening<'_> {
             aborted,
             fault: None,
             warm_since_ms: None,
+        })
+    }
+}
+
+/// A log, with the state that is derived from its batches.
+struct Loaded {
+    log: Log,
+    ends: Ends,
+    watermark: Offset,
+    holding: Holding,
+    aborted: AbortedIndex,
+    counted: producers::Counted,
+}
+
+impl Loaded {
+    fn of(
+        partition: TopicPartition,
+        directory: &Path,
+        config: Config,
+        watermarks: &Watermarks,
+    ) -> Result<Self, Error> {
+        let (log, recovered) = Log::open(directory, config)?;
+        if !recovered.damaged_files.is_empty() {
+            tracing::warn!(
+                %partition,
+                files = ?recovered.damaged_files,
+                "small files of the log were not whole; what they said was found in the log or is forgotten"
+            );
+        }
+        if recovered.cut_bytes > 0 {
+            tracing::warn!(
+                %partition,
+                bytes = recovered.cut_bytes,
+                end = %log.end_offset(),
+                "torn end of the log was cut"
+            );
+        }
+        let reader = log.reader();
+        let ends = Ends {
+            start: reader.start_offset(),
+            end: reader.end_offset(),
+            synced: reader.synced_offset(),
+        };
+        let watermark = watermarks.of(partition).unwrap_or(ends.start);
+        let holding = Holding::open(directory, &reader, watermark.min(ends.synced))?;
+        let aborted = AbortedIndex::new(directory);
+        let counted = producers::recount(directory, &reader, &aborted, watermark)?;
+        Ok(Self {
+            log,
+            ends,
+            watermark,
+            holding,
+            aborted,
+            counted,
         })
     }
 }

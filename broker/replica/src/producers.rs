@@ -61,7 +61,7 @@ impl Snapshot {
         bytes.extend(epoch.0.to_be_bytes());
         let stored = aborted.store();
         let stored = stored.inspect_err(|error| {
-            tracing::warn!(log = %directory.display(), %error, "aborted transactions cannot be written down");
+            tracing::warn!(log = %directory.display(), %error, "the index of aborted transactions cannot be written; the producer snapshot is skipped");
         });
         if let Some(last_abort) = stored.ok()? {
             bytes.push(LAST_ABORT);
@@ -149,6 +149,7 @@ pub(crate) fn recount(
         }
         known
     });
+    let had_aborts = aborted.begin_rebuild();
     let rewind = |end| {
         aborted
             .rewind(end)
@@ -161,7 +162,7 @@ pub(crate) fn recount(
             (reader.start_offset(), Producers::default())
         }
     };
-    let (mut bytes, mut has_transactions) = (0, producers.has_transactions());
+    let (mut bytes, mut has_transactions) = (0, had_aborts || producers.has_transactions());
     let counted = reader.batches(from, |batch| {
         bytes += batch.header.size_bytes() as u64;
         has_transactions |= batch.header.is_transactional() && batch.header.is_idempotent();
@@ -183,6 +184,7 @@ pub(crate) fn recount(
         ),
         Ok(()) => {}
     }
+    aborted.end_rebuild();
     Ok(Counted { producers, bytes })
 }
 

@@ -6,18 +6,20 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use broker_coordinator_machine::ShareStanding;
+use broker_coordinator_machine::ShareGroupStatus;
 use broker_coordinator_machine::share::{Command, Fence, Reply, Reset, SharePartition, Stored};
 use broker_partition::Role;
 use broker_partition::leaders::Gone;
 use broker_runtime::clock::wall_ms;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosted::Hosted;
 use crate::{Error, Shares, dead_letters};
 
 /// A share partition is unloaded when no request has used it for between one and two such periods.
 const IDLE: Duration = Duration::from_secs(60);
+/// An idle writer asks this often whether it is fenced.
+const PROBE: Duration = Duration::from_secs(10);
 /// The pause after a call that failed.
 const RETRY: Duration = Duration::from_millis(100);
 
@@ -78,8 +80,8 @@ async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error
         match shares.ask_ledger(&hosted.group, command).await {
             Ok(Reply::Opened(fence, stored)) => return Ok((fence, stored)),
             Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
-            Ok(_) => match shares.ask_standing(&hosted.group).await {
-                Some(ShareStanding::HasMembers) => {
+            Ok(_) => match shares.ask_status(&hosted.group).await {
+                Some(ShareGroupStatus::HasMembers) => {
                     let image = shares.0.metadata.image();
                     let topic = image.topics.get(&partition.topic).ok_or(Error::NotLeader)?;
                     topic_partitions =
@@ -88,7 +90,11 @@ async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error
                 Some(_) => return Err(Error::NoMembers),
                 None => sleep(RETRY).await,
             },
-            Err(_) => sleep(RETRY).await,
+            Err(error) => {
+                tracing::debug!(group = %hosted.group, %error, "share state was not opened");
+                shares.0.metrics.write_failures.inc();
+                sleep(RETRY).await;
+            }
         }
     }
 }
@@ -122,8 +128,30 @@ impl Writer<'_> {
                     self.write(stored, version).await?;
                     written = version;
                 }
-                None => changes.changed().await.map_err(|_| Error::NotLeader)?,
+                None => match timeout(PROBE, changes.changed()).await {
+                    Ok(changed) => changed.map_err(|_| Error::NotLeader)?,
+                    // A change must not wait for the probe.
+                    Err(_idle) => tokio::select! {
+                        probed = self.probe() => probed?,
+                        _ = changes.changed() => {}
+                    },
+                },
             }
+        }
+    }
+
+    /// Fails if the state was altered and this broker missed the call to unload. The ledger ignores a repeated sequence.
+    async fn probe(&self) -> Result<(), Error> {
+        let command = Command::Write {
+            partition: self.hosted.partition,
+            fence: self.fence,
+            sequence: self.sequence,
+            stored: Stored::starting_at(Stored::NO_START),
+        };
+        match self.shares.ask_ledger(&self.hosted.group, command).await {
+            Ok(Reply::Done) | Err(_) => Ok(()),
+            Ok(Reply::FencedLeader) => Err(Error::NotLeader),
+            Ok(_) => Err(Error::Unloaded),
         }
     }
 

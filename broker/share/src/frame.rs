@@ -3,7 +3,7 @@
 use broker_coordinator_machine::share::{
     Command, Fence, Reply, StateBatch, Stored, StoredState, Summary,
 };
-use broker_coordinator_machine::{GroupId, ShareStanding};
+use broker_coordinator_machine::{GroupId, ShareGroupStatus};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::{Epoch, TopicId, TopicPartition};
 use uuid::Uuid;
@@ -13,7 +13,7 @@ pub(crate) enum Question {
     /// To the leader of the group's partition of `__share_group_state`.
     Ledger(Command),
     /// To the group's coordinator.
-    Standing,
+    Status,
     /// To every broker: the group's state was altered or deleted.
     Unload,
 }
@@ -161,7 +161,7 @@ impl Field for StoredState {
     }
 }
 
-impl Field for ShareStanding {
+impl Field for ShareGroupStatus {
     fn put(&self, out: &mut BytesMut) {
         out.put_i8(match self {
             Self::Absent => 0,
@@ -185,7 +185,7 @@ impl Field for ShareStanding {
 impl Field for Question {
     fn put(&self, out: &mut BytesMut) {
         match self {
-            Self::Standing => put!(out: 0_i8),
+            Self::Status => put!(out: 0_i8),
             Self::Unload => put!(out: 1_i8),
             Self::Ledger(Command::Open {
                 partition,
@@ -211,7 +211,7 @@ impl Field for Question {
 
     fn get(bytes: &mut Bytes) -> Option<Self> {
         Some(Self::Ledger(match get::<i8>(bytes)? {
-            0 => return Some(Self::Standing),
+            0 => return Some(Self::Status),
             1 => return Some(Self::Unload),
             2 => Command::Open {
                 partition: get(bytes)?,
@@ -315,7 +315,7 @@ mod tests {
         for question in commands
             .map(Question::Ledger)
             .into_iter()
-            .chain([Question::Standing, Question::Unload])
+            .chain([Question::Status, Question::Unload])
         {
             round_trip((GroupId::from("billing"), question));
         }

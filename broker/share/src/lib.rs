@@ -8,7 +8,7 @@
 //!                                        `-> dead_letters -> the group's dead-letter topic
 //! ```
 //!
-//! All decisions are in [`broker_coordinator_machine::share`]. Members and their assignments belong to the group
+//! [`broker_coordinator_machine::share`] decides on locks, acknowledgements and fencing. Members belong to the group
 //! coordinator. All state of one group lives in one ledger, so one append serves all of the group's partitions.
 
 #![forbid(unsafe_code)]
@@ -147,7 +147,7 @@ impl Shares {
         shares
             .0
             .groups
-            .attach_share_state(Arc::new(offsets::Hook(Arc::downgrade(&shares.0))));
+            .attach_share_state(Arc::new(offsets::StateHandle(Arc::downgrade(&shares.0))));
         metrics::register(telemetry, &shares.0);
         shares
     }

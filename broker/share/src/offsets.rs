@@ -18,7 +18,7 @@ use crate::{Inner, Shares};
 const RETRY: Duration = Duration::from_millis(50);
 
 /// The group coordinator's way to the state.
-pub(crate) struct Hook(pub(crate) Weak<Inner>);
+pub(crate) struct StateHandle(pub(crate) Weak<Inner>);
 
 impl Shares {
     /// The group's share partitions, in order.
@@ -62,9 +62,14 @@ impl Shares {
     }
 
     async fn change(&self, group: &GroupId, command: Command) -> Result<Vec<Summary>, Unavailable> {
-        let changed = self.administer(group, command).await;
-        self.unload_everywhere(group).await;
-        changed
+        let (shares, group) = (self.clone(), group.clone());
+        // The unload must follow even if the client disconnects.
+        let changed = tokio::spawn(async move {
+            let changed = shares.administer(&group, command).await;
+            shares.unload_everywhere(&group).await;
+            changed
+        });
+        changed.await.unwrap_or(Err(Unavailable::NotAvailable))
     }
 
     async fn administer(
@@ -89,7 +94,7 @@ impl Shares {
     }
 }
 
-impl ShareState for Hook {
+impl ShareState for StateHandle {
     fn delete(&self, group: GroupId) -> BoxFuture<'static, Result<(), Unavailable>> {
         let shares = self.0.upgrade().map(Shares);
         Box::pin(async move {

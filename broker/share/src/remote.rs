@@ -4,36 +4,28 @@ use std::time::Duration;
 
 use broker_coordinator::Unavailable;
 use broker_coordinator_machine::share::{Command, Reply};
-use broker_coordinator_machine::{GroupId, ShareStanding};
+use broker_coordinator_machine::{GroupId, ShareGroupStatus};
 use broker_peer::{Handler, Service};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use model::BrokerId;
+use model::{BrokerId, TopicPartition};
 use tokio::time::timeout;
 
 use crate::frame::{Field, Question};
 use crate::{Error, Shares};
 
-/// The time that brokers get to unload a group. One that misses the call is fenced at its next write.
+/// The time that brokers get to unload a group. One that misses the call is fenced at its next write or probe.
 const UNLOAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Shares {
-    /// The broker that holds the group's state. Creates `__share_group_state` at the first call.
-    ///
-    /// # Errors
-    /// [`Unavailable::NotAvailable`] while the topic cannot be created or the partition has no leader.
-    pub async fn find_coordinator(&self, group: &str) -> Result<BrokerId, Unavailable> {
-        self.0.ledgers.find(group).await
-    }
-
-    /// One attempt. A command that fails may have taken effect.
+    /// One attempt. Creates `__share_group_state` at the first call. A command that fails may have taken effect.
     pub(crate) async fn ask_ledger(
         &self,
         group: &GroupId,
         command: Command,
     ) -> Result<Reply, Unavailable> {
         let attempt = async {
-            let coordinator = self.find_coordinator(group).await?;
+            let coordinator = self.0.ledgers.find(group).await?;
             if coordinator == self.0.metadata.this_broker() {
                 return self.0.ledgers.submit(group, command).await;
             }
@@ -47,9 +39,9 @@ impl Shares {
             .unwrap_or(Err(Unavailable::NotAvailable))
     }
 
-    pub(crate) async fn ask_standing(&self, group: &GroupId) -> Option<ShareStanding> {
+    pub(crate) async fn ask_status(&self, group: &GroupId) -> Option<ShareGroupStatus> {
         let coordinator = self.0.groups.find(group).await.ok()?;
-        let asked = self.ask(coordinator, group, Question::Standing);
+        let asked = self.ask(coordinator, group, Question::Status);
         timeout(self.0.write_timeout, asked).await.ok()?
     }
 
@@ -78,13 +70,37 @@ impl Shares {
         )
     }
 
+    fn knows_topics(&self, command: &Command) -> bool {
+        let is_known = |partition: &TopicPartition| {
+            self.0
+                .metadata
+                .image()
+                .topics
+                .contains_key(&partition.topic)
+        };
+        match command {
+            Command::Open { partition, .. } => is_known(partition),
+            Command::Alter(starts) => starts.iter().all(|(partition, _)| is_known(partition)),
+            _ => true,
+        }
+    }
+
     async fn answer(&self, request: Bytes) -> Option<Bytes> {
         let (group, question) = <(GroupId, Question)>::decode(request)?;
         match question {
+            // A ledger that is loaded again would take a topic that this broker does not know yet for a deleted one.
+            Question::Ledger(command) if !self.knows_topics(&command) => None,
             Question::Ledger(command) => {
                 Some(self.0.ledgers.submit(&group, command).await.ok()?.encode())
             }
-            Question::Standing => Some(self.0.groups.share_standing(&group).await.ok()?.encode()),
+            Question::Status => Some(
+                self.0
+                    .groups
+                    .share_group_status(&group)
+                    .await
+                    .ok()?
+                    .encode(),
+            ),
             Question::Unload => {
                 let all = self.0.hosted.read();
                 for hosted in all.values().filter(|hosted| hosted.group == group) {

@@ -6,7 +6,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Shares;
 
-/// One session of one member. A later session of the same member is another.
+/// Partitions in one session that do not exist. Some are allowed, because the client may know a new topic before this broker.
+const UNKNOWN_MAX: usize = 1_000;
+
+/// One session of one member. A reopened session gets a new `Member`.
 #[derive(Clone, Debug)]
 pub struct Member {
     pub key: SessionKey,
@@ -15,8 +18,8 @@ pub struct Member {
 }
 
 impl Shares {
-    /// Opens or continues a session, and returns the partitions to fetch. The closing request fetches none, and its
-    /// caller calls [`Self::close_session`] after the acknowledgements.
+    /// Opens or continues a session, and returns the partitions to fetch if the request `fetches`. The caller of
+    /// the closing request calls [`Self::close_session`] after the acknowledgements.
     ///
     /// # Errors
     /// [`SessionError`].
@@ -24,8 +27,8 @@ impl Shares {
         &self,
         key: SessionKey,
         epoch: i32,
-        added: &[TopicPartition],
-        forgotten: &[TopicPartition],
+        (added, forgotten): (&[TopicPartition], &[TopicPartition]),
+        fetches: bool,
     ) -> Result<(Member, Vec<TopicPartition>), SessionError> {
         let mut sessions = self.0.sessions.lock();
         if epoch == OPEN_EPOCH
@@ -34,21 +37,37 @@ impl Shares {
             replaced.attached.cancel();
         }
         let session = match epoch {
-            OPEN_EPOCH | CLOSE_EPOCH => sessions.get(&key).ok_or(SessionError::NotFound)?,
+            OPEN_EPOCH | CLOSE_EPOCH => sessions.get_mut(&key).ok_or(SessionError::NotFound)?,
             _ => sessions.advance(&key, epoch, added, forgotten)?,
         };
-        let partitions = if epoch == CLOSE_EPOCH {
-            Vec::new()
-        } else {
-            session.rotated()
+        let partitions = match fetches && epoch != CLOSE_EPOCH {
+            true => session.rotated(),
+            false => Vec::new(),
         };
-        Ok((
-            Member {
-                ended: session.attached.clone(),
-                key,
-            },
-            partitions,
-        ))
+        let member = Member {
+            ended: session.attached.clone(),
+            key,
+        };
+        drop(sessions);
+        if self.has_too_many_unknown(&partitions) {
+            self.close_session(&member);
+            return Err(SessionError::LimitReached);
+        }
+        Ok((member, partitions))
+    }
+
+    fn has_too_many_unknown(&self, partitions: &[TopicPartition]) -> bool {
+        if partitions.len() <= UNKNOWN_MAX {
+            return false;
+        }
+        let image = self.0.metadata.image();
+        let exists = |asked: &&TopicPartition| {
+            let topic = image.topics.get(&asked.topic);
+            topic
+                .zip(usize::try_from(asked.partition).ok())
+                .is_some_and(|(topic, index)| index < topic.partitions.len())
+        };
+        partitions.iter().filter(|asked| !exists(asked)).count() > UNKNOWN_MAX
     }
 
     /// Closes the session unless it has ended, and releases the records that the member holds in its partitions.

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_config::Config;
-use broker_coordinator::runtime::{Gone, Machine, Options, Step, Ticket, Unreadable};
+use broker_coordinator::runtime::{Gone, Machine, Options, Step, Ticket, Unreadable, prefixed};
 use broker_coordinator_machine::share::{
     Command, Entry, Fence, Ledger, Record, Reply, StateBatch, Stored, StoredState,
 };
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use kafka_wire::messages::share_snapshot_record as wire;
-use kafka_wire::{EncodeError, Message, Str, Writer};
+use kafka_wire::{EncodeError, Str};
 use model::batch::{self, txn::Producer};
 use model::{Epoch, TopicId, TopicPartition};
 
@@ -124,21 +124,16 @@ fn encode(record: &Record) -> Result<(Bytes, Option<Bytes>), EncodeError> {
         state_batches: entry.stored.batches.iter().map(batch).collect(),
     });
     Ok((
-        numbered(SNAPSHOT, &key)?,
-        value.map(|value| numbered(VERSION, &value)).transpose()?,
+        prefixed::encode(SNAPSHOT, &key, VERSION)?,
+        value
+            .map(|value| prefixed::encode(VERSION, &value, VERSION))
+            .transpose()?,
     ))
 }
 
-fn numbered(number: i16, message: &impl Message) -> Result<Bytes, EncodeError> {
-    let mut writer = Writer::new();
-    writer.int16(number);
-    message.encode(&mut writer, VERSION);
-    writer.finish_bytes()
-}
-
 fn decode(key: Bytes, value: Option<Bytes>) -> Result<Record, Unreadable> {
-    let key: wire::Key = unnumbered(SNAPSHOT, key)?;
-    let value: Option<wire::Value> = value.map(|value| unnumbered(VERSION, value)).transpose()?;
+    let key: wire::Key = prefixed::decode(key)?;
+    let value: Option<wire::Value> = value.map(prefixed::decode).transpose()?;
     let batch = |batch: &wire::StateBatch| StateBatch {
         first: batch.first_offset,
         last: batch.last_offset,
@@ -167,13 +162,6 @@ fn decode(key: Bytes, value: Option<Bytes>) -> Result<Record, Unreadable> {
         partition,
         entry,
     })
-}
-
-fn unnumbered<M: Message>(expected: i16, mut bytes: Bytes) -> Result<M, Unreadable> {
-    match bytes.try_get_i16()? {
-        number if number == expected => Ok(M::from_bytes(bytes, VERSION)?),
-        number => Err(format!("record type or version {number} is not known").into()),
-    }
 }
 
 #[cfg(test)]

@@ -146,6 +146,13 @@ impl Markers {
                 return;
             }
             tokio::time::sleep(pause).await;
+            if pause < RETRY_MAX && pause * 2 >= RETRY_MAX {
+                tracing::warn!(
+                    producer_id = marker.producer.id,
+                    ?partitions,
+                    "transaction markers are not written yet; retrying"
+                );
+            }
             pause = (pause * 2).min(RETRY_MAX);
         }
     }

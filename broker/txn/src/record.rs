@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use broker_coordinator::runtime::Unreadable;
+use broker_coordinator::runtime::{Unreadable, prefixed};
 use broker_coordinator_machine::txn::{Status, Transaction, TransactionalId};
-use bytes::{Buf, BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use kafka_wire::messages::transaction_log_record::{Key, PartitionsSchema, Value};
-use kafka_wire::{EncodeError, Message, Str, Writer};
+use kafka_wire::{EncodeError, Str};
 use model::batch::Record;
 use model::batch::txn::Producer;
 
@@ -21,37 +21,23 @@ pub(crate) fn encode(
     let key = Key {
         transactional_id: Str::from(id),
     };
-    let value = transaction.map(|transaction| versioned(&value(transaction), VALUE_VERSION));
-    Ok((versioned(&key, KEY_VERSION)?, value.transpose()?))
+    let value = transaction
+        .map(|transaction| prefixed::encode(VALUE_VERSION, &value(transaction), VALUE_VERSION));
+    Ok((
+        prefixed::encode(KEY_VERSION, &key, KEY_VERSION)?,
+        value.transpose()?,
+    ))
 }
 
 pub(crate) fn decode(
     record: &Record,
 ) -> Result<(TransactionalId, Option<Transaction>), Unreadable> {
-    let key: Key = read(record.key.clone().ok_or("the record has no key")?)?;
-    let value = record.value.clone().map(read).transpose()?;
+    let key: Key = prefixed::decode(record.key.clone().ok_or("the record has no key")?)?;
+    let value = record.value.clone().map(prefixed::decode).transpose()?;
     Ok((
         (*key.transactional_id).into(),
         value.map(transaction).transpose()?,
     ))
-}
-
-fn versioned(message: &impl Message, version: i16) -> Result<Bytes, EncodeError> {
-    let mut writer = Writer::new();
-    message.encode(&mut writer, version);
-    let body = writer.finish_bytes()?;
-    let mut bytes = BytesMut::with_capacity(2 + body.len());
-    bytes.put_i16(version);
-    bytes.put(body);
-    Ok(bytes.freeze())
-}
-
-fn read<M: Message>(mut bytes: Bytes) -> Result<M, Unreadable> {
-    let version = bytes.try_get_i16()?;
-    if !M::VERSIONS.contains(version) {
-        return Err(format!("version {version} is not known").into());
-    }
-    Ok(M::from_bytes(bytes, version)?)
 }
 
 fn value(transaction: &Transaction) -> Value {

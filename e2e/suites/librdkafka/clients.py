@@ -4,7 +4,6 @@ import os
 import time
 import uuid
 from collections.abc import Callable, Iterable
-from typing import Any
 
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -21,7 +20,7 @@ def new_topic(prefix: str = "librdkafka") -> str:
     return name
 
 
-def send(producer: Any, topic: str, numbers: Iterable[int]) -> None:
+def send(producer: Producer, topic: str, numbers: Iterable[int]) -> None:
     errors = []
     for n in numbers:
         producer.produce(topic, str(n), partition=n % PARTITIONS, on_delivery=lambda error, _: errors.append(error))
@@ -32,7 +31,7 @@ def fill(topic: str, numbers: Iterable[int]) -> None:
     send(Producer({**BROKERS, "enable.idempotence": True}), topic, numbers)
 
 
-def transactional(name: str) -> Any:
+def transactional(name: str) -> Producer:
     producer = Producer({**BROKERS, "transactional.id": name})
     producer.init_transactions(PATIENCE_S)
     return producer

@@ -18,10 +18,10 @@ pub(super) struct Markers {
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    Stays,
-    GetsHorizon,
-    Goes,
+pub(super) enum Action {
+    Keep,
+    SetDeleteHorizon,
+    Remove,
 }
 
 impl Markers {
@@ -37,18 +37,18 @@ impl Markers {
         marker: Marker,
         may_go: bool,
         now_ms: i64,
-    ) -> Fate {
+    ) -> Action {
         if self.with_batches.remove(&marker.producer.id) {
-            return Fate::Stays;
+            return Action::Keep;
         }
         match header.delete_horizon_ms() {
-            None => Fate::GetsHorizon,
-            Some(at_ms) if at_ms > now_ms || !may_go => Fate::Stays,
+            None => Action::SetDeleteHorizon,
+            Some(at_ms) if at_ms > now_ms || !may_go => Action::Keep,
             Some(_) => {
                 if !marker.is_commit {
                     self.removed_aborts.push(header.base_offset);
                 }
-                Fate::Goes
+                Action::Remove
             }
         }
     }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use model::batch::txn::{Committed, Marker};
 use model::batch::{Batch, Candidate, Header, Kept};
 
-use super::markers::{Fate, Markers};
+use super::markers::{Action, Markers};
 use super::{Compaction, Means, install, newest::Newest, whole};
 use crate::{
     Error,
@@ -152,12 +152,12 @@ impl Rewrite<'_> {
     fn left_of_marker(&mut self, batch: &Batch) -> Result<Option<(Header, Bytes)>, Error> {
         let (header, now_ms) = (&batch.header, self.task.now_ms);
         let may_go = self.means.removes_markers && !self.is_needed(header);
-        let fate =
+        let action =
             Marker::of(batch).map(|marker| self.markers.decide(header, marker, may_go, now_ms));
-        match fate {
-            None | Some(Fate::Stays) => Ok(Some((*header, batch.bytes.clone()))),
-            Some(Fate::Goes) => Ok(None),
-            Some(Fate::GetsHorizon) => {
+        match action {
+            None | Some(Action::Keep) => Ok(Some((*header, batch.bytes.clone()))),
+            Some(Action::Remove) => Ok(None),
+            Some(Action::SetDeleteHorizon) => {
                 let kept = Kept::of(header, &batch.payload(), |_| true)?;
                 let kept =
                     kept.with_horizon(now_ms.saturating_add(self.task.policy.tombstones_ms))?;

@@ -27,7 +27,7 @@ impl Change<'_> {
             None => self.group.members.get(id).map(|member| &**member),
         };
         if known.is_none() {
-            self.check_room(id).map_err(|_| Error::GroupFull)?;
+            self.check_size(id).map_err(|_| Error::GroupFull)?;
         }
         let policy = self.config.modern.migration;
         let is_allowed =

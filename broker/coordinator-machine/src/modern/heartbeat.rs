@@ -63,7 +63,7 @@ impl Change<'_> {
         let instance = request.instance_id.as_deref();
         let Some(holder) = instance.and_then(|instance| self.group.static_member(instance)) else {
             if same_id.is_none() {
-                self.check_room(id)?;
+                self.check_size(id)?;
             }
             return Ok(same_id);
         };
@@ -102,7 +102,7 @@ impl Change<'_> {
         })
     }
 
-    pub(super) fn check_room(&self, newcomer: &str) -> Result<(), Error> {
+    pub(super) fn check_size(&self, newcomer: &str) -> Result<(), Error> {
         let members = self.group.members.len();
         let size_max = self.config.modern.size_max(self.group.kind);
         if members >= size_max {

@@ -21,13 +21,14 @@ pub struct ModernMemberDescription {
     pub id: MemberId,
     pub epoch: i32,
     pub profile: Profile,
+    /// Includes the partitions that the member has yet to revoke.
     pub assigned: Partitions,
     pub target: Partitions,
 }
 
 /// Whether a group id belongs to a share group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ShareStanding {
+pub enum ShareGroupStatus {
     Absent,
     OtherType,
     Empty,
@@ -45,24 +46,35 @@ impl State {
             id: member.id.clone(),
             epoch: member.current.epoch,
             profile: member.profile.clone(),
-            assigned: member.current.partitions(),
+            assigned: member
+                .current
+                .assigned
+                .keys()
+                .chain(member.current.revoking.keys())
+                .copied()
+                .collect(),
             target: member.target.clone(),
         });
         Ok(ModernDescription {
             condition: group.condition(),
             epoch: group.epoch.epoch,
-            target_epoch: group.target.epoch,
+            // A group without members has nothing to assign.
+            target_epoch: if group.is_empty() {
+                group.epoch.epoch
+            } else {
+                group.target.epoch
+            },
             assignor: group.assignor(&self.config.modern).name(),
             members: members.collect(),
         })
     }
 
-    pub fn share_group(&self, id: &str) -> ShareStanding {
+    pub fn share_group(&self, id: &str) -> ShareGroupStatus {
         match (self.kind(id), self.modern(id)) {
-            (None, _) => ShareStanding::Absent,
-            (Some(GroupKind::Share), Some(group)) if group.is_empty() => ShareStanding::Empty,
-            (Some(GroupKind::Share), _) => ShareStanding::HasMembers,
-            (Some(_), _) => ShareStanding::OtherType,
+            (None, _) => ShareGroupStatus::Absent,
+            (Some(GroupKind::Share), Some(group)) if group.is_empty() => ShareGroupStatus::Empty,
+            (Some(GroupKind::Share), _) => ShareGroupStatus::HasMembers,
+            (Some(_), _) => ShareGroupStatus::OtherType,
         }
     }
 

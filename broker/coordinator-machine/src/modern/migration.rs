@@ -34,6 +34,10 @@ pub(super) fn upgraded(
     let mut group = ModernGroup::new(GroupKind::Consumer);
     group.epoch.epoch = old.generation.max(group.epoch.epoch);
     group.target.epoch = group.epoch.epoch;
+    if !matches!(old.phase, Phase::Stable { .. }) {
+        // The assignments of an unfinished rebalance do not cover every partition, so the assignor must run.
+        group.epoch.epoch = group.epoch.epoch.saturating_add(1);
+    }
     let mut claims = Vec::new();
     for member in old.members.values() {
         let chosen = member.votes_for(|name| old.protocol.as_deref() == Some(name));

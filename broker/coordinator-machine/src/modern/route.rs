@@ -6,7 +6,7 @@ use super::{
     validate,
 };
 use crate::membership::Membership;
-use crate::{Command, Decision, Error, GroupId, Join, Record, Reply, State, Ticket};
+use crate::{Command, Decision, Error, GroupId, Join, Left, Record, Reply, State, Ticket};
 
 /// The surroundings of one command.
 #[derive(Clone, Copy)]
@@ -93,7 +93,17 @@ impl Route<'_> {
             (GroupKind::Share, Command::Heartbeat(_)) => {
                 Some(Reply::Heartbeat(Err(Error::UnknownMember)))
             }
-            (GroupKind::Share, Command::Leave(_)) => Some(Reply::Leave(Err(Error::UnknownMember))),
+            (GroupKind::Share, Command::Leave(leave)) => {
+                let unknown = |member| Left {
+                    member,
+                    result: Err(Error::UnknownMember),
+                };
+                Some(Reply::Leave(Ok(leave
+                    .members
+                    .into_iter()
+                    .map(unknown)
+                    .collect())))
+            }
             (_, Command::Join(join)) => self.join_consumer_group(ticket, join),
             (_, Command::Sync(sync)) => {
                 self.change(|change| Reply::Sync(change.classic_sync(&sync)))

@@ -38,6 +38,8 @@ pub struct Session<T> {
     /// The shell's own data.
     pub attached: T,
     next_epoch: i32,
+    /// Fetches so far. Acknowledgements advance the epoch too, so the epoch cannot tell the turn.
+    turn: usize,
 }
 
 #[derive(Debug)]
@@ -60,8 +62,8 @@ impl<T> Sessions<T> {
         self.sessions.len()
     }
 
-    pub fn get(&self, key: &SessionKey) -> Option<&Session<T>> {
-        self.sessions.get(key)
+    pub fn get_mut(&mut self, key: &SessionKey) -> Option<&mut Session<T>> {
+        self.sessions.get_mut(key)
     }
 
     /// Opens a session, and returns the member's earlier one.
@@ -87,6 +89,7 @@ impl<T> Sessions<T> {
                 partitions,
                 attached,
                 next_epoch: 1,
+                turn: 0,
             },
         );
         Ok(replaced)
@@ -102,7 +105,7 @@ impl<T> Sessions<T> {
         epoch: i32,
         added: &[TopicPartition],
         forgotten: &[TopicPartition],
-    ) -> Result<&Session<T>, SessionError> {
+    ) -> Result<&mut Session<T>, SessionError> {
         let session = self.sessions.get_mut(key).ok_or(SessionError::NotFound)?;
         if epoch != session.next_epoch {
             return Err(SessionError::WrongEpoch(session.next_epoch));
@@ -131,12 +134,12 @@ impl<T> Sessions<T> {
 }
 
 impl<T> Session<T> {
-    /// The partitions in the order in which this request reads them. Each request begins one partition further, so
+    /// The partitions in the order in which this fetch reads them. Each fetch begins one partition further, so
     /// that a busy partition does not starve the others.
-    pub fn rotated(&self) -> Vec<TopicPartition> {
+    pub fn rotated(&mut self) -> Vec<TopicPartition> {
         let mut partitions: Vec<_> = self.partitions.iter().copied().collect();
-        let turn = usize::try_from(self.next_epoch - 1).unwrap_or(0);
-        let first = turn.checked_rem(partitions.len()).unwrap_or(0);
+        let first = self.turn.checked_rem(partitions.len()).unwrap_or(0);
+        self.turn = self.turn.wrapping_add(1);
         partitions.rotate_left(first);
         partitions
     }

@@ -57,7 +57,14 @@ impl Transaction {
         Ok(())
     }
 
-    fn rotate(&mut self, id: i64) {
+    /// Whether the coordinator aborted this producer's transaction in its last epoch, and so gave it no next id.
+    pub(super) fn has_timed_out_last_epoch(&self, producer: Producer) -> bool {
+        self.status == Status::CompleteAbort
+            && self.producer.epoch > EPOCH_MAX
+            && (producer.id, producer.epoch) == (self.producer.id, EPOCH_MAX)
+    }
+
+    pub(super) fn rotate(&mut self, id: i64) {
         self.previous_id = Some(self.producer.id);
         self.producer = Producer { id, epoch: 0 };
     }

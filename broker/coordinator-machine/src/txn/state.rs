@@ -80,6 +80,11 @@ impl State {
         let result = match command {
             Command::Marked if is_prepared => return self.complete(id, now_ms),
             Command::Marked => return,
+            // A delayed copy must not wait: it would end the transaction that an earlier waiting request opens.
+            Command::End {
+                is_version_2: false,
+                ..
+            } if is_prepared => Err(Error::Concurrent),
             command if is_prepared => return self.wait(id, ticket, command, now_ms),
             Command::Init {
                 timeout_ms,
@@ -212,6 +217,15 @@ impl State {
         now_ms: i64,
     ) -> Result<Reply, Error> {
         let known = self.transactions.get(id).ok_or(Error::UnknownProducer)?;
+        if let Some(fresh_id) = fresh_id
+            .filter(|_| is_version_2 && !is_commit && known.has_timed_out_last_epoch(producer))
+        {
+            let mut transaction = self.remove(id).ok_or(Error::UnknownProducer)?;
+            transaction.rotate(fresh_id);
+            let next = transaction.producer;
+            self.store(id, transaction, now_ms);
+            return Ok(Reply::Producer(next));
+        }
         let ends = match is_version_2 {
             true => known.check_end_v2(producer, is_commit)?,
             false => known.check_end_v1(producer, is_commit)?,

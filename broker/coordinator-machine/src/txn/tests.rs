@@ -235,3 +235,24 @@ fn a_full_coordinator_refuses_new_ids_until_an_old_one_has_been_idle_for_long() 
     c.fail_over();
     assert_eq!(ids(&c), ["a"]);
 }
+
+#[test]
+fn a_delayed_end_of_version_1_does_not_wait_behind_the_next_transaction() {
+    let mut c = Coordinator::open(0);
+    let commit = end(producer(7, 0), true, false);
+    c.run(commit.clone());
+    assert_eq!(c.run(add(producer(7, 0))), None);
+    assert_eq!(c.run(commit), Some(Err(Error::Concurrent)));
+    c.run(Command::Marked);
+    assert_eq!(c.state.get("a").unwrap().status, Status::Ongoing);
+}
+
+#[test]
+fn an_abort_after_a_timeout_in_the_last_epoch_gets_a_new_id() {
+    let mut c = Coordinator::open(EPOCH_MAX);
+    c.advance(60_000);
+    c.run(Command::Marked);
+    let abort = end(producer(7, EPOCH_MAX), false, true);
+    assert_eq!(c.run(abort.clone()), gives(8, 0));
+    assert_eq!(c.run(abort), gives(8, 0));
+}

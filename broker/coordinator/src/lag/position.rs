@@ -39,7 +39,7 @@ pub(crate) struct HeldBack {
     pub records: i64,
 }
 
-/// Batches without records that are looked over for one with some.
+/// Batches that are searched for the first record that a consumer would get.
 const EMPTY_MAX: usize = 64;
 
 /// Answers from the logs led here. Remembers the times it had to read a batch for: a group that does

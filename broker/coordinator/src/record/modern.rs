@@ -24,8 +24,7 @@ use model::TopicPartition;
 use super::{Unreadable, numbered, versioned};
 use crate::{by_topic, of_topic};
 
-/// The first number of a key. The keys of a share group have the fields of those of a consumer group, and so do the values
-/// of its targets.
+/// Record types, written before each key. Share groups reuse the key formats and target values of consumer groups.
 const CONSUMER_EPOCH: i16 = 3;
 const CONSUMER_MEMBER: i16 = 5;
 const CONSUMER_TARGET_EPOCH: i16 = 6;

@@ -32,7 +32,7 @@ use crate::Unavailable;
 pub(super) const MAILBOX_MAX: usize = 1024;
 /// Bytes of records gathered for one append, after which requests wait.
 const BATCH_BYTES_MAX: usize = 512 << 10;
-/// The pause before a log that could not be read is read again.
+/// The shortest time between two loads of one log.
 const LOAD_RETRY: Duration = Duration::from_secs(1);
 
 pub(super) enum Request<M: Machine> {
@@ -82,6 +82,7 @@ pub(super) async fn run<M: Machine, J: Journal>(
     ready: Arc<AtomicBool>,
 ) {
     loop {
+        let next_load = Instant::now() + LOAD_RETRY;
         let Some(machine) = take_over::<M, J>(&journal, &setup.settings).await else {
             return;
         };
@@ -93,6 +94,8 @@ pub(super) async fn run<M: Machine, J: Journal>(
             End::Resigned => return shard.fail(&Unavailable::NotCoordinator),
             End::Diverged => shard.fail(&Unavailable::NotAvailable),
         }
+        // Below `min.insync.replicas` every append is refused at once, and a machine with a due timeout appends at once.
+        tokio::time::sleep_until(next_load).await;
     }
 }
 

@@ -36,6 +36,7 @@ mod list_offsets;
 mod log_dirs;
 mod metadata;
 mod offsets;
+mod pattern;
 mod produce;
 mod quorum;
 mod quotas;

@@ -105,8 +105,18 @@ fn check_level(front: &Front) -> Result<(), Failed> {
         return Ok(());
     }
     let message =
-        "Share groups need a higher feature level. Raise it after every broker is upgraded.";
+        "Groups of type share need feature level 9. Upgrade all brokers and raise the level.";
     Err(Failed::new(ErrorCode::UnsupportedVersion, message))
+}
+
+/// The state of each partition has the group id in its key, and one append may hold the state of a whole topic.
+fn check_group_id(id: &str) -> Result<(), Failed> {
+    const BYTES_MAX: usize = 512;
+    if id.len() <= BYTES_MAX {
+        return Ok(());
+    }
+    let message = format_args!("The id of a share group has at most {BYTES_MAX} bytes.");
+    Err(Failed::new(ErrorCode::InvalidGroupId, message))
 }
 
 fn session_key(
@@ -116,6 +126,7 @@ fn session_key(
 ) -> Result<SessionKey, Failed> {
     check_level(&call.front)?;
     let group = group.ok_or_else(|| Failed::invalid("The request has no group id."))?;
+    check_group_id(group)?;
     let member = member.filter(|id| (1..=MEMBER_ID_CHARS_MAX).contains(&id.chars().count()));
     let member = member.ok_or_else(|| {
         Failed::invalid(format_args!(

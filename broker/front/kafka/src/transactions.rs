@@ -4,6 +4,7 @@ mod add_partitions;
 mod admin;
 mod end;
 mod offsets;
+mod write_markers;
 
 use broker_coordinator::OFFSETS_TOPIC;
 use broker_coordinator::runtime::partition_of;

@@ -1,4 +1,4 @@
-//! `ShareSnapshot` in `__consumer_offsets`; int16 0 goes in front of the key, an int16 version in front of the value.
+//! `ShareSnapshot` in `__share_group_state`; int16 0 goes in front of the key, an int16 version in front of the value.
 //!
 //! Generated from `schema/coordinator-share-00-share-snapshot.txt` by `tests/it/codegen.rs`; edits are overwritten.
 

@@ -1,4 +1,4 @@
-//! `TransactionLog` in `__consumer_offsets`; int16 0 goes in front of the key, an int16 version in front of the value.
+//! `TransactionLog` in `__transaction_state`; int16 0 goes in front of the key, an int16 version in front of the value.
 //!
 //! Generated from `schema/coordinator-transaction-00-transaction-log.txt` by `tests/it/codegen.rs`; edits are overwritten.
 

@@ -186,7 +186,7 @@ impl Replica {
         let last_marker = || self.producers.last_marker(producer);
         match writer {
             Writer::Owner | Writer::OwnMarker(_) => Ok(()),
-            // The transaction with the marker's own epoch is the one after the marker's transaction.
+            // The open transaction already has the marker's epoch, so it began after the marker (KIP-1228).
             Writer::Marker(marker) if marker.raises_epoch && continues => {
                 Err(Refusal::StaleProducer {
                     producer,

@@ -95,7 +95,7 @@ pub fn hide(header: &Header) -> Bytes {
     bytes.freeze()
 }
 
-/// A batch that hands over no record. It says that the wait of the record with these headers has ended, and consumers skip it.
+/// A control batch that releases the held record named in `headers` without delivering it.
 pub fn hand_over_nothing(timestamp: i64, headers: &[(&[u8], Option<&[u8]>)]) -> Option<Bytes> {
     let mut builder = Builder::default().handed_over().transactional().control();
     builder.push_with_headers(timestamp, Some(&MARKER.0), Some(&MARKER.1), headers);

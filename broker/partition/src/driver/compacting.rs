@@ -51,7 +51,7 @@ impl Hosted {
             return;
         }
         // A record that waits must not take the place of one that can be read.
-        // Nor must one whose transaction may yet be aborted.
+        // A record of an open transaction must not replace one either: it may be aborted.
         let upto = self.local.last_stable_offset();
         let membership = self.local.machine().membership();
         let removes_markers = membership.in_sync.len() >= membership.replicas.len();

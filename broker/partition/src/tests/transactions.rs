@@ -114,14 +114,12 @@ async fn a_waiting_record_is_handed_over_only_when_its_transaction_has_committed
     let handle = cluster.handle(1, partition);
     let (mut aborting, mut committing, mut witness) =
         (Writer::new(7), Writer::new(8), Writer::new(9));
-    let at_ms = clock::wall_ms() + 2000;
-    witness.write(&handle, "k", "witness", Some(at_ms)).await;
+    // A record is held only if its time is still ahead when it is appended.
+    let soon = || Some(clock::wall_ms() + 2000);
+    witness.write(&handle, "k", "witness", soon()).await;
+    committing.write(&handle, "k", "committed", soon()).await;
+    aborting.write(&handle, "k", "aborted", soon()).await;
     witness.end(&handle, true).await;
-    committing
-        .write(&handle, "k", "committed", Some(at_ms))
-        .await;
-    aborting.write(&handle, "k", "aborted", Some(at_ms)).await;
-    // All three are due once the witness is handed over.
     cluster
         .until(1, partition, |s| {
             s.held == 2 && s.high_watermark == s.log_end
@@ -190,7 +188,11 @@ async fn compaction_drops_aborted_records_and_later_their_markers_but_stops_at_a
 
     writer.end(&handle, false).await;
     // Each compaction needs a new closed segment. The first drops records, the second dates markers, the third drops them.
-    while offsets(&handle).contains(&5) {
+    for round in 0.. {
+        if !offsets(&handle).contains(&5) {
+            break;
+        }
+        assert!(round < 50, "the abort marker is still there");
         fill().await;
         cluster.until(1, partition, |s| s.size_bytes < 22_000).await;
         assert!(committed(&handle).ends_with(&["kept".to_owned(), "last".to_owned()]));

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use broker_partition::leaders::{Gone, Leaders, Run};
+use broker_partition::leaders::{Ends, Gone, Leaders, Run};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use model::batch::Record;
@@ -153,11 +153,28 @@ pub(crate) async fn first(
         Start::First => ends.start,
         Start::Next | Start::Time(_) => ends.end,
         Start::Offset(offset) => Offset(offset).min(ends.end).max(ends.start),
-        Start::Last if ends.end <= ends.start => ends.end,
-        Start::Last => {
-            let last = Offset(ends.end.0 - 1);
-            let run = leaders.read(partition, last, 1).await?;
-            run.first_offset().max(ends.start)
-        }
+        Start::Last => last_batch(leaders, partition, ends).await?,
     })
+}
+
+/// The first offset of the last batch with visible records. Transaction markers and aborted batches may follow it.
+async fn last_batch(
+    leaders: &Leaders,
+    partition: TopicPartition,
+    ends: Ends,
+) -> Result<Offset, Gone> {
+    const SKIPPED_MAX: usize = 64;
+    let mut first = ends.end;
+    for _ in 0..SKIPPED_MAX {
+        if first <= ends.start {
+            break;
+        }
+        let last = Offset(first.0 - 1);
+        let mut run = leaders.read(partition, last, 1).await?;
+        first = run.first_offset().max(ends.start);
+        if run.next().is_some() {
+            break;
+        }
+    }
+    Ok(first)
 }

@@ -72,3 +72,17 @@ fn removed_entries_are_not_found_and_the_index_still_tells_its_reach() {
     assert_eq!(index.rewind(Offset(4000)).unwrap(), Some(Offset(3005)));
     assert_eq!(producers(&index, 0, 4000), [296, 298]);
 }
+
+#[test]
+fn an_index_that_is_being_rebuilt_answers_no_search() {
+    let directory = tempfile::tempdir().unwrap();
+    let index = filled(directory.path(), 3);
+    assert!(index.begin_rebuild());
+    index.rewind(Offset(0)).unwrap();
+    assert!(index.reaches(Offset(0)));
+    assert_eq!(index.overlapping_cached(Offset(0)..Offset(50)), None);
+    assert!(index.overlapping(Offset(0)..Offset(50)).is_err());
+    index.extend(vec![abort(0)]);
+    index.end_rebuild();
+    assert_eq!(producers(&index, 0, 50), [0]);
+}

@@ -135,7 +135,7 @@ impl Ahead {
         Ok(())
     }
 
-    /// The batch of a record that was taken along, if that batch is transactional.
+    /// The source batch of a prefetched record, if that batch is transactional.
     pub(super) fn source(&self, entry: &Entry) -> Option<Source> {
         self.records.get(entry)?.1
     }

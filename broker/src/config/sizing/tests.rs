@@ -49,7 +49,7 @@ fn memory_bounds(config: &Config) -> [usize; 7] {
 }
 
 #[test]
-fn memory_bounds_follow_the_limit_and_leave_a_sixth_of_it() {
+fn memory_bounds_follow_the_limit_and_leave_an_eighth_of_it() {
     let with = |limit| fitted(limit, empty(PLENTY), false, "").expect("valid");
     assert_eq!(
         memory_bounds(&with(512 * MIB)),
@@ -61,7 +61,7 @@ fn memory_bounds_follow_the_limit_and_leave_a_sixth_of_it() {
     );
     assert_eq!(partition::Config::of(&with(512 * MIB)).inflaters, 1);
     for limit in [128, 256, 512, 1000, 2048, 8192].map(|mib| mib * MIB) {
-        assert!(bounds_bytes(&with(limit)) < limit / 100 * 84, "{limit}");
+        assert!(bounds_bytes(&with(limit)) < limit / 8 * 7, "{limit}");
     }
 }
 

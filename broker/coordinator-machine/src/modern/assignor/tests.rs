@@ -262,3 +262,17 @@ fn simple_gives_every_member_a_partition_and_every_partition_a_member() {
         }
     }
 }
+
+#[test]
+fn uniform_spreads_each_of_thousands_of_topics_over_the_members_that_join() {
+    let mut group = Group::new(&[4; 3000], 1);
+    group.assign(Assignor::Uniform);
+    let newcomer = Member {
+        target: Partitions::new(),
+        ..group.members[0].clone()
+    };
+    group.members.push(newcomer);
+    assert_eq!(group.assign(Assignor::Uniform), 6000);
+    let topics: BTreeSet<_> = group.members[1].target.iter().map(|p| p.topic).collect();
+    assert_eq!((group.spread(), topics.len()), (0, 3000));
+}

@@ -12,6 +12,8 @@ use super::{Partitions, Problem, Slot};
 
 /// Partitions of one topic that a move examines to find one in the receiver's rack.
 const LOCAL_SEARCH_MAX: usize = 64;
+/// Topics that a move compares. A search of all would make a rebalance quadratic in the number of topics.
+const TOPIC_SEARCH_MAX: usize = 64;
 
 /// The partitions of one member.
 #[derive(Clone, Default)]
@@ -94,11 +96,11 @@ fn give_out_free(problem: &Problem<'_>, kept: &BTreeSet<Slot>, loads: &mut [Load
 fn balance(problem: &Problem<'_>, racks: &Racks, loads: &mut [Load]) -> bool {
     let mut all: BTreeSet<(usize, usize)> = loads.iter().map(|l| l.count).zip(0..).collect();
     let mut donors = all.clone();
-    let mut has_moved = false;
+    let (mut has_moved, mut first_topic) = (false, 0);
     while let Some((count, donor)) = donors.pop_last() {
         let mut lighter = all.iter().take_while(|(other, _)| other + 1 < count);
         let found = lighter.find_map(|&(other, receiver)| {
-            let topic = topic_to_move(problem, loads, donor, receiver)?;
+            let topic = topic_to_move(problem, loads, (donor, receiver), first_topic)?;
             Some((other, receiver, topic))
         });
         let Some((other, receiver, topic)) = found else {
@@ -108,7 +110,7 @@ fn balance(problem: &Problem<'_>, racks: &Racks, loads: &mut [Load]) -> bool {
             continue;
         };
         loads[receiver].add(slot);
-        has_moved = true;
+        (has_moved, first_topic) = (true, topic + 1);
         for ordered in [&mut all, &mut donors] {
             ordered.remove(&(count, donor));
             ordered.remove(&(other, receiver));
@@ -118,12 +120,13 @@ fn balance(problem: &Problem<'_>, racks: &Racks, loads: &mut [Load]) -> bool {
     has_moved
 }
 
-/// The topic in which the donor is furthest ahead of the receiver, so that each topic is spread too.
+/// The topic in which the donor is furthest ahead of the receiver, so that each topic is spread too. The search begins at
+/// `first_topic` and wraps around.
 fn topic_to_move(
     problem: &Problem<'_>,
     loads: &[Load],
-    donor: usize,
-    receiver: usize,
+    (donor, receiver): (usize, usize),
+    first_topic: usize,
 ) -> Option<usize> {
     let lead = |topic: &usize| {
         let (own, other) = (
@@ -132,7 +135,14 @@ fn topic_to_move(
         );
         own.cast_signed() - other.cast_signed()
     };
-    let topics = loads[donor].by_topic.keys().copied();
+    let by_topic = &loads[donor].by_topic;
+    let topics = by_topic
+        .range(first_topic..)
+        .chain(by_topic.range(..first_topic))
+        .map(|(topic, _)| *topic);
     let possible = topics.filter(|topic| problem.members[receiver].subscribes_to(*topic));
-    possible.max_by_key(lead)
+    // The first of equals, so that the next search goes on from there.
+    possible
+        .take(TOPIC_SEARCH_MAX)
+        .min_by_key(|topic| Reverse(lead(topic)))
 }

@@ -3,7 +3,7 @@
 use super::super::embedded;
 use super::*;
 
-const AGAIN: Reply = Reply::Heartbeat(Err(Error::RebalanceInProgress));
+const REBALANCING: Reply = Reply::Heartbeat(Err(Error::RebalanceInProgress));
 
 /// The generation that the classic member `c` gets.
 fn rejoin(w: &mut World, is_known: bool, owned: &str) -> Result<i32, Error> {
@@ -44,7 +44,7 @@ fn a_live_group_is_upgraded_and_downgraded_and_keeps_its_offsets() {
     let mut w = classic_group("bidirectional", NO_USER_DATA);
     assert_eq!(w.beat(join("a", "t u")), "2 []");
     w.fail_over();
-    assert_eq!(w.ask(classic_beat("c", 1)), AGAIN);
+    assert_eq!(w.ask(classic_beat("c", 1)), REBALANCING);
     assert_eq!(rejoin(&mut w, true, "t0 t1 u0 u1"), Ok(1));
     assert_eq!(synced(&mut w, 1), "t0 u0");
     assert_eq!(w.beat(beat("a", 2)), "2");
@@ -58,7 +58,7 @@ fn a_live_group_is_upgraded_and_downgraded_and_keeps_its_offsets() {
 
     w.beat(beat("a", -1));
     assert_eq!(w.listed(), "classic PreparingRebalance 1");
-    assert_eq!(w.ask(classic_beat("c", 2)), AGAIN);
+    assert_eq!(w.ask(classic_beat("c", 2)), REBALANCING);
     w.compact();
     w.fail_over();
     assert_eq!(
@@ -117,9 +117,9 @@ fn an_upgrade_answers_the_joins_that_wait() {
 fn a_classic_member_that_does_not_join_again_in_time_is_removed() {
     let mut w = classic_group("upgrade", NO_USER_DATA);
     w.beat(join("a", "t u"));
-    assert_eq!(w.ask(classic_beat("c", 1)), AGAIN);
+    assert_eq!(w.ask(classic_beat("c", 1)), REBALANCING);
     w.pass(REBALANCE_MS - 1);
-    assert_eq!(w.ask(classic_beat("c", 1)), AGAIN);
+    assert_eq!(w.ask(classic_beat("c", 1)), REBALANCING);
     w.pass(1);
     assert_eq!(w.beat(beat("a", 2)), "3 [t0 t1 u0 u1]");
 }
@@ -137,4 +137,16 @@ fn a_subscription_that_is_cut_short_is_malformed() {
             "{len}"
         );
     }
+}
+
+#[test]
+fn a_static_member_that_upgrades_a_rebalancing_group_gets_the_partitions() {
+    let mut w = World::new(|_| {});
+    w.cluster.set("t", 2);
+    let mut first = classic_join(&w.cluster, "c", false, &Partitions::new());
+    first.instance_id = Some("one".into());
+    assert!(matches!(w.ask(Command::Join(first)), Reply::Join(Ok(_))));
+    let mut again = join("a", "t u");
+    again.instance_id = Some("one".into());
+    assert!(w.beat(again).ends_with("[t0 t1 u0 u1]"));
 }

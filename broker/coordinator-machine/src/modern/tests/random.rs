@@ -168,10 +168,10 @@ impl Run {
 }
 
 #[test]
-fn no_partition_has_two_readers_and_the_group_converges() {
-    let seeds = std::env::var("GROUP_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
+fn no_seed_gives_a_partition_two_readers_or_keeps_the_group_from_converging() {
+    let seeds = seeded::seeds(SEEDS);
     let (mut upgrades, mut downgrades) = (0, 0);
-    for seed in 0..seeds {
+    for seed in seeds.clone() {
         let mut run = Run::new(seed);
         for _ in 0..ROUNDS {
             run.disturb();
@@ -183,7 +183,7 @@ fn no_partition_has_two_readers_and_the_group_converges() {
         downgrades += run.migrations[1];
     }
     assert!(
-        upgrades > 10 && downgrades > 10,
+        seeds.end - seeds.start < SEEDS || upgrades > 10 && downgrades > 10,
         "{upgrades} and {downgrades} live migrations"
     );
 }

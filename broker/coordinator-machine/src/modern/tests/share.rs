@@ -25,7 +25,7 @@ fn members_take_their_targets_at_once_and_share_partitions() {
     assert_eq!(w.listed(), "share Stable 3");
     assert_eq!(w.beat(share("a", -1, None)), "-1");
     w.pass(SESSION_MS);
-    assert_eq!(w.state.share_group("g"), ShareStanding::Empty);
+    assert_eq!(w.state.share_group("g"), ShareGroupStatus::Empty);
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn a_share_group_keeps_its_id_until_it_is_deleted() {
     let mut w = World::new(|_| ());
     assert_eq!(
         w.ask(Command::CreateShareGroup),
-        Reply::CreateShareGroup(ShareStanding::Empty)
+        Reply::CreateShareGroup(ShareGroupStatus::Empty)
     );
     w.send(Command::ExpireOffsets);
     w.fail_over();
@@ -45,13 +45,13 @@ fn a_share_group_keeps_its_id_until_it_is_deleted() {
         Reply::Join(Err(Error::InconsistentProtocol))
     );
     assert_eq!(w.ask(Command::Delete), Reply::Delete(Ok(())));
-    assert_eq!(w.state.share_group("g"), ShareStanding::Absent);
+    assert_eq!(w.state.share_group("g"), ShareGroupStatus::Absent);
     w.beat(join("a", "t"));
     w.compact();
     w.fail_over();
     assert_eq!(w.beat(share("b", 0, Some("t"))), "GroupNotFound");
     assert_eq!(
         w.ask(Command::CreateShareGroup),
-        Reply::CreateShareGroup(ShareStanding::OtherType)
+        Reply::CreateShareGroup(ShareGroupStatus::OtherType)
     );
 }

@@ -10,7 +10,7 @@ fn key(member: &str) -> SessionKey {
 }
 
 #[test]
-fn each_request_needs_the_next_epoch_and_starts_one_partition_further() {
+fn each_request_needs_the_next_epoch_and_each_fetch_starts_one_partition_further() {
     let mut sessions = Sessions::new(1);
     assert_eq!(
         sessions.advance(&key("a"), 1, &[], &[]).unwrap_err(),
@@ -21,20 +21,12 @@ fn each_request_needs_the_next_epoch_and_starts_one_partition_further() {
         sessions.advance(&key("a"), 2, &[], &[]).unwrap_err(),
         SessionError::WrongEpoch(1)
     );
-    assert_eq!(
-        sessions
-            .advance(&key("a"), 1, &[place(2)], &[])
-            .unwrap()
-            .rotated(),
-        [1, 2, 0].map(place)
-    );
-    assert_eq!(
-        sessions
-            .advance(&key("a"), 2, &[], &[place(1)])
-            .unwrap()
-            .rotated(),
-        [0, 2].map(place)
-    );
+    let session = sessions.advance(&key("a"), 1, &[place(2)], &[]).unwrap();
+    assert_eq!(session.rotated(), [0, 1, 2].map(place));
+    // An acknowledgement.
+    sessions.advance(&key("a"), 2, &[], &[]).unwrap();
+    let session = sessions.advance(&key("a"), 3, &[], &[place(1)]).unwrap();
+    assert_eq!(session.rotated(), [2, 0].map(place));
 }
 
 #[test]

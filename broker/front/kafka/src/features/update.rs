@@ -147,7 +147,10 @@ fn judge(
             return invalid("Can't downgrade to a newer version.");
         }
         if [super::GROUP, super::SHARE, super::TRANSACTION].contains(&name) {
-            return invalid(&format!("It follows {}: raise that to 9.", feature::NAME));
+            return invalid(&format!(
+                "{name} follows {}. Raise that feature to level 9.",
+                feature::NAME
+            ));
         }
         if name != feature::NAME {
             // Off for as long as the controller has not made it so by itself, a moment after the start.

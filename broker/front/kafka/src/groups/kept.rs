@@ -36,7 +36,7 @@ pub(super) fn keep(room: &Arc<Room>, beside_bytes: usize, parts: &[&[u8]]) -> Op
     Some(parts.iter().map(|p| whole.split_to(p.len())).collect())
 }
 
-/// The room, for members of consumer groups and share groups.
+/// Counts members of consumer groups and share groups against `millrace.kafka.group.bytes`.
 pub(super) struct Budget(pub(super) Arc<Room>);
 
 impl std::fmt::Debug for Budget {

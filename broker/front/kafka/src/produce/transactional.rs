@@ -25,11 +25,14 @@ use crate::{directory, error_code, transactions};
 
 const ABORTABLE_FROM: i16 = 11;
 const VERSION_2_FROM: i16 = 12;
+const UNANSWERED: Origin = Origin::Opening(Verification::Unanswered);
 
 /// The results for the partitions of one request.
 #[derive(Default)]
 pub(super) struct Verified<'a> {
     by_partition: HashMap<TopicPartition, Result<Origin, Failed>>,
+    /// The client may write with its transactional id.
+    is_authorized: bool,
     /// The connection's later batches wait until this request is answered.
     _turn: Option<MutexGuard<'a, ()>>,
 }
@@ -37,8 +40,12 @@ pub(super) struct Verified<'a> {
 impl Verified<'_> {
     /// The origin with which a transactional batch is appended.
     pub(super) fn origin(&self, partition: TopicPartition) -> Result<Origin, Failed> {
-        let result = self.by_partition.get(&partition).cloned();
-        result.unwrap_or_else(|| Err(Failed::code(ErrorCode::TransactionalIdAuthorizationFailed)))
+        match self.by_partition.get(&partition) {
+            Some(result) => result.clone(),
+            // The partition or its ACL has appeared since the check. The client retries.
+            None if self.is_authorized => Ok(UNANSWERED),
+            None => Err(Failed::code(ErrorCode::TransactionalIdAuthorizationFailed)),
+        }
     }
 }
 
@@ -64,6 +71,7 @@ pub(super) async fn verify<'a>(request: &Request, call: &'a Call) -> Result<Veri
     {
         return Err(Failed::code(ErrorCode::TransactionalIdAuthorizationFailed));
     }
+    verified.is_authorized = true;
     let Some(producer) = batches.first().map(|batch| batch.producer) else {
         return Ok(verified);
     };
@@ -116,29 +124,37 @@ pub(super) async fn verify<'a>(request: &Request, call: &'a Call) -> Result<Veri
         .join(shared(id), producer, adds, partitions)
         .await;
     for (n, target) in asked.into_iter().enumerate() {
-        let instead = match &joined {
-            Ok(joined) if joined.get(n) == Some(&true) => continue,
-            Ok(_) if call.version >= ABORTABLE_FROM => {
-                Err(Failed::code(ErrorCode::TransactionAbortable))
-            }
-            Ok(_) => Err(Failed {
-                at_log: false,
-                ..broker_partition::AppendError::NotInTransaction.into()
-            }),
-            Err(NotJoined::Unavailable(_) | NotJoined::Refused(Error::Concurrent)) => {
-                Ok(Origin::Opening(Verification::Unanswered))
-            }
-            Err(refused) => Err(Failed {
-                message: matches!(refused, NotJoined::Refused(Error::Full))
-                    .then(|| refused.to_string()),
-                ..Failed::code(error_code::transaction(refused, false))
-            }),
-        };
-        verified.by_partition.insert(target, instead);
+        let is_member = joined.as_ref().map(|joined| joined.get(n) == Some(&true));
+        if let Some(instead) = unless_joined(is_member, call.version) {
+            verified.by_partition.insert(target, instead);
+        }
     }
     Ok(Verified {
         _turn: Some(turn),
         ..verified
+    })
+}
+
+/// The result for a partition that the coordinator has not confirmed as a member of the transaction.
+fn unless_joined(
+    is_member: Result<bool, &NotJoined>,
+    version: i16,
+) -> Option<Result<Origin, Failed>> {
+    Some(match is_member {
+        Ok(true) => return None,
+        Ok(false) if version >= ABORTABLE_FROM => {
+            Err(Failed::code(ErrorCode::TransactionAbortable))
+        }
+        Ok(false) => Err(Failed {
+            at_log: false,
+            ..broker_partition::AppendError::NotInTransaction.into()
+        }),
+        Err(NotJoined::Unavailable(_) | NotJoined::Refused(Error::Concurrent)) => Ok(UNANSWERED),
+        Err(refused) => Err(Failed {
+            message: matches!(refused, NotJoined::Refused(Error::Full))
+                .then(|| refused.to_string()),
+            ..Failed::code(error_code::transaction(refused, false))
+        }),
     })
 }
 

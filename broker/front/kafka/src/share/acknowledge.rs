@@ -42,7 +42,7 @@ async fn acknowledge(request: Request, call: &Call) -> Result<Response, Failed> 
             "Only a ShareFetch opens a share session.",
         ));
     }
-    let (member, _) = shares.enter_session(key, epoch, &[], &[])?;
+    let (member, _) = shares.enter_session(key, epoch, (&[], &[]), false)?;
     let settings = shares.settings(&member.key.group);
     let parsed = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|asked| {

@@ -40,14 +40,11 @@ impl Serve for Request {
 async fn fetch(request: Request, call: &Call) -> Result<Answer<Response>, Failed> {
     let front = &call.front;
     let terms = terms(&request, call);
-    let (member, mut partitions) = enter(&request, call, terms.patience).await?;
+    let (member, partitions) = enter(&request, call, terms.max_wait).await?;
     let settings = front.shares.settings(&member.key.group);
     let pending = acknowledge(&request, call, &member, &settings);
     if request.share_session_epoch == CLOSE_EPOCH {
         front.shares.close_session(&member);
-    }
-    if request.is_renew_ack {
-        partitions.clear();
     }
 
     let rights = call.rights();
@@ -109,7 +106,7 @@ fn terms(request: &Request, call: &Call) -> Terms {
             .min(by_quota),
         max_records: request.max_records.into(),
         is_exact: request.share_acquire_mode == RECORD_LIMIT,
-        patience: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or_default()),
+        max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or_default()),
     }
 }
 
@@ -117,7 +114,7 @@ fn terms(request: &Request, call: &Call) -> Terms {
 async fn enter(
     request: &Request,
     call: &Call,
-    patience: Duration,
+    max_wait: Duration,
 ) -> Result<(Member, Vec<TopicPartition>), Failed> {
     let key = session_key(call, request.group_id.as_ref(), request.member_id.as_ref())?;
     let limits = [
@@ -158,7 +155,10 @@ async fn enter(
     });
     let (added, forgotten): (Vec<_>, Vec<_>) = (added.collect(), forgotten.collect());
     let front = &call.front;
-    match front.shares.enter_session(key, epoch, &added, &forgotten) {
+    match front
+        .shares
+        .enter_session(key, epoch, (&added, &forgotten), !request.is_renew_ack)
+    {
         Ok((member, partitions)) => {
             if epoch == OPEN_EPOCH {
                 call.client.share_sessions.add(&front.shares, &member);
@@ -169,7 +169,7 @@ async fn enter(
             if error == SessionError::LimitReached {
                 // Clients ask again at once.
                 tokio::select! {
-                    () = tokio::time::sleep(patience) => {}
+                    () = tokio::time::sleep(max_wait) => {}
                     () = front.stop.cancelled() => {}
                     () = front.requests.filled() => {}
                 }

@@ -1,10 +1,10 @@
 //! `DescribeShareGroupOffsets`, `AlterShareGroupOffsets` and `DeleteShareGroupOffsets`, on the group's coordinator.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use broker_coordinator::Unavailable;
 use broker_coordinator_machine::share::Summary;
-use broker_coordinator_machine::{Command, GroupId, Reply, ShareStanding};
+use broker_coordinator_machine::{Command, GroupId, Reply, ShareGroupStatus};
 use futures::stream::{self, StreamExt};
 use kafka_wire::messages::{
     alter_share_group_offsets as alter, delete_share_group_offsets as delete,
@@ -40,16 +40,17 @@ fn group_id(front: &Front, id: &str) -> Result<GroupId, Failed> {
             "The group id is empty.",
         ));
     }
+    super::check_group_id(id)?;
     Ok(id.into())
 }
 
 /// Start offsets change only while the group has no members.
-fn check_empty(group: &str, standing: ShareStanding) -> Result<(), Failed> {
-    let (code, why) = match standing {
-        ShareStanding::Empty => return Ok(()),
-        ShareStanding::Absent => (ErrorCode::GroupIdNotFound, "was not found"),
-        ShareStanding::OtherType => (ErrorCode::GroupIdNotFound, "is not a share group"),
-        ShareStanding::HasMembers => (ErrorCode::NonEmptyGroup, "has members"),
+fn check_empty(group: &str, status: ShareGroupStatus) -> Result<(), Failed> {
+    let (code, why) = match status {
+        ShareGroupStatus::Empty => return Ok(()),
+        ShareGroupStatus::Absent => (ErrorCode::GroupIdNotFound, "was not found"),
+        ShareGroupStatus::OtherType => (ErrorCode::GroupIdNotFound, "is not a share group"),
+        ShareGroupStatus::HasMembers => (ErrorCode::NonEmptyGroup, "has members"),
     };
     Err(Failed::new(code, format_args!("Group {group} {why}.")))
 }
@@ -66,7 +67,12 @@ impl Serve for describe::Request {
 
     async fn serve(self, call: Call) -> Answer<describe::Response> {
         let mut groups = Vec::new();
+        // A short request could otherwise ask for a large group any number of times.
+        let mut whole = HashSet::new();
         for asked in self.groups {
+            if asked.topics.is_none() && !whole.insert(asked.group_id.clone()) {
+                continue;
+            }
             let described = describe_group(&call.front, &asked).await;
             let (error_code, error_message) = Failed::fields(described.as_ref().err());
             let (group_id, topics) = (asked.group_id, described.unwrap_or_default());
@@ -91,8 +97,16 @@ async fn describe_group(
 ) -> Result<Vec<DescribedTopic>, Failed> {
     check_level(front)?;
     let group = GroupId::from(&*asked.group_id);
-    front.groups.share_standing(&group).await?;
-    let summaries = front.shares.offsets(&group).await?;
+    front.groups.share_group_status(&group).await?;
+    let mut summaries = front.shares.offsets(&group).await?;
+    if let Some(topics) = &asked.topics {
+        let image = front.metadata.image();
+        let named: HashSet<_> = topics
+            .iter()
+            .map(|topic| id_of(&image, &topic.topic_name))
+            .collect();
+        summaries.retain(|summary| named.contains(&summary.partition.topic));
+    }
     let lines = stream::iter(summaries).map(|summary: Summary| async move {
         let line = DescribedPartition {
             partition_index: summary.partition.partition,
@@ -169,7 +183,7 @@ async fn alter_group(
         .submit(&group, Command::CreateShareGroup)
         .await?
     {
-        Reply::CreateShareGroup(standing) => check_empty(&group, standing)?,
+        Reply::CreateShareGroup(status) => check_empty(&group, status)?,
         _ => return Err(Unavailable::NotAvailable.into()),
     }
     let image = front.metadata.image();
@@ -238,7 +252,7 @@ async fn delete_topics(
     if request.topics.is_empty() {
         return Ok(Vec::new());
     }
-    check_empty(&group, front.groups.share_standing(&group).await?)?;
+    check_empty(&group, front.groups.share_group_status(&group).await?)?;
     let image = front.metadata.image();
     let ids: Vec<TopicId> = request
         .topics

@@ -22,7 +22,7 @@ pub(super) struct Terms {
     pub(super) max_bytes: usize,
     pub(super) max_records: i64,
     pub(super) is_exact: bool,
-    pub(super) patience: Duration,
+    pub(super) max_wait: Duration,
 }
 
 /// One partition of the session.
@@ -38,7 +38,7 @@ impl Polled {
     }
 }
 
-/// Waits until records can be locked, a partition fails, or the patience ends. The claim is for the batches.
+/// Waits until records can be locked, a partition fails, or the max_wait ends. The claim is for the batches.
 pub(super) async fn poll(
     front: &Front,
     member: &Member,
@@ -47,14 +47,14 @@ pub(super) async fn poll(
     polled: &mut [Polled],
 ) -> Claim {
     let mut claim = front.replies.claim();
-    let deadline = Instant::now() + terms.patience;
+    let deadline = Instant::now() + terms.max_wait;
     // A partition that failed at once is reported with the others. It does not end the wait unless it is alone.
     let serving = |polled: &[Polled]| polled.iter().filter(|polled| polled.cursor.is_ok()).count();
     let served = serving(polled);
     if served == 0 {
         return claim;
     }
-    let mut is_last = terms.patience.is_zero();
+    let mut is_last = terms.max_wait.is_zero();
     loop {
         tokio::select! {
             biased;

@@ -15,14 +15,14 @@ use crate::dispatch::{Answer, Call, Serve};
 use crate::{directory, error_code};
 
 const FENCED_FROM: i16 = 2;
-const FROM_BROKERS_FROM: i16 = 4;
+const BROKER_FORMAT_FROM: i16 = 4;
 
 impl Serve for Request {
     const OFFERED: Versions = Versions::new(0, 5);
 
     async fn serve(self, call: Call) -> Answer<Response> {
         let mut response = Response::default();
-        if call.version < FROM_BROKERS_FROM {
+        if call.version < BROKER_FORMAT_FROM {
             let transaction = AddPartitionsToTxnTransaction {
                 transactional_id: self.v3_and_below_transactional_id,
                 producer_id: self.v3_and_below_producer_id,
@@ -52,7 +52,7 @@ async fn add(
     transaction: &AddPartitionsToTxnTransaction,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let (id, topics) = (&transaction.transactional_id, &transaction.topics);
-    if call.version < FROM_BROKERS_FROM
+    if call.version < BROKER_FORMAT_FROM
         && !call
             .rights()
             .may(Operation::Write, ResourceType::TransactionalId, id)
@@ -75,7 +75,7 @@ async fn add(
         epoch: transaction.producer_epoch,
     };
     if !transaction.verify_only {
-        let is_version_2 = call.version >= FROM_BROKERS_FROM;
+        let is_version_2 = call.version >= BROKER_FORMAT_FROM;
         let added = submit(
             call,
             id,
@@ -121,7 +121,7 @@ fn find(call: &Call, topics: &[AddPartitionsToTxnTopic]) -> Vec<Result<Partition
         let topic = directory::topic_named(&rights.image, &asked.name);
         let is_internal = topic.is_some_and(|topic| topic.internal);
         let is_allowed = match call.version {
-            FROM_BROKERS_FROM.. => !is_internal || *asked.name == *OFFSETS_TOPIC,
+            BROKER_FORMAT_FROM.. => !is_internal || *asked.name == *OFFSETS_TOPIC,
             _ => !is_internal && rights.may(Operation::Write, ResourceType::Topic, &asked.name),
         };
         found.extend(asked.partitions.iter().map(|index| match topic {

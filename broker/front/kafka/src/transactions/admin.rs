@@ -8,7 +8,7 @@ use broker_runtime::clock;
 use kafka_wire::messages::{describe_transactions, list_transactions};
 use kafka_wire::{ErrorCode, Str, Versions};
 use machine::access::acl::{Operation, ResourceType};
-use regex::{Regex, RegexBuilder};
+use regex::bytes::Regex;
 
 use crate::dispatch::{Answer, Call, Serve};
 use crate::error_code;
@@ -17,7 +17,6 @@ use crate::session::Rights;
 /// Kafka accepts these names in a filter. No transaction stays in either state.
 const TRANSIENT_STATES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 const PATTERN_BYTES_MAX: usize = 4096;
-const COMPILED_PATTERN_BYTES_MAX: usize = 1 << 20;
 
 impl Serve for describe_transactions::Request {
     const OFFERED: Versions = Versions::new(0, 0);
@@ -49,6 +48,9 @@ impl Serve for describe_transactions::Request {
 async fn describe(call: &Call, rights: &Rights, id: &Str) -> Result<Transaction, ErrorCode> {
     if !rights.may(Operation::Describe, ResourceType::TransactionalId, id) {
         return Err(ErrorCode::TransactionalIdAuthorizationFailed);
+    }
+    if id.is_empty() {
+        return Err(ErrorCode::InvalidRequest);
     }
     let key = id.clone();
     let found = call
@@ -105,7 +107,9 @@ impl Serve for list_transactions::Request {
             }
             .into()
         };
-        let Some(filter) = Filter::of(&self).map(Arc::new) else {
+        let request = self.clone();
+        let filter = tokio::task::spawn_blocking(move || Filter::of(&request)).await;
+        let Some(filter) = filter.ok().flatten().map(Arc::new) else {
             return failed(ErrorCode::InvalidRegularExpression);
         };
         let (found, incomplete) = call
@@ -147,16 +151,7 @@ impl Filter {
         let pattern = match request.transactional_id_pattern.as_deref() {
             None | Some("") => None,
             Some(text) if text.len() > PATTERN_BYTES_MAX => return None,
-            Some(text) => {
-                let compile = |text: &str| {
-                    RegexBuilder::new(text)
-                        .size_limit(COMPILED_PATTERN_BYTES_MAX)
-                        .build()
-                        .ok()
-                };
-                // The pattern must be valid by itself, and must match the whole id.
-                Some(compile(text).and_then(|_| compile(&format!("^(?:{text})$")))?)
-            }
+            Some(text) => Some(crate::pattern::compile(text, true).ok()?),
         };
         let duration_ms = request.duration_filter;
         Some(Self {
@@ -179,7 +174,7 @@ impl Filter {
                 && self
                     .pattern
                     .as_ref()
-                    .is_none_or(|pattern| pattern.is_match(id))
+                    .is_none_or(|pattern| pattern.is_match(id.as_bytes()))
         });
         let lines = matching.map(|(id, transaction)| list_transactions::TransactionState {
             transactional_id: Str::from(&**id),

@@ -28,9 +28,16 @@ pub(crate) fn file(file: &File) -> String {
     let title = match &file.head {
         Head::Api { key, name } => format!("`{name}`, API key {key}."),
         Head::Data { name } => format!("`{name}`; an int16 version goes in front."),
-        Head::Coordinator { number, name } => format!(
-            "`{name}` in `__consumer_offsets`; int16 {number} goes in front of the key, an int16 version in front of the value."
-        ),
+        Head::Coordinator { number, name } => {
+            let topic = match file.table.split('-').nth(1) {
+                Some("transaction") => "__transaction_state",
+                Some("share") => "__share_group_state",
+                _ => "__consumer_offsets",
+            };
+            format!(
+                "`{name}` in `{topic}`; int16 {number} goes in front of the key, an int16 version in front of the value."
+            )
+        }
     };
     format!(
         "//! {title}\n//!\n//! Generated from `schema/{}.txt` by `tests/it/codegen.rs`; edits are overwritten.\n\n{}\n{body}",

@@ -1,0 +1,76 @@
+//! Finds or creates the dead-letter topic of a group.
+
+use broker_config::effective::broker_value;
+use machine::metadata::command::{Assignment, Command, Refusal, Reply};
+use machine::metadata::image::Image;
+use model::{TopicId, TopicPartition};
+use uuid::Uuid;
+
+use super::Undeliverable;
+use crate::Shares;
+use crate::settings::takes_dead_letters;
+
+/// Checks the topic as Kafka does, creates it if that is allowed, and chooses its partition.
+pub(super) async fn target(
+    shares: &Shares,
+    name: &str,
+    source_partition: i32,
+) -> Result<TopicPartition, Undeliverable> {
+    let (config, metadata) = (&shares.0.config, &shares.0.metadata);
+    let mut image = metadata.image();
+    if name.starts_with("__") {
+        return Err(Undeliverable::Internal);
+    }
+    let prefix: String = broker_value(config, &image, "errors.deadletterqueue.topic.name.prefix")
+        .unwrap_or_default();
+    if !name.starts_with(&prefix) {
+        return Err(Undeliverable::Prefix(prefix));
+    }
+    let may_create = broker_value(
+        config,
+        &image,
+        "errors.deadletterqueue.auto.create.topics.enable",
+    ) == Some(true);
+    if may_create && !image.topic_names.contains_key(name) {
+        create(shares, &image, name).await?;
+        image = metadata.image();
+    }
+    let topic = image
+        .topic_names
+        .get(name)
+        .and_then(|id| image.topics.get(id));
+    let topic = topic.ok_or(Undeliverable::Missing)?;
+    if !takes_dead_letters(config, &image, name) {
+        return Err(Undeliverable::NotEnabled);
+    }
+    let partitions = i32::try_from(topic.partitions.len())
+        .unwrap_or(i32::MAX)
+        .max(1);
+    Ok(TopicPartition {
+        topic: topic.id,
+        partition: source_partition % partitions,
+    })
+}
+
+async fn create(shares: &Shares, image: &Image, name: &str) -> Result<(), Undeliverable> {
+    let config = &shares.0.config;
+    let create = Command::CreateTopic {
+        name: name.to_owned(),
+        id: TopicId(Uuid::new_v4()),
+        assignment: Assignment::Spread {
+            partitions: broker_value(config, image, "num.partitions").unwrap_or(1),
+            replication_factor: broker_value(config, image, "default.replication.factor")
+                .unwrap_or(1),
+        },
+        configs: vec![(
+            "errors.deadletterqueue.group.enable".to_owned(),
+            "true".to_owned(),
+        )],
+    };
+    match shares.0.metadata.submit(create).await {
+        Ok(Reply::Refused(Refusal::TopicExists(_))) => Ok(()),
+        Ok(Reply::Refused(refusal)) => Err(Undeliverable::NotCreated(refusal.to_string())),
+        Ok(_) => Ok(()),
+        Err(error) => Err(Undeliverable::NotCreated(error.to_string())),
+    }
+}
