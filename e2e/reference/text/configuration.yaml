@@ -67,15 +67,12 @@ descriptions:
   share.isolation.level: With `read_committed`, the group gets no record of an open or aborted transaction.
   share.renew.acknowledge.enable: Whether members may renew their locks.
   share.delivery.count.limit: Deliveries after which a record is treated as rejected.
-  group.share.delivery.count.limit: Deliveries after which a record is treated as rejected.
   group.share.min.delivery.count.limit: Lower bound of a group's `share.delivery.count.limit`.
   group.share.max.delivery.count.limit: Upper bound of a group's `share.delivery.count.limit`.
   share.partition.max.record.locks: Offsets by which deliveries may run ahead of the start offset in one partition.
-  group.share.partition.max.record.locks: Offsets by which deliveries may run ahead of the start offset in one partition.
   group.share.min.partition.max.record.locks: Lower bound of a group's `share.partition.max.record.locks`.
   group.share.max.partition.max.record.locks: Upper bound of a group's `share.partition.max.record.locks`.
   share.record.lock.duration.ms: Time for which a delivered record stays locked for its member.
-  group.share.record.lock.duration.ms: Time for which a delivered record stays locked for its member.
   group.share.min.record.lock.duration.ms: Lower bound of a group's `share.record.lock.duration.ms`.
   group.share.max.record.lock.duration.ms: Upper bound of a group's `share.record.lock.duration.ms`.
   group.share.max.share.sessions: Maximum number of share sessions on one broker.
@@ -86,9 +83,7 @@ descriptions:
   share.coordinator.write.timeout.ms: Time that an acknowledgement may wait for its write to `__share_group_state`.
   fetch.max.bytes: Maximum bytes of records in one fetch response.
   follower.replication.throttled.rate: Bytes per second that this broker fetches for throttled replicas.
-  group.consumer.assignment.interval.ms: Shortest time between two target assignments of a group of type `consumer`.
   group.consumer.assignors: Assignors that members may choose, out of `uniform` and `range`. The first is the default.
-  group.consumer.heartbeat.interval.ms: Heartbeat interval of a settled group of type `consumer`.
   group.consumer.max.assignment.interval.ms: Upper bound of a group's `consumer.assignment.interval.ms`.
   group.consumer.max.heartbeat.interval.ms: Upper bound of a group's `consumer.heartbeat.interval.ms`.
   group.consumer.max.session.timeout.ms: Upper bound of a group's `consumer.session.timeout.ms`.
@@ -97,14 +92,11 @@ descriptions:
   group.consumer.min.assignment.interval.ms: Lower bound of a group's `consumer.assignment.interval.ms`.
   group.consumer.min.heartbeat.interval.ms: Lower bound of a group's `consumer.heartbeat.interval.ms`.
   group.consumer.min.session.timeout.ms: Lower bound of a group's `consumer.session.timeout.ms`.
-  group.consumer.session.timeout.ms: Time without a heartbeat after which a member leaves a group of type `consumer`.
   group.coordinator.rebalance.protocols: Without `consumer` in this list, the broker refuses members with `group.protocol=consumer`. Other entries have no effect.
   group.initial.rebalance.delay.ms: Time that an empty group waits for more members before its first rebalance.
   group.max.session.timeout.ms: Longest session timeout that a member may request.
   group.max.size: Maximum number of members of a group.
   group.min.session.timeout.ms: Shortest session timeout that a member may request.
-  group.share.assignment.interval.ms: Shortest time between two target assignments of a share group.
-  group.share.heartbeat.interval.ms: Heartbeat interval of a settled share group.
   group.share.max.assignment.interval.ms: Upper bound of a group's `share.assignment.interval.ms`.
   group.share.max.heartbeat.interval.ms: Upper bound of a group's `share.heartbeat.interval.ms`.
   group.share.max.session.timeout.ms: Upper bound of a group's `share.session.timeout.ms`.
@@ -112,7 +104,6 @@ descriptions:
   group.share.min.assignment.interval.ms: Lower bound of a group's `share.assignment.interval.ms`.
   group.share.min.heartbeat.interval.ms: Lower bound of a group's `share.heartbeat.interval.ms`.
   group.share.min.session.timeout.ms: Lower bound of a group's `share.session.timeout.ms`.
-  group.share.session.timeout.ms: Time without a heartbeat after which a member leaves a share group.
   leader.imbalance.check.interval.seconds: Interval between checks for partitions that are not led by their preferred replica.
   leader.replication.throttled.rate: Bytes per second that this broker sends for throttled replicas.
   listener.security.protocol.map: Gives a listener `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT` or `SASL_SSL`, as `NAME:PROTOCOL` with commas between.
