@@ -13,7 +13,7 @@ millrace-cluster:
     Scrapes: { values: { main-0: 1, main-1: 1, main-2: 1 } }
     Records in, top 10 topics: { values: { orders: 60, orders.dlq: 2, retries: 4 } }
     Lag, top 10 groups: { values: { audit: &age [0.001, 600], billing: *age } }
-    Leaders: { sum: 7 }
+    Leaders: { sum: 8 }
     Messages: { values: { published: 32, confirmed: 32, delivered: 18, acknowledged: 4 } }
     Failed messages: { values: { refused: 0, unroutable: 2, rejected: 6, requeued: 6 } }
     Ready messages, top 10 queues: { values: { jobs in /: 6, jobs.dead in /: 2, mail in /: 4, idle in /: 0 } }
@@ -37,7 +37,7 @@ millrace-cluster:
     Held dead letters, top 10 queues: { values: { refunds in /: 1 } }
 
 millrace-topic:
-  offers: { topic: [__consumer_offsets, noise, orders, orders.dlq, retries] }
+  offers: { topic: [__consumer_offsets, __transaction_state, noise, orders, orders.dlq, retries] }
   chosen: { topic: orders }
   panels:
     Partitions: { value: 3 }
