@@ -27,7 +27,7 @@ use uuid::Uuid;
 
 use super::*;
 
-struct Cluster {
+pub(crate) struct Cluster {
     metadata: metadata::Handle,
     brokers: BTreeMap<i32, Broker>,
 }
@@ -41,7 +41,7 @@ struct Broker {
 
 impl Cluster {
     /// Brokers 1 to `n`, registered and unfenced.
-    async fn start(n: i32) -> Self {
+    pub(crate) async fn start(n: i32) -> Self {
         Self::start_with(n, Config::default()).await
     }
 
@@ -79,7 +79,7 @@ impl Cluster {
     }
 
     /// Stops the partitions of a broker; whether all of them were left in order.
-    async fn stop(&self, id: i32) -> bool {
+    pub(crate) async fn stop(&self, id: i32) -> bool {
         self.brokers[&id].partitions.stop().await
     }
 
@@ -103,7 +103,7 @@ impl Cluster {
         self.brokers[&id].directory.path()
     }
 
-    async fn register(&self, id: i32) {
+    pub(crate) async fn register(&self, id: i32) {
         let id = BrokerId(id);
         let registered = Command::RegisterBroker {
             id,
@@ -119,7 +119,7 @@ impl Cluster {
         self.submit(Command::UnfenceBroker { id, epoch }).await;
     }
 
-    async fn fence(&self, id: i32) {
+    pub(crate) async fn fence(&self, id: i32) {
         let id = BrokerId(id);
         let epoch = self.metadata.image().brokers[&id].epoch;
         self.submit(Command::FenceBroker { id, epoch }).await;
@@ -149,7 +149,7 @@ impl Cluster {
     }
 
     /// A topic of one partition on these brokers, the first one leading.
-    async fn topic(&self, replicas: &[i32], configs: &[(&str, &str)]) -> TopicPartition {
+    pub(crate) async fn topic(&self, replicas: &[i32], configs: &[(&str, &str)]) -> TopicPartition {
         let topic = TopicId(Uuid::new_v4());
         self.named_topic(topic, replicas, configs).await
     }
@@ -180,6 +180,10 @@ impl Cluster {
         partition
     }
 
+    pub(crate) fn roster(&self, broker: i32) -> Roster {
+        self.brokers[&broker].partitions.roster()
+    }
+
     fn handle(&self, broker: i32, partition: TopicPartition) -> Handle {
         self.brokers[&broker]
             .partitions
@@ -189,7 +193,7 @@ impl Cluster {
     }
 
     /// Waits until the replica on `broker` is as wanted.
-    async fn until(
+    pub(crate) async fn until(
         &self,
         broker: i32,
         partition: TopicPartition,

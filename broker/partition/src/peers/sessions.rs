@@ -1,6 +1,8 @@
 //! The leader's side: who follows what from here, and how far each has come.
 
 mod draft;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -197,19 +199,18 @@ impl Sessions {
         };
         session.news.notify_waiters();
         // Acknowledgements count at once, whenever the answer is put together.
-        self.report(&session);
+        self.report(&session, &mut session.state.lock());
         Some((session, turn))
     }
 
     /// Tells the machines of partitions led here how far the follower has come.
-    fn report(&self, session: &Session) {
-        let mut state = session.state.lock();
+    fn report(&self, session: &Session, state: &mut State) {
         let State {
             life,
             entries,
             ready,
             ..
-        } = &mut *state;
+        } = state;
         for partition in ready.iter() {
             if let Some(entry) = entries.get_mut(partition)
                 && !entry.reported
@@ -259,7 +260,6 @@ impl Sessions {
             tokio::pin!(news);
             // From here on no news is missed.
             news.as_mut().enable();
-            self.report(&session);
             let (found, superseded) = self.collect(&session, turn);
             if !found.is_empty() || superseded {
                 return Response::Partitions(found);
@@ -285,6 +285,9 @@ impl Sessions {
                 return (Vec::new(), true);
             }
             state.wake();
+            // Under the lock that empties `ready`. A partition that became led here in between would never be reported, and
+            // its follower would stay out of the ISR.
+            self.report(session, &mut state);
             let ready = std::mem::take(&mut state.ready);
             let read = std::mem::take(&mut state.read);
             (read, self.looks(session, &state, ready))
