@@ -1,5 +1,6 @@
 //! Groups whose write-ahead logs are slow.
 
+use super::super::network::probe;
 use super::super::wal::Wal;
 use super::*;
 
@@ -34,6 +35,23 @@ async fn committed(brokers: &[(Mesh, Groups, Group)]) -> usize {
     timeout(LONG, offering).await.expect("a leader commits")
 }
 
+/// Waits until every member may vote. A majority commits without the third member, and a member with an empty log does not
+/// vote while another voter is silent.
+async fn all_vote(brokers: &[(Mesh, Groups, Group)]) {
+    let askers = brokers.iter().cycle().skip(1);
+    for ((member, ..), (asker, ..)) in brokers.iter().zip(askers) {
+        let voting = async {
+            while !probe(asker, GroupId(1), member.this_broker())
+                .await
+                .is_some_and(|standing| standing.remembers)
+            {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        timeout(LONG, voting).await.expect("the member votes");
+    }
+}
+
 async fn close(brokers: &[(Mesh, Groups, Group)]) {
     let closing = brokers.iter().map(|(mesh, groups, _)| {
         mesh.close();
@@ -47,6 +65,7 @@ async fn a_leader_is_replaced_while_syncs_take_two_seconds() {
     let dir = tempfile::tempdir().expect("directory");
     let mut brokers = three(dir.path()).await;
     let leader = committed(&brokers).await;
+    all_vote(&brokers).await;
     brokers.swap(0, leader);
     let (former, others) = brokers.split_at(1);
     for (_, groups, _) in others {
