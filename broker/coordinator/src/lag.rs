@@ -16,7 +16,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Weak};
 
-use api::admin::{Group, GroupPartition, GroupSummary};
+use api::admin::{Group, GroupMember, GroupPartition, GroupSummary};
 use broker_coordinator_machine::{Description, GroupId, State};
 use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicId, TopicPartition};
@@ -41,6 +41,7 @@ pub struct Report {
 struct Standing {
     id: GroupId,
     description: Description,
+    membership: Vec<GroupMember>,
     offsets: Vec<Committed>,
 }
 
@@ -76,17 +77,18 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     drop(inner);
     let mut memory = Memory::new();
+    let mut seen = held_back::Seen::default();
     loop {
         ticks.tick().await;
         let Some(inner) = coordinators.upgrade() else {
             return;
         };
-        let report = measure(&inner, &mut memory).await;
+        let report = measure(&inner, &mut memory, &mut seen).await;
         inner.report.send_replace(Arc::new(report));
     }
 }
 
-async fn measure(inner: &Inner, memory: &mut Memory) -> Report {
+async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen) -> Report {
     let standings = standings(inner).await;
     let image = inner.metadata.image();
     let asks = by_leader(&standings, &image);
@@ -109,9 +111,16 @@ async fn measure(inner: &Inner, memory: &mut Memory) -> Report {
         now_ms: wall_ms(),
     };
     let before = std::mem::take(memory);
+    let held =
+        (measurement.positions.iter()).filter_map(|(ask, at)| Some((ask.place, at.held_back?)));
+    seen.observe(held, measurement.now_ms);
     let mut groups: Vec<_> = standings
         .into_iter()
-        .map(|standing| assess(standing, &measurement, &before, memory))
+        .map(|standing| {
+            let mut group = assess(standing, &measurement, &before, memory);
+            group.held_back_by = seen.holding_back(&group, &image, measurement.now_ms);
+            group
+        })
         .collect();
     held_back::name(inner, &mut groups).await;
     Report { groups }
@@ -138,6 +147,10 @@ async fn standings(inner: &Inner) -> Vec<Standing> {
     // A shard that is not ready is measured in a later round.
     let (standings, _) = inner.groups.each(|groups| look(&groups.state)).await;
     let mut standings: Vec<_> = standings.into_iter().flatten().collect();
+    let image = inner.metadata.image();
+    for standing in &mut standings {
+        standing.membership = membership::of(&standing.description, &image);
+    }
     share::add_start_offsets(inner, &mut standings).await;
     standings
 }
@@ -161,6 +174,7 @@ fn look(state: &State) -> Vec<Standing> {
             Some(Standing {
                 id: id.clone(),
                 description: state.describe(id)?,
+                membership: Vec::new(),
                 offsets: offsets(id),
             })
         })
@@ -168,18 +182,49 @@ fn look(state: &State) -> Vec<Standing> {
 }
 
 /// One question for each offset that somebody committed, for the broker that can answer it.
+/// An assigned partition without a commit gets one too, because an open transaction may keep the group from committing.
 fn by_leader(standings: &[Standing], image: &Image) -> BTreeMap<BrokerId, Vec<Ask>> {
     let mut asks: BTreeMap<BrokerId, BTreeSet<Ask>> = BTreeMap::new();
-    for committed in standings.iter().flat_map(|s| &s.offsets) {
-        if let Some(ask) = question(committed, image)
-            && let Some(leader) = leader(ask.place, image)
-        {
+    let mut asked = HashSet::new();
+    let committed = standings.iter().flat_map(|s| &s.offsets);
+    let committed = committed.filter_map(|c| question(c, image));
+    for ask in committed {
+        if let Some(leader) = leader(ask.place, image) {
+            asked.insert(ask.place);
             asks.entry(leader).or_default().insert(ask);
+        }
+    }
+    for place in standings
+        .iter()
+        .flat_map(|s| assigned(&s.membership, image))
+    {
+        if asked.insert(place)
+            && let Some(leader) = leader(place, image)
+        {
+            // An offset past the end makes the leader read nothing.
+            let offset = Offset(i64::MAX);
+            asks.entry(leader)
+                .or_default()
+                .insert(Ask { place, offset });
         }
     }
     asks.into_iter()
         .map(|(leader, asks)| (leader, asks.into_iter().collect()))
         .collect()
+}
+
+fn assigned<'a>(
+    members: &'a [GroupMember],
+    image: &'a Image,
+) -> impl Iterator<Item = TopicPartition> + 'a {
+    let topics = members.iter().flat_map(|member| &member.assigned);
+    let topics =
+        topics.filter_map(|of| Some((*image.topic_names.get(of.topic.as_str())?, &of.partitions)));
+    topics.flat_map(|(topic, partitions)| {
+        partitions
+            .iter()
+            .map(move |&partition| TopicPartition { topic, partition })
+    })
 }
 
 fn question(committed: &Committed, image: &Image) -> Option<Ask> {
@@ -218,9 +263,7 @@ fn assess(
             let ask = question(committed, measurement.image)?;
             let key = (standing.id.clone(), ask.place);
             let mut progress = before.get(&key).copied().unwrap_or_default();
-            let mut held_back_by = None;
             let position = measurement.position(&standing.id, ask).map(|position| {
-                held_back_by = progress.held_back.observe(position.held_back, now_ms);
                 progress.observe(committed.offset, position, now_ms);
                 Position {
                     written_ms: progress.behind_since_ms,
@@ -228,10 +271,7 @@ fn assess(
                 }
             });
             memory.insert(key, progress);
-            Some(GroupPartition {
-                held_back_by,
-                ..partition(committed, position, progress.lost, now_ms)
-            })
+            Some(partition(committed, position, progress.lost, now_ms))
         })
         .collect();
     let description = standing.description;
@@ -253,8 +293,9 @@ fn assess(
         },
         coordinator: measurement.this.0,
         protocol: description.protocol.to_string(),
-        membership: membership::of(&description, measurement.image),
+        membership: standing.membership,
         partitions,
+        held_back_by: Vec::new(),
     }
 }
 
@@ -285,7 +326,6 @@ fn partition(
             .map(|p| records_behind(committed.offset.saturating_add(committed.complete), p)),
         lag_seconds: position.and_then(|p| seconds_behind(committed.offset, p, now_ms)),
         lost_records,
-        held_back_by: None,
     }
 }
 

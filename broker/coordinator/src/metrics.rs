@@ -154,19 +154,20 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
     let help = "Age of the first record that the group has not committed, on its worst partition";
     gauges(&mut encoder, metric::GROUP_LAG_SECONDS_MAX, help, worst)?;
     encode_losses(report, &mut encoder)?;
-    let held_back = every().filter_map(|(group, p)| {
-        let by = p.held_back_by.as_ref()?;
+    let open =
+        (report.groups.iter()).flat_map(|g| g.held_back_by.iter().map(|by| (&g.summary.id, by)));
+    let held_back = open.map(|(group, by)| {
         let labels = [
-            ("group", group.to_owned()),
-            ("topic", p.topic.clone()),
-            ("partition", p.partition.to_string()),
+            ("group", group.clone()),
+            ("topic", by.topic.clone()),
+            ("partition", by.partition.to_string()),
             ("producer_id", by.producer_id.to_string()),
             (
                 "transactional_id",
                 by.transactional_id.clone().unwrap_or_default(),
             ),
         ];
-        Some((labels, by.seconds))
+        (labels, by.seconds)
     });
     let help =
         "Time for which one open transaction has held back the partition's last stable offset";

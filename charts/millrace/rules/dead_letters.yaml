@@ -109,3 +109,17 @@ groups:
           description: |
             The dead letters of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
             have no route, or their destination refuses them. They stay in the queue until they can be delivered.
+      # Without failed writes, the waiting dead letters are only on their way.
+      - alert: MillraceShareDeadLettersHeld
+        expr: |
+          last_over_time((max by (namespace, cluster, group) (millrace_share_waiting_dead_letters))[2m:15s]) > 0
+          and on (namespace, cluster) sum by (namespace, cluster) (increase(millrace_share_dead_letter_failures_total[5m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/share-dead-letters-held.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Share group {{ $labels.group }} has dead letters that cannot be written
+          description: |
+            The dead-letter topic of group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} is missing, misnamed,
+            not enabled or short of replicas. The group's partitions stall until the dead letters are written.

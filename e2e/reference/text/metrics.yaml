@@ -116,6 +116,7 @@ descriptions:
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.
   MillraceDriftUncorrected: A resource has had the condition `Drifted` for more than 30 minutes.
   MillraceTransactionHoldsBackGroup: One open transaction has held back the last stable offset of a group's partition for more than 5 minutes.
+  MillraceShareDeadLettersHeld: A share group has dead letters that the broker cannot write.
   MillraceGroupOvertaken: A group's committed offset is below the log start offset, or the group lost records in the last 15 minutes.
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.
   MillraceLagTimeAboveSLO: A group's lag on a declared topic exceeds `spec.slo.maxLagTime` of its `ConsumerGroup`.

@@ -1,3 +1,6 @@
+import json
+import os
+import subprocess
 import unittest
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -26,6 +29,24 @@ class Transactions(unittest.TestCase):
         write(producer, topic, range(40, 60), commit=True)
         self.assertEqual(self.read(topic, 40), [*range(20), *range(40, 60)])
         self.assertEqual(self.read(topic, 60, "read_uncommitted"), list(range(60)))
+
+    def test_lag_names_the_transaction_that_keeps_a_group_from_its_first_commit(self):
+        topic = new_topic()
+        producer = transactional(topic)
+        producer.begin_transaction()
+        send(producer, topic, [1, 1 + PARTITIONS])
+        reader = Member(topic, topic, "consumer")
+
+        def holding_back():
+            said = subprocess.run([os.environ["MILLRACE"], "lag", topic, "--admin", os.environ["ADMIN"], "-o", "json"], capture_output=True, check=False)
+            group = json.loads(said.stdout or "{}")
+            return [(by["topic"], by["partition"], by["transactional_id"], by["records"]) for by in group.get("held_back_by", [])]
+
+        poll_until([reader], holding_back)
+        self.assertEqual(holding_back(), [(topic, 1, topic, 2)])
+        producer.commit_transaction(PATIENCE_S)
+        poll_until([reader], lambda: len(reader.numbers) == 2 and not holding_back())
+        reader.consumer.close()
 
     def test_a_second_producer_fences_the_first_and_aborts_its_transaction(self):
         topic = new_topic()

@@ -17,10 +17,10 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
         coordinator: 0,
         protocol: "range".into(),
         membership: vec![],
+        held_back_by: vec![],
         partitions: partitions
             .iter()
             .map(|(topic, records, seconds)| admin::GroupPartition {
-                held_back_by: None,
                 topic: (*topic).into(),
                 partition: 0,
                 committed: 0,

@@ -44,6 +44,9 @@ pub struct Group {
     pub membership: Vec<GroupMember>,
     /// Those on which it has committed.
     pub partitions: Vec<GroupPartition>,
+    /// The transactions that hold back a partition which it has committed on or which a member reads.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held_back_by: Vec<OpenTransaction>,
 }
 
 impl Group {
@@ -93,14 +96,13 @@ pub struct GroupPartition {
     /// Records that were deleted before the group committed them, as counted by its present coordinator.
     #[serde(default)]
     pub lost_records: i64,
-    /// Set while one transaction keeps `end` from moving.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub held_back_by: Option<OpenTransaction>,
 }
 
 /// The transaction at a partition's last stable offset.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct OpenTransaction {
+    pub topic: String,
+    pub partition: i32,
     pub producer_id: i64,
     /// Absent if no transaction coordinator knows the producer.
     pub transactional_id: Option<String>,

@@ -11,7 +11,6 @@ mod tests;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Progress {
-    pub(super) held_back: super::held_back::Seen,
     /// The committed offset at the last measurement.
     committed: i64,
     /// When the record at `committed` became readable. If it was deleted before it was dated, an upper bound.

@@ -36,7 +36,6 @@ fn text(report: Report, dead: Vec<DeadLettered>) -> String {
 
 fn partition(partition: i32, lag: Option<(i64, f64)>) -> GroupPartition {
     GroupPartition {
-        held_back_by: None,
         topic: "flights".into(),
         partition,
         committed: 5,
@@ -62,6 +61,7 @@ fn group() -> Group {
             lost_records: 0,
         },
         coordinator: 0,
+        held_back_by: Vec::new(),
         protocol: "range".into(),
         membership: vec![GroupMember {
             member_id: "m".into(),

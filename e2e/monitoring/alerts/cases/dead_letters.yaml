@@ -85,3 +85,26 @@ MillraceQueueDeadLettersHeld:
   pod replaced:
     millrace_queue_held_letters{$jobs}: 3x6 | 3x3
     firing: [5, 12]
+
+MillraceShareDeadLettersHeld:
+  labels: $main,group="shipping"
+  fires:
+    millrace_share_waiting_dead_letters{$main,group="shipping"}: _x2 3x10
+    millrace_share_dead_letter_failures_total{$main}: 0+5x12
+    firing: [7, 12]
+  # Each scrape sees letters on their way.
+  quiet:
+    millrace_share_waiting_dead_letters{$main,group="shipping"}: 3x12
+    millrace_share_dead_letter_failures_total{$main}: 4x12
+  recovers:
+    millrace_share_waiting_dead_letters{$main,group="shipping"}: 3x7 0x6
+    millrace_share_dead_letter_failures_total{$main}: 0+5x7 35x6
+    firing: [6, 7]
+  leader moves:
+    millrace_share_waiting_dead_letters{$main,group="shipping"}: 3x2 | 3x8
+    millrace_share_dead_letter_failures_total{$main}: 0+5x2 | 0+5x8
+    firing: [6, 12]
+  pod replaced:
+    millrace_share_waiting_dead_letters{$main,group="shipping"}: 3x6 | 3x3
+    millrace_share_dead_letter_failures_total{$main}: 0+5x6 | 0+5x3
+    firing: [6, 12]

@@ -61,9 +61,7 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
         Some(group) => {
             let group = admin.group(&group).await?;
             show(format, &group, partitions)?;
-            if matches!(format, Format::Table)
-                && group.partitions.iter().any(|p| p.held_back_by.is_some())
-            {
+            if matches!(format, Format::Table) && !group.held_back_by.is_empty() {
                 print("\n")?;
                 show(format, &group, open_transactions)?;
             }
@@ -166,18 +164,16 @@ fn open_transactions(group: &Group) -> Table<7> {
         "HELD BACK",
         "SECONDS",
     ]);
-    for partition in &group.partitions {
-        if let Some(by) = &partition.held_back_by {
-            table.row([
-                partition.topic.clone(),
-                partition.partition.to_string(),
-                known(by.transactional_id.as_ref()),
-                by.producer_id.to_string(),
-                by.first_offset.to_string(),
-                by.records.to_string(),
-                seconds(Some(by.seconds)),
-            ]);
-        }
+    for by in &group.held_back_by {
+        table.row([
+            by.topic.clone(),
+            by.partition.to_string(),
+            known(by.transactional_id.as_ref()),
+            by.producer_id.to_string(),
+            by.first_offset.to_string(),
+            by.records.to_string(),
+            seconds(Some(by.seconds)),
+        ]);
     }
     table
 }
