@@ -46,6 +46,8 @@ def main() -> None:
         workload.running(),
     ):
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
+        # After the dashboards, whose figures do not count this group.
+        workload.hold_share_dead_letter()
         servers.await_none(lambda: [*queries.absent(read), *servers.failing_rules()])
         blocks = run_runbooks(binary, Path(folder))
     count = queries.count(installed.values())

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import confluent_kafka
 import pika
 from confluent_kafka import TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from pika.adapters.blocking_connection import BlockingChannel
 from servers import ADMIN_PORTS, DEADLINE_S, ask, await_data, await_none
 from traffic import limit_producer, open_transaction, take
@@ -56,6 +56,27 @@ def running() -> Iterator[None]:
             await_data('millrace_group_held_back_seconds{group="audit",topic="noise",transactional_id="copier"}')
             yield
         copier.abort_transaction(DEADLINE_S)
+
+
+def hold_share_dead_letter() -> None:
+    """A share group rejects a record, and its dead-letter topic does not exist."""
+    settings = {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.absent"}
+    entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in settings.items()]
+    group = ConfigResource(ConfigResource.Type.GROUP, "shipping", incremental_configs=entries)
+    admin = AdminClient(dict(KAFKA))
+    admin.incremental_alter_configs([group])[group].result()
+    with confluent_kafka.ShareConsumer({**KAFKA, "group.id": "shipping", "share.acknowledgement.mode": "explicit"}) as member:
+        member.subscribe(["orders.dlq"])
+
+        def reject() -> list[str]:
+            records = list(member.poll(0.1))
+            for record in records:
+                member.acknowledge(record, confluent_kafka.AcknowledgeType.REJECT)
+            return [] if records else ["the share group has received no record"]
+
+        await_none(reject)
+        member.commit_sync()
+    await_data('millrace_share_waiting_dead_letters{group="shipping"} > 0')
 
 
 def unsettled_shards() -> list[str]:
