@@ -1,3 +1,5 @@
+#![allow(clippy::expect_used)]
+
 use machine::replica::Position;
 
 use super::*;
