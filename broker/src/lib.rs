@@ -10,6 +10,7 @@ pub use broker_admin as admin;
 pub use broker_auth as auth;
 pub use broker_management as management;
 pub use broker_queue as queue;
+pub use broker_registry as registry;
 pub use broker_runtime::telemetry;
 pub use config::Config;
 pub use node::run;

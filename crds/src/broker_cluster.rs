@@ -373,7 +373,9 @@ pub struct Resources {
     validation = Rule::new("![self.kafka.port, self.amqp.port].exists(p, p in [9644, 7644])")
         .message("ports 9644 (admin) and 7644 (peers) are taken"),
     validation = Rule::new("!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])")
-        .message("the port of listeners.management is taken")
+        .message("the port of listeners.management is taken"),
+    validation = Rule::new("!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)")
+        .message("the port of listeners.registry is taken")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct Listeners {
@@ -384,6 +386,9 @@ pub struct Listeners {
     /// RabbitMQ's management API and metrics; 15672 is what its tools expect. Absent: not served.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub management: Option<Listener>,
+    /// The schema registry; 8081 is what its clients expect. Absent: not served.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registry: Option<Listener>,
     /// Listeners for clients outside the Kubernetes cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 8))]
@@ -397,6 +402,7 @@ impl Default for Listeners {
             kafka: kafka_listener(),
             amqp: amqp_listener(),
             management: None,
+            registry: None,
             external: Vec::new(),
         }
     }

@@ -518,6 +518,17 @@ spec:
                     required:
                     - port
                     type: object
+                  registry:
+                    description: "The schema registry; 8081 is what its clients expect. Absent: not served."
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
                 type: object
                 x-kubernetes-validations:
                 - message: listeners need ports of their own
@@ -526,6 +537,8 @@ spec:
                   rule: "![self.kafka.port, self.amqp.port].exists(p, p in [9644, 7644])"
                 - message: the port of listeners.management is taken
                   rule: "!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])"
+                - message: the port of listeners.registry is taken
+                  rule: "!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)"
               networkPolicy:
                 description: "A NetworkPolicy for the brokers' pods. Absent: the operator makes none."
                 properties:
@@ -655,7 +668,7 @@ spec:
                     x-kubernetes-list-type: atomic
                   clients:
                     description: |-
-                      Peers that may use Kafka, AMQP and the management API, as in a NetworkPolicy. Absent or
+                      Peers that may use Kafka, AMQP, the management API and the registry, as in a NetworkPolicy. Absent or
                       empty: the pods of this namespace and of allowedNamespaces.
                     items:
                       description: >-
@@ -992,6 +1005,7 @@ spec:
                       kafka: 9093
                       kafkaCertificates: 9094
                       management: 15671
+                      registry: 8443
                     description: Ports of the listeners with TLS.
                     properties:
                       amqp:
@@ -1018,6 +1032,13 @@ spec:
                       management:
                         default: 15671
                         description: The management API, if listeners.management is set.
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      registry:
+                        default: 8443
+                        description: The schema registry, if listeners.registry is set.
                         format: int32
                         maximum: 65535
                         minimum: 1024
@@ -2703,6 +2724,7 @@ spec:
                       - Kafka
                       - Amqp
                       - Management
+                      - Registry
                       type: string
                   required:
                   - access

@@ -91,7 +91,9 @@ fn hint(service: Service, view: &View, options: &Options) -> String {
         ),
         (Service::Kafka, ..) => "security.protocol=PLAINTEXT".to_owned(),
         (Service::Amqp, ..) => "amqp://, not amqps://".to_owned(),
-        (Service::Management | Service::Admin, ..) => "http://, not https://".to_owned(),
+        (Service::Management | Service::Registry | Service::Admin, ..) => {
+            "http://, not https://".to_owned()
+        }
     }
 }
 

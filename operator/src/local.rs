@@ -53,6 +53,7 @@ pub struct Options {
     pub data: PathBuf,
     /// Added to every port.
     pub port_offset: u16,
+    pub serves_registry: bool,
     /// TLS, logins and ACLs, also if the BrokerCluster has no `spec.security`.
     pub tls: bool,
     /// Written once everything is served; removed at the stop.
@@ -342,12 +343,17 @@ fn lay_out(
 ) -> Result<Layout, Error> {
     let brokers = dir.cluster.brokers;
     let offset = options.port_offset;
+    let mut ports = Ports::moved(offset, brokers).ok_or(Error::PortOffset { offset })?;
+    // Many machines run another registry on this port, and a cluster without the registry still works.
+    ports.registry = ports
+        .registry
+        .filter(|first| options.serves_registry && (0..brokers).all(|i| is_free(first + i)));
     Ok(Layout {
         cluster_id: dir.cluster.id.clone(),
         brokers,
         voters: layout::voters(brokers),
         data: dir.path.clone(),
-        ports: Ports::moved(offset, brokers).ok_or(Error::PortOffset { offset })?,
+        ports,
         queue_memory_bytes: options.queue_memory_bytes,
         security,
     })
@@ -387,6 +393,13 @@ fn check_ports(layout: &Layout) -> Result<(), Error> {
         }
     }
     Ok(())
+}
+
+fn is_free(port: u16) -> bool {
+    // Some systems let a loopback address be bound beside a listener on all addresses.
+    std::net::TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_err()
+        && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
+        && !TcpListener::bind((Ipv6Addr::LOCALHOST, port)).is_err_and(|error| in_use(&error))
 }
 
 fn in_use(error: &io::Error) -> bool {
@@ -456,6 +469,9 @@ fn beside(file: &Path) -> PathBuf {
 fn write_ready_file(file: &Path, layout: &Layout) -> Result<(), Error> {
     let [kafka, amqp, admin, management] = [0, 1, 2, 4].map(|n| layout.addresses(n).join(","));
     let mut text = format!("kafka={kafka}\namqp={amqp}\nadmin={admin}\nmanagement={management}\n");
+    if layout.ports.registry.is_some() {
+        text += &format!("registry={}\n", layout.registry_urls().join(","));
+    }
     if let Some(addresses) = layout.kafka_mtls_addresses() {
         text += &format!("kafka_mtls={addresses}\n");
     }

@@ -8,5 +8,7 @@ pub const AMQP: u16 = 5672;
 pub const ADMIN: u16 = 9644;
 /// RabbitMQ's management API, its own default.
 pub const MANAGEMENT: u16 = 15672;
+/// The schema registry, at the default of Confluent's.
+pub const REGISTRY: u16 = 8081;
 /// Broker to broker: Raft, replication, remote queues.
 pub const PEER: u16 = 7644;

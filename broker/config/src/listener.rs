@@ -100,7 +100,7 @@ impl Settings<'_> {
         )?;
         self.check_map(
             KINDS,
-            "NAME:KIND with KAFKA, AMQP, MANAGEMENT or ADMIN",
+            "NAME:KIND with KAFKA, AMQP, MANAGEMENT, REGISTRY or ADMIN",
             |text| kind_named(text).is_some(),
         )?;
         let listeners = self.endpoints("listeners", value)?;
@@ -157,7 +157,7 @@ impl Settings<'_> {
                     key,
                     value,
                     format!(
-                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), SSL, SASL_SSL, AMQP, AMQPS, ADMIN, PEER (or CONTROLLER), MANAGEMENT, or a name of {PROTOCOL_MAP}"
+                        "'{item}' is not NAME://host:port with NAME one of KAFKA (or PLAINTEXT), SSL, SASL_SSL, AMQP, AMQPS, ADMIN, PEER (or CONTROLLER), MANAGEMENT, REGISTRY, or a name of {PROTOCOL_MAP}"
                     ),
                 ));
             };
@@ -265,6 +265,7 @@ fn kind_named(name: &str) -> Option<Listener> {
         "AMQP" => Listener::Amqp,
         "ADMIN" => Listener::Admin,
         "MANAGEMENT" => Listener::Management,
+        "REGISTRY" => Listener::Registry,
         _ => return None,
     })
 }

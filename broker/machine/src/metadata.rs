@@ -28,6 +28,7 @@ mod queues;
 pub mod quota;
 mod reassignment;
 pub mod rebalance;
+pub mod registry;
 mod restart;
 pub mod security;
 pub mod shard;
@@ -217,6 +218,13 @@ impl Image {
                 value,
             } => parameter::set(self, vhost.as_deref(), &component, &name, value),
             Command::Security(request) => security::carry_out(self, request, now_ms),
+            Command::Registry(request) => {
+                let at = registry::Entry {
+                    index: self.index,
+                    now_ms,
+                };
+                Ok(Reply::Registry(self.registry.carry_out(request, at)))
+            }
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SwapOwner {
                 object,

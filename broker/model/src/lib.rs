@@ -6,5 +6,6 @@
 
 pub mod batch;
 pub mod ids;
+pub mod schema;
 
 pub use ids::{BrokerId, Epoch, Offset, ShardId, TopicId, TopicPartition};

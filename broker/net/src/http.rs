@@ -1,4 +1,4 @@
-//! One HTTP/1.1 connection of the admin API or the management API.
+//! One HTTP/1.1 connection of the admin API, the management API or the schema registry.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;

@@ -179,6 +179,12 @@ impl Serving {
             management::Config::of(&config),
             stop.clone(),
         ));
+        let limits = broker_registry::Limits::of(&config);
+        fronts.spawn(broker_registry::serve(
+            sockets.take(Listener::Registry, &listeners),
+            broker_registry::Api::new(metadata.clone(), security.clone(), limits),
+            stop.clone(),
+        ));
         let (_started, started) = watch::channel(true);
         let admin = admin::Parts {
             config: base,

@@ -69,12 +69,12 @@ impl Sockets {
     }
 }
 
-/// A registration has the first endpoint of each kind. Nobody is sent to the management listener.
+/// A registration has the first endpoint of each kind. No client is sent to the management API or the registry.
 pub(super) fn registered(advertised: &[NamedEndpoint]) -> Vec<Endpoint> {
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for named in advertised
         .iter()
-        .filter(|named| named.listener != Listener::Management)
+        .filter(|named| !matches!(named.listener, Listener::Management | Listener::Registry))
     {
         if endpoints
             .iter()

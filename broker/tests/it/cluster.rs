@@ -30,6 +30,8 @@ const PEER_PORT: u16 = 17_644;
 
 /// That of the management API, which brokers do not tell each other.
 const MANAGEMENT_PORT: u16 = 17_872;
+/// That of the schema registry, likewise.
+const REGISTRY_PORT: u16 = 17_972;
 
 /// A loopback address that no other running cluster has: peers must be found at the same port after
 /// a restart, and a port that was free once may be anybody's by then.
@@ -154,10 +156,11 @@ impl Cluster {
         format!(
             "node.id={id}\ncluster.id=it\nbroker.rack={rack}\nlog.dirs={}\n\
              listeners=KAFKA://{address}:0,AMQP://{address}:0,ADMIN://{address}:0,PEER://{address}:{port},\
-             MANAGEMENT://{address}:{}\n\
+             MANAGEMENT://{address}:{},REGISTRY://{}\n\
              controller.quorum.voters={}\nmillrace.wal.file.bytes=4194304\n{settings}\n",
             dir.display(),
             management_port(id),
+            self.registry(id),
             self.voters
         )
     }
@@ -249,6 +252,15 @@ impl Cluster {
     /// `host:port` of a broker's management API.
     pub(crate) fn management(&self, id: usize) -> String {
         format!("{}:{}", self.address, management_port(id))
+    }
+
+    /// `host:port` of a broker's schema registry.
+    pub(crate) fn registry(&self, id: usize) -> String {
+        format!(
+            "{}:{}",
+            self.address,
+            REGISTRY_PORT + u16::try_from(id).unwrap()
+        )
     }
 
     /// Ids of the brokers that run in this process.

@@ -13,6 +13,7 @@ mod parked;
 mod qos;
 mod queue_moves;
 mod rebalance;
+mod registry;
 mod security;
 mod shards;
 mod shortage;

@@ -5,6 +5,7 @@ mod flood;
 mod http_routes;
 mod identity;
 mod open_listeners;
+mod registry;
 mod revocation;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -62,7 +63,7 @@ impl Secured {
         }
         let path = dir.path().display();
         let settings = format!(
-            "listener.security.protocol.map=KAFKA:SASL_SSL,AMQP:SSL,ADMIN:SSL,MANAGEMENT:SSL,PEER:SSL
+            "listener.security.protocol.map=KAFKA:SASL_SSL,AMQP:SSL,ADMIN:SSL,MANAGEMENT:SSL,REGISTRY:SSL,PEER:SSL
              ssl.keystore.location={path}/keystore.pem
              ssl.truststore.location={path}/truststore.pem
              ssl.client.auth=requested

@@ -31,6 +31,7 @@ pub enum Protocol {
     Kafka,
     Amqp,
     Management,
+    Registry,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -168,6 +168,10 @@ pub struct TlsPorts {
     #[serde(default = "port::<15671>")]
     #[schemars(range(min = 1024, max = 65535))]
     pub management: i32,
+    /// The schema registry, if listeners.registry is set.
+    #[serde(default = "port::<8443>")]
+    #[schemars(range(min = 1024, max = 65535))]
+    pub registry: i32,
 }
 
 impl Default for TlsPorts {
@@ -177,6 +181,7 @@ impl Default for TlsPorts {
             kafka_certificates: 9094,
             amqp: 5671,
             management: 15671,
+            registry: 8443,
         }
     }
 }
@@ -216,7 +221,7 @@ impl Default for CertificateAuthority {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NetworkPolicy {
-    /// Peers that may use Kafka, AMQP and the management API, as in a NetworkPolicy. Absent or
+    /// Peers that may use Kafka, AMQP, the management API and the registry, as in a NetworkPolicy. Absent or
     /// empty: the pods of this namespace and of allowedNamespaces.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]

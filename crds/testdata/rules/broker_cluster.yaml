@@ -30,6 +30,8 @@ cases:
   - { name: port of the peers, create: { listeners: { kafka: { port: 7644 } } }, refused: are taken }
   - { name: management, update: { listeners: { management: { port: 15672 } } } }
   - { name: management on the port of AMQP, create: { listeners: { management: { port: 5672 } } }, refused: is taken }
+  - { name: registry, update: { listeners: { registry: { port: 8081 } } } }
+  - { name: registry on the port of management, create: { listeners: { management: { port: 8081 }, registry: { port: 8081 } } }, refused: listeners.registry is taken }
   - { name: privileged port, create: { listeners: { kafka: { port: 80 } } }, refused: at least 1024 }
   - { name: rack, create: { rack: { key: rack.example.com/row } } }
   - { name: paused, update: { update: { strategy: Paused } } }

@@ -9,6 +9,7 @@ descriptions:
   BrokerCluster spec.listeners.kafka: The Kafka listener.
   BrokerCluster spec.listeners.kafka.port: TCP port for Kafka clients.
   BrokerCluster spec.listeners.management.port: TCP port of the management API.
+  BrokerCluster spec.listeners.registry.port: TCP port of the schema registry.
   BrokerCluster spec.resources.limits: Resource limits of the broker container. The broker scales its buffers to the memory limit.
   BrokerCluster spec.resources.requests: Resource requests of the broker container.
   BrokerCluster spec.security.certificate.issuerRef.name: *issuer

@@ -54,6 +54,7 @@ pub(crate) struct Flags {
 pub(crate) enum Api {
     Admin,
     Management,
+    Registry,
 }
 
 impl Flags {
@@ -88,6 +89,7 @@ impl Flags {
         let name = match api {
             Api::Admin => key::ADMIN_URI,
             Api::Management => key::MANAGEMENT_URI,
+            Api::Registry => key::REGISTRY_URI,
         };
         Ok(self.entry(name)?.map(|uri| uri.trim().to_owned()))
     }

@@ -56,6 +56,8 @@ enum Verb {
     Group(verb::group::Args),
     /// Show how far consumer groups are behind, in records and seconds
     Lag(verb::group::LagArgs),
+    /// Register, show, check, delete, export and import schemas
+    Schema(verb::schema::Args),
     /// List, show and delete users
     User(verb::user::Args),
     /// Make a line of the users file that AMQP clients log in by
@@ -82,6 +84,7 @@ fn main() -> ExitCode {
         Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),
         Verb::Group(args) => runtime::one_thread(verb::group::run(args)),
         Verb::Lag(args) => runtime::one_thread(verb::group::lag(args)),
+        Verb::Schema(args) => runtime::one_thread(verb::schema::run(args)),
         Verb::User(args) => runtime::one_thread(verb::user::run(args)),
         Verb::AmqpUser(args) => verb::amqp_user::run(&args),
         Verb::AmqpCtl(args) => runtime::one_thread(verb::amqpctl::run(args)),

@@ -13,6 +13,7 @@ pub(crate) mod local;
 pub(crate) mod operator;
 pub(crate) mod pre_stop;
 pub(crate) mod queue;
+pub(crate) mod schema;
 pub(crate) mod shard;
 pub(crate) mod topic;
 pub(crate) mod user;

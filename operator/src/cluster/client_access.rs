@@ -31,6 +31,8 @@ pub(crate) struct ClientAccess {
     pub(crate) admin_uri: String,
     /// Absent if the management API is not served.
     pub(crate) management_uri: Option<String>,
+    /// Absent if the schema registry is not served.
+    pub(crate) registry_uri: Option<String>,
     /// The external listeners whose address is known.
     pub(crate) external: Vec<ListenerStatus>,
     /// In the cluster's namespace. Absent if the cluster takes no client certificates.
@@ -49,9 +51,14 @@ pub(crate) fn of(cluster: &BrokerCluster) -> ClientAccess {
     let http = security.map_or("http", |_| "https");
     let management = spec.listeners.management.as_ref();
     let management = management.map(|plain| security.map_or(plain.port, |s| s.ports.management));
+    let registry = spec
+        .listeners
+        .registry
+        .map(|plain| security.map_or(plain.port, |s| s.ports.registry));
     ClientAccess {
         admin_uri: format!("{http}://{name}-brokers.{namespace}.svc:{ADMIN_PORT}"),
         management_uri: management.map(|port| format!("{http}://{host}:{port}")),
+        registry_uri: registry.map(|port| format!("{http}://{host}:{port}")),
         kafka_bootstrap: format!("{host}:{kafka_port}"),
         sasl_mechanism: security.and_then(|s| Some(s.mechanisms.first()?.name())),
         kafka_certificate_bootstrap: with_certificates

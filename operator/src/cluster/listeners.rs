@@ -36,7 +36,7 @@ impl Listener {
 /// The plain listeners come first, because a broker takes the first of each kind as its main one.
 pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
     use Access::{ClientCertificate, InsecurePlaintext, Sasl};
-    use Protocol::{Amqp, Kafka, Management};
+    use Protocol::{Amqp, Kafka, Management, Registry};
     let (plain, security) = (&spec.listeners, spec.security.as_ref());
     let mut all = Vec::new();
     let mut add = |name: &str, port_name: &str, protocol, access, port: Option<i32>| {
@@ -54,6 +54,13 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
         add("KAFKA", "kafka", Kafka, open, Some(plain.kafka.port));
         add("AMQP", "amqp", Amqp, open, Some(plain.amqp.port));
         add("MANAGEMENT", "management", Management, open, management);
+        add(
+            "REGISTRY",
+            "registry",
+            Registry,
+            open,
+            plain.registry.map(|l| l.port),
+        );
     }
     if let Some(security) = security {
         let ports = security.ports;
@@ -64,6 +71,8 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Vec<Listener> {
         add("KAFKA_MTLS", "kafka-mtls", Kafka, ClientCertificate, mutual);
         add("AMQPS", "amqp-tls", Amqp, Sasl, Some(ports.amqp));
         add("MANAGEMENT_TLS", "management-tls", Management, Sasl, http);
+        let registry = plain.registry.map(|_| ports.registry);
+        add("REGISTRY_TLS", "registry-tls", Registry, Sasl, registry);
     }
     for external in &plain.external {
         for (protocol, ports) in [(Kafka, external.kafka), (Amqp, external.amqp)] {

@@ -166,6 +166,7 @@ fn kind(listener: &Listener) -> Option<String> {
         Protocol::Amqp if !matches!(name.as_str(), "AMQP" | "AMQPS") => {
             Some(format!("{name}:AMQP"))
         }
+        Protocol::Registry if name != "REGISTRY" => Some(format!("{name}:REGISTRY")),
         Protocol::Management if name != "MANAGEMENT" => Some(format!("{name}:MANAGEMENT")),
         _ => None,
     }

@@ -23,6 +23,7 @@ pub(super) enum Service {
     Kafka,
     Amqp,
     Management,
+    Registry,
     Admin,
 }
 
@@ -32,6 +33,7 @@ impl fmt::Display for Service {
             Self::Kafka => "Kafka",
             Self::Amqp => "AMQP",
             Self::Management => "management",
+            Self::Registry => "registry",
             Self::Admin => "admin",
         })
     }
@@ -43,6 +45,7 @@ pub(super) fn open_service(service: Service, offset: u16) -> Result<TcpListener>
         Service::Kafka => api::port::KAFKA,
         Service::Amqp => api::port::AMQP,
         Service::Management => api::port::MANAGEMENT,
+        Service::Registry => api::port::REGISTRY,
         Service::Admin => api::port::ADMIN,
     };
     let port = default.checked_add(offset);

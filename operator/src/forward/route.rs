@@ -76,6 +76,12 @@ pub(super) fn listeners(
         (Service::Admin, listener(ADMIN_PORT, admin_ca, None)),
     ]);
     all.extend(management.map(|port| (Service::Management, listener(port, ca, None))));
+    let registry = plain.registry.map(|plain| {
+        spec.security
+            .as_ref()
+            .map_or(plain.port, |s| s.ports.registry)
+    });
+    all.extend(registry.map(|port| (Service::Registry, listener(port, ca, None))));
     Ok(all)
 }
 

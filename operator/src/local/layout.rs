@@ -41,6 +41,8 @@ pub struct Ports {
     pub admin: u16,
     pub peer: u16,
     pub management: u16,
+    /// `None` where another program has one of these ports.
+    pub registry: Option<u16>,
 }
 
 /// One broker's listeners, with what each is for.
@@ -53,6 +55,7 @@ impl Ports {
         admin: api::port::ADMIN,
         peer: api::port::PEER,
         management: api::port::MANAGEMENT,
+        registry: Some(api::port::REGISTRY),
     };
 
     /// The default ports moved by `offset`; `None` when the last broker's would pass 65535.
@@ -70,6 +73,7 @@ impl Ports {
             admin: at(Self::DEFAULT.admin)?,
             peer: at(Self::DEFAULT.peer)?,
             management: at(Self::DEFAULT.management)?,
+            registry: Some(at(api::port::REGISTRY)?),
         })
     }
 
@@ -158,6 +162,19 @@ impl Layout {
         Some(all?.join(","))
     }
 
+    /// The addresses of the schema registry on all brokers, if it is served.
+    #[must_use]
+    pub fn registry_urls(&self) -> Vec<String> {
+        let ports = self
+            .ports
+            .registry
+            .into_iter()
+            .flat_map(|first| (0..self.brokers).map(move |i| first + i));
+        ports
+            .map(|port| format!("{}://localhost:{port}", self.http_scheme()))
+            .collect()
+    }
+
     /// Addresses of listener `n` of [`LISTENERS`], all brokers.
     #[must_use]
     pub fn addresses(&self, n: usize) -> Vec<String> {
@@ -182,12 +199,16 @@ impl Layout {
             .map(|id| format!("{id}@127.0.0.1:{}", self.ports.peer + id))
             .collect();
         let mtls = (self.kafka_mtls_port(i)).map(|port| format!(",KAFKA_MTLS://localhost:{port}"));
+        let registry = self
+            .ports
+            .registry
+            .map(|first| format!(",REGISTRY://localhost:{}", first + i));
         let mut text = format!(
             "# Written by millrace local at each start; changes here are lost.\n\
              node.id={i}\n\
              cluster.id={cluster}\n\
              broker.rack={zone}\n\
-             listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}{mtls}\n\
+             listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}{registry}{mtls}\n\
              log.dirs={dir}\n\
              controller.quorum.voters={quorum}\n\
              millrace.cluster.brokers={all}\n\
@@ -198,6 +219,7 @@ impl Layout {
              millrace.amqp.guest.loopback={guest}\n\
              millrace.queue.memory.bytes={memory}\n",
             cluster = self.cluster_id,
+            registry = registry.unwrap_or_default(),
             mtls = mtls.unwrap_or_default(),
             guest = self.security.is_none(),
             zone = Self::zone(i),

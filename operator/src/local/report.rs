@@ -69,6 +69,12 @@ impl<W: Write> Report<W> {
                  admin {http}://localhost:{admin}  RabbitMQ management {http}://localhost:{management}\n"
             ));
         }
+        match layout.registry_urls().join(",").as_str() {
+            "" => self.print(format_args!(
+                "\nSchema registry: not served (--no-registry, or its port is in use)\n"
+            )),
+            urls => self.print(format_args!("\nSchema registry: {urls}\n")),
+        }
         if let Some(security) = &layout.security {
             return self.secured(layout, security);
         }

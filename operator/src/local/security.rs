@@ -99,11 +99,17 @@ impl Settings {
                 INTERNAL_SUITES,
             );
         }
+        if layout.ports.registry.is_some() {
+            protocols += ",REGISTRY:SSL";
+        }
         if self.takes_certificates() {
             protocols += ",KAFKA_MTLS:SSL";
             set("listener.name.kafka_mtls.ssl.client.auth", "required");
             set("listener.name.amqp.ssl.client.auth", "requested");
             set("listener.name.management.ssl.client.auth", "requested");
+            if layout.ports.registry.is_some() {
+                set("listener.name.registry.ssl.client.auth", "requested");
+            }
             set("ssl.principal.mapping.rules", COMMON_NAME);
         }
         set("listener.security.protocol.map", &protocols);

@@ -25,6 +25,7 @@ pub mod key {
     pub const PRIVATE_KEY: &str = "tls.key";
     pub const ADMIN_URI: &str = "admin-uri";
     pub const MANAGEMENT_URI: &str = "management-uri";
+    pub const REGISTRY_URI: &str = "registry-uri";
 }
 
 const URI_ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
@@ -45,6 +46,8 @@ pub(crate) struct Endpoints {
     pub(crate) amqp_port: i32,
     pub(crate) admin_uri: String,
     pub(crate) management_uri: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) registry_uri: Option<String>,
     /// Name, protocol and address of each external listener.
     #[serde(skip)]
     pub(crate) external: Vec<(String, Protocol, String)>,
@@ -80,6 +83,7 @@ pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) 
         (key::CERTIFICATE, identity.map(|i| &*i.certificate)),
         (key::PRIVATE_KEY, identity.map(|i| i.key.expose())),
         (key::MANAGEMENT_URI, endpoints.management_uri.as_deref()),
+        (key::REGISTRY_URI, endpoints.registry_uri.as_deref()),
         ("certificate-bootstrap-servers", by_certificate),
     ] {
         if let Some(value) = value {
@@ -90,7 +94,7 @@ pub(crate) fn of(user: &User, credentials: &Credentials, endpoints: &Endpoints) 
         let key = match protocol {
             Protocol::Kafka => "bootstrap-servers",
             Protocol::Amqp => "amqp-address",
-            Protocol::Management => continue,
+            Protocol::Management | Protocol::Registry => continue,
         };
         put(&format!("{key}.{listener}"), address);
     }

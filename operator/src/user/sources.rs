@@ -129,6 +129,7 @@ impl Sources<'_> {
             amqp_port: access.amqp_port,
             admin_uri: access.admin_uri,
             management_uri: access.management_uri,
+            registry_uri: access.registry_uri,
             ..Endpoints::default()
         };
         let kept =

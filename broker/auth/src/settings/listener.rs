@@ -70,7 +70,7 @@ impl ListenerSettings {
         let takes_tokens = match kind {
             Kind::Kafka => mechanisms.contains(&Mechanism::OAuthBearer),
             Kind::Amqp | Kind::Management => true,
-            Kind::Admin => endpoint.protocol != Protocol::Plaintext,
+            Kind::Admin | Kind::Registry => endpoint.protocol != Protocol::Plaintext,
             Kind::Peer => false,
         };
         let oauth = if takes_tokens {

@@ -73,7 +73,7 @@ fn endpoint(endpoint: &image::Endpoint) -> Option<Endpoint> {
             image::Listener::Amqp => Listener::Amqp,
             image::Listener::Admin => Listener::Admin,
             image::Listener::Peer => Listener::Peer,
-            image::Listener::Management => return None,
+            image::Listener::Management | image::Listener::Registry => return None,
         },
         host: endpoint.host.clone(),
         port: endpoint.port,

@@ -12,6 +12,7 @@ pub(super) fn protocol(listener: Listener) -> &'static str {
         Listener::Admin => "http/admin",
         Listener::Peer => "clustering",
         Listener::Management => "http",
+        Listener::Registry => "http/registry",
     }
 }
 

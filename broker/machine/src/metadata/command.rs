@@ -262,6 +262,8 @@ pub enum Command {
     Rebalance(rebalance::Request),
     /// Needs level 9.
     Security(security::Request),
+    /// Needs level 9.
+    Registry(super::registry::Request),
     /// Sets or removes the owner of an object, if its owner is `expected`. Needs level 9.
     SwapOwner {
         object: Owned,
@@ -357,6 +359,7 @@ pub enum Reply {
     Refused(Refusal),
     /// For each partition in the order asked for: why it stays as it was, if it does.
     Reassigned(Vec<Option<Refusal>>),
+    Registry(Result<super::registry::Outcome, super::registry::Refusal>),
 }
 
 /// Why a command changed nothing. Each front maps these to its own codes in one place.

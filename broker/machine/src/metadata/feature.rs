@@ -19,6 +19,7 @@
 //! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
 //! reports its held dead letters.
 //! Level 9 also has cordons, rebalances, zone rules and owners, and the requests of [`super::security`].
+//! Level 9 also has the schema registry.
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -86,7 +87,10 @@ fn level_of(command: &Command) -> i16 {
         Command::MoveQueue { .. }
         | Command::EndQueueMove { .. }
         | Command::OverrideQueue { .. } => 9,
-        Command::Rebalance(_) | Command::Security(_) | Command::SwapOwner { .. } => 9,
+        Command::Rebalance(_)
+        | Command::Security(_)
+        | Command::Registry(_)
+        | Command::SwapOwner { .. } => 9,
         command if sets_zone_rule(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,

@@ -15,6 +15,7 @@ use super::parameter::Parameters;
 use super::policy::Policies;
 use super::quota::Quotas;
 use super::rebalance::{Purpose, Rebalance};
+use super::registry::Registry;
 use super::security::Security;
 use super::shard::Shard;
 use super::submission::Answered;
@@ -82,6 +83,8 @@ pub struct Image {
     pub owners: Owners,
     #[serde(default, skip_serializing_if = "Security::is_unused")]
     pub security: Security,
+    #[serde(default, skip_serializing_if = "Registry::is_unused")]
+    pub registry: Registry,
     #[serde(skip)]
     pub leading: Leading,
 }
@@ -139,6 +142,8 @@ pub enum Listener {
     Peer,
     /// RabbitMQ's management API. Never registered: brokers of older builds could not read it.
     Management,
+    /// The schema registry. Never registered either.
+    Registry,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -4,7 +4,7 @@
 //! log event is its real module path, such as `broker_kafka`. This module translates between the two.
 
 /// A logger, and a module that belongs to it. The first row that matches a module names it.
-const MODULES: [(&str, &str); 25] = [
+const MODULES: [(&str, &str); 26] = [
     ("broker::admin", "broker_admin"),
     ("broker::amqp", "broker_amqp"),
     ("broker::amqp", "broker_auth"),
@@ -29,6 +29,7 @@ const MODULES: [(&str, &str); 25] = [
     ("broker::queue::store", "broker_queue_store::store"),
     ("broker::raft", "broker_raft"),
     ("broker::rebalancer", "broker_rebalancer"),
+    ("broker::registry", "broker_registry"),
     ("broker::slow_sync", "broker_runtime::slow_sync"),
     ("broker::telemetry", "broker_runtime::telemetry"),
     ("broker::trim", "broker_runtime::trim"),

@@ -21,7 +21,7 @@ const ROLES: [&str; 6] = [
 ];
 
 /// The paths in the debug output of a router.
-fn paths(described: &str) -> Vec<String> {
+pub(super) fn paths(described: &str) -> Vec<String> {
     let quoted = described.split('"').skip(1).step_by(2);
     let mut paths: Vec<String> = quoted
         .filter(|path| path.starts_with('/') && !path.contains("__private"))

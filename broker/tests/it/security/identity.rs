@@ -168,7 +168,7 @@ async fn a_certificate_is_its_user_and_only_the_clusters_uri_makes_an_operator()
     }
     let state = secured.operator().security().await.unwrap();
     assert!(
-        state.requires_peer_tls && state.certificates.len() == 5,
+        state.requires_peer_tls && state.certificates.len() == 6,
         "{state:?}"
     );
 }

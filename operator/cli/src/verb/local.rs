@@ -21,6 +21,9 @@ pub(crate) struct Args {
     /// Added to every port
     #[arg(long, value_name = "N", default_value_t = 0)]
     port_offset: u16,
+    /// Serve no schema registry, and leave its ports to another
+    #[arg(long)]
+    no_registry: bool,
     /// Use TLS, logins and ACLs on every listener, with a CA and an administrator in the data directory
     #[arg(long)]
     tls: bool,
@@ -37,6 +40,7 @@ pub(crate) fn run(args: Args) -> Result<()> {
         brokers: args.brokers,
         data: args.data,
         port_offset: args.port_offset,
+        serves_registry: !args.no_registry,
         tls: args.tls,
         ready_file: args.ready_file,
         queue_memory_bytes: broker::queue::Config::default().memory_bytes_max,

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 32] = [
+const ARROWS: [(&str, &[&str]); 34] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -241,6 +241,7 @@ const ARROWS: [(&str, &[&str]); 32] = [
             "broker-queue",
             "broker-raft",
             "broker-rebalancer",
+            "broker-registry",
             "broker-runtime",
             "broker-share",
             "commitlog",
@@ -248,16 +249,30 @@ const ARROWS: [(&str, &[&str]); 32] = [
             "model",
         ],
     ),
+    ("schema", &["model"]),
+    (
+        "broker-registry",
+        &[
+            "broker-auth",
+            "broker-config",
+            "broker-metadata",
+            "broker-net",
+            "machine",
+            "model",
+            "schema",
+        ],
+    ),
     ("operator", &["crds", "api", "kafka-wire"]),
     ("millrace", &["broker", "operator", "api"]),
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 19] = [
+const ABSENT: [(&str, &[&str]); 20] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
     ("machine", &["tokio", "kube", "openraft"]),
+    ("schema", &["tokio", "kube", "openraft", "reqwest"]),
     ("commitlog", &["kube", "openraft"]),
     ("replica", &["tokio", "kube", "openraft"]),
     ("api", &["kube", "openraft"]),

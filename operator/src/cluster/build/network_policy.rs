@@ -32,6 +32,7 @@ pub(in crate::cluster) fn build(
     }
     // The plain ports are listed also when they are closed, for the pods that a roll has not reached.
     let mut inside = vec!["kafka", "amqp", "management"];
+    inside.extend(object.spec.listeners.registry.map(|_| "registry"));
     let mut outside = Vec::new();
     for listener in &cluster.listeners {
         match listener.external {

@@ -295,7 +295,9 @@ fn broker(cluster: &Cluster) -> Container {
     let host = cluster.broker_host("$(POD_NAME)");
     let ports = listeners::ports(&cluster.listeners);
     // A dynamic config replaces the address of an external listener.
-    let advertised = ports.iter().filter(|p| !p.0.starts_with("MANAGEMENT"));
+    let advertised = ports
+        .iter()
+        .filter(|p| !p.0.starts_with("MANAGEMENT") && !p.0.starts_with("REGISTRY"));
     let advertised = advertised.map(|(name, _, port)| format!("{name}://{host}:{port}"));
     let advertised = advertised.collect::<Vec<_>>().join(",");
     let advertised = format!("advertised.listeners={advertised}");

@@ -158,6 +158,7 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
         amqp_port: ports.amqp.into(),
         admin_uri: format!("{scheme}://localhost:{}", ports.admin),
         management_uri: Some(format!("{scheme}://localhost:{}", ports.management)),
+        registry_uri: layout.registry_urls().into_iter().next(),
         external: Vec::new(),
         ca,
         admin_ca: None,

@@ -18,7 +18,7 @@ fn third_of_three_brokers_gets_its_own_ports_zone_and_the_whole_quorum() {
     for line in [
         "node.id=2",
         "broker.rack=zone-c",
-        "listeners=KAFKA://localhost:9194,AMQP://localhost:5774,ADMIN://localhost:9746,PEER://127.0.0.1:7746,MANAGEMENT://localhost:15774",
+        "listeners=KAFKA://localhost:9194,AMQP://localhost:5774,ADMIN://localhost:9746,PEER://127.0.0.1:7746,MANAGEMENT://localhost:15774,REGISTRY://localhost:8183",
         "log.dirs=/data/broker-2",
         "controller.quorum.voters=0@127.0.0.1:7744,1@127.0.0.1:7745,2@127.0.0.1:7746",
         "default.replication.factor=3",

@@ -12,6 +12,7 @@ fn secured() -> Endpoints {
         amqp_port: 5671,
         admin_uri: "https://main:9644".into(),
         management_uri: None,
+        registry_uri: None,
         external: vec![("lb".into(), Protocol::Kafka, "example.com:9095".into())],
         ca: Some("CA\n".into()),
         admin_ca: None,

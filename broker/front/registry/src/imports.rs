@@ -1,0 +1,117 @@
+//! Parses a schema with all the versions that it refers to, directly or not.
+
+use std::collections::BTreeSet;
+
+use machine::metadata::registry::{Place, Reference, Refusal, Registry, Schema};
+use model::schema::Format;
+use schema::{Import, Rules, Source};
+
+use super::{Failure, Limits};
+
+/// References in a row.
+const DEPTH_MAX: usize = 32;
+const IMPORTS_MAX: usize = 1_000;
+
+/// The texts that one schema needs, each after those that it needs itself.
+pub(super) struct Imports<'a> {
+    registry: &'a Registry,
+    format: Format,
+    found: Vec<Import<'a>>,
+    seen: BTreeSet<(&'a str, Place)>,
+    bytes_left: usize,
+}
+
+impl<'a> Imports<'a> {
+    pub(super) fn of(
+        registry: &'a Registry,
+        subject: &str,
+        format: Format,
+        references: &'a [Reference],
+        limits: Limits,
+    ) -> Result<Self, Failure> {
+        let mut imports = Self {
+            registry,
+            format,
+            found: Vec::new(),
+            seen: BTreeSet::new(),
+            // A lower limit must not make stored schemas unreadable.
+            bytes_left: 4 * limits.schema_bytes_max.max(1 << 20),
+        };
+        imports.add(subject, references, 1)?;
+        // The last text of a name counts, and that must be the schema's own reference.
+        for reference in references {
+            let (referred, number) = reference.place(subject);
+            let last = imports
+                .found
+                .iter()
+                .rfind(|import| import.name == reference.name);
+            let own = registry
+                .schema_at(&referred, number)
+                .filter(|own| last.is_some_and(|last| last.text != own.text));
+            imports.found.extend(own.map(|own| Import {
+                name: &reference.name,
+                text: &own.text,
+            }));
+        }
+        Ok(imports)
+    }
+
+    fn add(
+        &mut self,
+        referrer: &str,
+        references: &'a [Reference],
+        depth: usize,
+    ) -> Result<(), Failure> {
+        for reference in references {
+            let (subject, number) = reference.place(referrer);
+            if !self
+                .seen
+                .insert((&reference.name, (subject.clone(), number)))
+            {
+                continue;
+            }
+            let schema = self.registry.schema_at(&subject, number);
+            let schema =
+                schema.ok_or_else(|| Refusal::UnknownReference(subject.to_string(), number))?;
+            if schema.format != self.format {
+                return Err(Failure::invalid_schema(format!(
+                    "the reference '{}' is a schema of another type",
+                    reference.name
+                )));
+            }
+            let bytes_left = self.bytes_left.checked_sub(schema.text.len());
+            self.bytes_left = bytes_left.filter(|_| depth <= DEPTH_MAX && self.seen.len() <= IMPORTS_MAX).ok_or_else(|| {
+                Failure::invalid_schema(format!(
+                    "its references are more than {DEPTH_MAX} deep, more than {IMPORTS_MAX} in all, or larger than four times millrace.registry.schema.bytes.max"
+                ))
+            })?;
+            self.add(&subject, &schema.references, depth + 1)?;
+            self.found.push(Import {
+                name: &reference.name,
+                text: &schema.text,
+            });
+        }
+        Ok(())
+    }
+
+    pub(super) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Failure> {
+        let source = Source {
+            format: self.format,
+            text,
+            imports: &self.found,
+            rules,
+        };
+        schema::Schema::parse(source).map_err(Failure::invalid_schema)
+    }
+}
+
+/// `subject` is one that has the schema.
+pub(super) fn parse_stored(
+    registry: &Registry,
+    subject: &str,
+    schema: &Schema,
+    limits: Limits,
+) -> Result<schema::Schema, Failure> {
+    Imports::of(registry, subject, schema.format, &schema.references, limits)?
+        .parse(&schema.text, Rules::Accepted)
+}

@@ -1,0 +1,176 @@
+//! Parses, prints and compares Avro, Protobuf and JSON schemas.
+//!
+//! A [`Schema`] is parsed from its text and the texts that it refers to. No file or address is ever opened. Recursion and
+//! work are bounded, so any text gets a result or an error.
+#![forbid(unsafe_code)]
+#![cfg_attr(
+    not(test),
+    deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
+)]
+
+mod avro;
+mod comparison;
+mod json;
+mod protobuf;
+#[cfg(test)]
+mod tests;
+
+use model::schema::{Compatibility, Format, Policy};
+
+pub use comparison::{Difference, Direction, Incompatibility};
+
+/// Bytes of the full name of an Avro or Protobuf type. Every use of a type repeats its name in the canonical text.
+const NAME_BYTES_MAX: usize = 512;
+
+/// The text of a schema and of everything that it refers to.
+#[derive(Clone, Copy, Debug)]
+pub struct Source<'a> {
+    pub format: Format,
+    pub text: &'a str,
+    /// Each one comes after the imports that it refers to.
+    pub imports: &'a [Import<'a>],
+    pub rules: Rules,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Import<'a> {
+    /// An Avro type's full name, a Protobuf import path, or the URI of a `$ref`.
+    pub name: &'a str,
+    pub text: &'a str,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rules {
+    New,
+    /// For a schema that a registry has accepted before. Avro's names and defaults, and JSON Schema's meta-schema, are not
+    /// checked.
+    Accepted,
+}
+
+/// The reason why a text is no schema.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Invalid(String);
+
+#[derive(Debug)]
+pub struct Schema(Parsed);
+
+#[derive(Debug)]
+enum Parsed {
+    Avro(avro::Schema),
+    Protobuf(protobuf::Schema),
+    Json(json::Schema),
+}
+
+impl Schema {
+    /// A Protobuf text is the source of a file, or its `FileDescriptorProto` in base64.
+    ///
+    /// # Errors
+    /// The text is no schema of that format, refers to something that the imports lack, or is past a limit.
+    pub fn parse(source: Source<'_>) -> Result<Self, Invalid> {
+        let source = Source {
+            text: source.text.trim_start_matches('\u{feff}').trim(),
+            ..source
+        };
+        if source.text.is_empty() {
+            return Err(Invalid::new("the schema is empty"));
+        }
+        Ok(Self(match source.format {
+            Format::Avro => Parsed::Avro(avro::Schema::parse(source)?),
+            Format::Protobuf => Parsed::Protobuf(protobuf::Schema::parse(source)?),
+            Format::Json => Parsed::Json(json::Schema::parse(source)?),
+        }))
+    }
+
+    /// The same text for all texts that differ only in layout.
+    pub fn canonical(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.canonical(),
+            Parsed::Protobuf(schema) => schema.canonical(),
+            Parsed::Json(schema) => schema.canonical(),
+        }
+    }
+
+    /// As [`Self::canonical`], with JSON Schema's keys and Protobuf's imports in order.
+    pub fn normalized(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.canonical(),
+            Parsed::Protobuf(schema) => schema.normalized(),
+            Parsed::Json(schema) => schema.normalized(),
+        }
+    }
+
+    /// The `FileDescriptorProto` of a Protobuf schema, in base64.
+    pub fn serialized(&self) -> Option<String> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => Some(schema.serialized()),
+            _ => None,
+        }
+    }
+
+    /// An Avro schema with the definitions of its imports in place.
+    pub fn resolved(&self) -> Option<String> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.resolved(),
+            _ => None,
+        }
+    }
+
+    /// Whether this schema may follow `earlier` in a subject.
+    ///
+    /// # Errors
+    /// The first difference that `level` does not allow.
+    pub fn may_follow(
+        &self,
+        earlier: &Self,
+        level: Compatibility,
+        policy: Policy,
+    ) -> Result<(), Incompatibility> {
+        if level.is_backward() {
+            self.reads(earlier, policy)
+                .map_err(|found| found.going(Direction::Backward))?;
+        }
+        if level.is_forward() {
+            earlier
+                .reads(self, policy)
+                .map_err(|found| found.going(Direction::Forward))?;
+        }
+        Ok(())
+    }
+
+    fn reads(&self, writer: &Self, policy: Policy) -> Result<(), Difference> {
+        match (&self.0, &writer.0) {
+            (Parsed::Avro(reader), Parsed::Avro(writer)) => reader.reads(writer),
+            (Parsed::Protobuf(reader), Parsed::Protobuf(writer)) => reader.reads(writer),
+            (Parsed::Json(reader), Parsed::Json(writer)) => reader.reads(writer, policy),
+            _ => Err(Difference::new(
+                "SCHEMA_TYPE_CHANGED",
+                "the two schemas have different formats",
+            )),
+        }
+    }
+}
+
+impl Invalid {
+    /// A reason may quote the input, so it is cut.
+    fn new(reason: impl AsRef<str>) -> Self {
+        Self(excerpt(reason.as_ref()))
+    }
+
+    fn within(self, import: &Import<'_>) -> Self {
+        Self::new(format!("in the reference '{}': {}", import.name, self.0))
+    }
+}
+
+fn parse_json(text: &str) -> Result<serde_json::Value, Invalid> {
+    serde_json::from_str(text)
+        .map_err(|error| Invalid::new(format!("the schema is not JSON: {error}")))
+}
+
+fn excerpt(text: &str) -> String {
+    const CHARACTERS_MAX: usize = 600;
+    match text.char_indices().nth(CHARACTERS_MAX) {
+        Some((end, _)) => format!("{}...", text.split_at(end).0),
+        None => text.to_owned(),
+    }
+}

@@ -1,0 +1,162 @@
+//! Protobuf schemas, as source text or as descriptors. Both forms of one file have one canonical text.
+
+mod bounds;
+mod builtin;
+mod compare;
+mod option;
+mod print;
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use protox::Compiler;
+use protox::file::{File, FileResolver};
+use protox::prost::Message as _;
+use protox::prost_reflect::prost_types::FileDescriptorProto;
+use protox::prost_reflect::{FileDescriptor, ReflectMessage as _};
+
+use crate::{Difference, Import, Invalid, Source};
+
+/// The name of the schema's own file, as in Confluent's registry.
+const ROOT: &str = "default";
+/// Errors in a longer text have no line, because the compiler searches all locations for each error and each option.
+const LOCATED_BYTES_MAX: usize = 64 << 10;
+
+#[derive(Debug)]
+pub(crate) struct Schema(FileDescriptor);
+
+/// The parsed texts by import path.
+struct Files(BTreeMap<String, File>);
+
+impl Schema {
+    pub(crate) fn parse(source: Source<'_>) -> Result<Self, Invalid> {
+        match STANDARD.decode(source.text) {
+            // A descriptor can say more than a source can, so only its text counts.
+            Ok(encoded) => Self::compile(
+                &Self::decode(&encoded, source.imports)?.canonical(),
+                source.imports,
+            ),
+            Err(_) => Self::compile(source.text, source.imports),
+        }
+    }
+
+    fn compile(text: &str, imports: &[Import<'_>]) -> Result<Self, Invalid> {
+        let mut files = Files::of(imports)?;
+        files.0.insert(ROOT.to_owned(), read(ROOT, text)?);
+        let mut compiler = Compiler::with_file_resolver(files);
+        compiler.open_file(ROOT).map_err(refused)?;
+        let root = compiler.descriptor_pool().get_file_by_name(ROOT);
+        root.map(Self)
+            .ok_or_else(|| Invalid::new("the schema did not compile"))
+    }
+
+    fn decode(encoded: &[u8], imports: &[Import<'_>]) -> Result<Self, Invalid> {
+        let invalid = |error: &dyn std::fmt::Display| {
+            Invalid::new(format!(
+                "the schema is base64, but no valid FileDescriptorProto: {error}"
+            ))
+        };
+        let file = File::decode_file_descriptor_proto(encoded).map_err(|error| invalid(&error))?;
+        bounds::check_compiled(file.file_descriptor_proto())?;
+        let mut compiler = Compiler::with_file_resolver(Files::of(imports)?);
+        for path in &file.file_descriptor_proto().dependency {
+            compiler.open_file(path).map_err(|_| missing(path))?;
+        }
+        // The last value of a field wins, so this renames the file and keeps its custom options.
+        let mut renamed = encoded.to_vec();
+        protox::prost::encoding::string::encode(1, &ROOT.to_owned(), &mut renamed);
+        let mut pool = compiler.descriptor_pool();
+        pool.decode_file_descriptor_proto(renamed.as_slice())
+            .map_err(|error| invalid(&error))?;
+        let root = pool
+            .get_file_by_name(ROOT)
+            .ok_or_else(|| invalid(&"it has no file"))?;
+        bounds::check_groups(&root)?;
+        Ok(Self(root))
+    }
+
+    pub(crate) fn canonical(&self) -> String {
+        print::print(&self.0, false)
+    }
+
+    pub(crate) fn normalized(&self) -> String {
+        print::print(&self.0, true)
+    }
+
+    pub(crate) fn serialized(&self) -> String {
+        let encoded = self.0.encode_to_vec();
+        let mut file =
+            protox::prost_reflect::DynamicMessage::new(self.0.file_descriptor_proto().descriptor());
+        if file.merge(encoded.as_slice()).is_err() {
+            return STANDARD.encode(encoded);
+        }
+        file.clear_field_by_name("source_code_info");
+        STANDARD.encode(file.encode_to_vec())
+    }
+
+    pub(crate) fn reads(&self, writer: &Self) -> Result<(), Difference> {
+        compare::reads(&self.0, &writer.0)
+    }
+}
+
+impl Files {
+    fn of(imports: &[Import<'_>]) -> Result<Self, Invalid> {
+        let mut files = BTreeMap::new();
+        for import in imports {
+            if import.name == ROOT {
+                return Err(Invalid::new(format!(
+                    "'{ROOT}' is not a name for a reference; use the import's path"
+                )));
+            }
+            let file = read(import.name, import.text).map_err(|invalid| invalid.within(import))?;
+            files.insert(import.name.to_owned(), file);
+        }
+        let public: usize = files
+            .values()
+            .map(|file| file.file_descriptor_proto().public_dependency.len())
+            .sum();
+        if public > bounds::PUBLIC_IMPORTS_MAX {
+            return Err(Invalid::new(format!(
+                "the references have more than {} public imports",
+                bounds::PUBLIC_IMPORTS_MAX
+            )));
+        }
+        Ok(Self(files))
+    }
+}
+
+impl FileResolver for Files {
+    fn open_file(&self, path: &str) -> Result<File, protox::Error> {
+        let found = builtin::file(path).or_else(|| self.0.get(path).cloned());
+        found.ok_or_else(|| protox::Error::file_not_found(path))
+    }
+}
+
+fn read(path: &str, text: &str) -> Result<File, Invalid> {
+    bounds::check_text(text)?;
+    let file = File::from_source(path, text).map_err(refused)?;
+    bounds::check_file(file.file_descriptor_proto())?;
+    if text.len() <= LOCATED_BYTES_MAX {
+        return Ok(file);
+    }
+    let mut descriptor = FileDescriptorProto::from(file);
+    descriptor.source_code_info = None;
+    Ok(descriptor.into())
+}
+
+/// The debug form has the line and the column.
+fn refused(error: protox::Error) -> Invalid {
+    let reason = format!("{error:?}");
+    let reason = reason.strip_prefix("default:").unwrap_or(&reason).trim();
+    match error.is_file_not_found() {
+        true => Invalid::new(format!("{reason}; add a reference with that name")),
+        false => Invalid::new(reason),
+    }
+}
+
+fn missing(path: &str) -> Invalid {
+    Invalid::new(format!(
+        "import '{path}' not found; add a reference with that name"
+    ))
+}

@@ -1,0 +1,299 @@
+//! `millrace schema`. It speaks Confluent's REST API, so it can read another registry too.
+
+mod registry;
+mod transfer;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, bail};
+use api::escape;
+use clap::{Subcommand, ValueEnum};
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::access;
+use crate::output::{Format, Table, print, show};
+use registry::{Reference, Registry, Version};
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Address of the schema registry [default: localhost:8081]
+    #[arg(long, global = true, value_name = "URL", env = "MILLRACE_REGISTRY")]
+    registry: Option<String>,
+    #[command(flatten)]
+    access: access::Flags,
+    /// How to print the answer
+    #[arg(short, long, global = true, value_enum, default_value_t)]
+    output: Format,
+    #[command(subcommand)]
+    verb: Verb,
+}
+
+#[derive(Subcommand)]
+enum Verb {
+    /// The latest version of every subject, or all versions of one
+    List {
+        /// Name of the subject
+        subject: Option<String>,
+    },
+    /// Print one version of a subject
+    Show {
+        /// Name of the subject
+        subject: String,
+        /// A number, or latest
+        #[arg(default_value = "latest")]
+        version: String,
+    },
+    /// Register a file as the next version of a subject
+    Register(Source),
+    /// Fail if the subject would refuse a file as its next version
+    Check(Source),
+    /// Show or set the compatibility of a subject, or the default of all subjects
+    Config {
+        /// Without it, the default of all subjects
+        subject: Option<String>,
+        /// NONE, BACKWARD, FORWARD or FULL; the last three also with _TRANSITIVE
+        #[arg(long, value_name = "LEVEL")]
+        compatibility: Option<String>,
+        /// STRICT or LENIENT, for JSON Schemas
+        #[arg(long)]
+        policy: Option<String>,
+    },
+    /// Delete a version or a subject; its ids still answer
+    Delete {
+        /// Name of the subject
+        subject: String,
+        /// Without it, the whole subject
+        version: Option<u32>,
+        /// Remove what is deleted already; records with its ids become unreadable
+        #[arg(long)]
+        permanent: bool,
+    },
+    /// Print every version and every config as one JSON document
+    Export,
+    /// Load an export, with its ids and version numbers
+    Import {
+        /// Output of `millrace schema export`
+        file: PathBuf,
+        /// Import although the registry has subjects
+        #[arg(long)]
+        force: bool,
+    },
+}
+
+#[derive(clap::Args)]
+struct Source {
+    /// Name of the subject
+    subject: String,
+    /// File with the schema
+    file: PathBuf,
+    /// Format of the schema [default: by the file's ending, .avsc, .proto or .json]
+    #[arg(long = "type", value_enum)]
+    kind: Option<Kind>,
+    /// A schema that the file refers to; may be repeated
+    #[arg(long = "reference", value_name = "NAME=SUBJECT:VERSION", value_parser = reference)]
+    references: Vec<Reference>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Kind {
+    Avro,
+    Protobuf,
+    Json,
+}
+
+pub(crate) async fn run(args: Args) -> Result<()> {
+    let (registry, format) = (Registry::new(args.registry, &args.access)?, args.output);
+    match args.verb {
+        Verb::List { subject } => show(format, &list(&registry, subject).await?, |versions| {
+            table(versions)
+        }),
+        Verb::Show { subject, version } => {
+            let found: Version = registry
+                .get(&["subjects", &subject, "versions", &version], "")
+                .await?;
+            match format {
+                Format::Table => print(&format!("{}\n", found.schema.trim_end())),
+                Format::Json => show(format, &found, |_| table(&[])),
+            }
+        }
+        Verb::Register(source) => {
+            let (body, subject) = (source.body()?, source.subject.as_str());
+            registry
+                .send::<Value>(
+                    Method::POST,
+                    &["subjects", subject, "versions"],
+                    "",
+                    Some(&body),
+                )
+                .await?;
+            // An older registry answers a registration with the id alone.
+            let found: Version = registry
+                .send(Method::POST, &["subjects", subject], "", Some(&body))
+                .await?;
+            show(format, &found, |found| table(std::slice::from_ref(found)))
+        }
+        Verb::Check(source) => check(&registry, &source).await,
+        Verb::Config {
+            subject,
+            compatibility,
+            policy,
+        } => {
+            let path: Vec<&str> = ["config"].into_iter().chain(subject.as_deref()).collect();
+            if compatibility.is_some() || policy.is_some() {
+                let body = json!({"compatibility": compatibility, "compatibilityPolicy": policy});
+                registry
+                    .send::<Value>(Method::PUT, &path, "", Some(&body))
+                    .await?;
+            }
+            show(
+                format,
+                &registry.get(&path, "defaultToGlobal=true").await?,
+                config_table,
+            )
+        }
+        Verb::Delete {
+            subject,
+            version,
+            permanent,
+        } => delete(&registry, &subject, version, permanent).await,
+        Verb::Export => transfer::export(&registry).await,
+        Verb::Import { file, force } => transfer::import(&registry, &file, force).await,
+    }
+}
+
+async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Version>> {
+    let Some(subject) = subject else {
+        return registry.schemas("subjectPrefix=:*:&latestOnly=true").await;
+    };
+    let mut versions = Vec::new();
+    for number in registry
+        .get::<Vec<i32>>(&["subjects", &subject, "versions"], "")
+        .await?
+    {
+        versions.push(
+            registry
+                .get(&["subjects", &subject, "versions", &number.to_string()], "")
+                .await?,
+        );
+    }
+    Ok(versions)
+}
+
+async fn check(registry: &Registry, source: &Source) -> Result<()> {
+    let path = ["compatibility", "subjects", &source.subject, "versions"];
+    let answer: Value = registry
+        .send(Method::POST, &path, "verbose=true", Some(&source.body()?))
+        .await?;
+    let (file, subject) = (source.file.display(), &source.subject);
+    if answer["is_compatible"] != true {
+        let reasons: Vec<&str> = answer["messages"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str)
+            .collect();
+        bail!(
+            "{file} is not compatible with subject '{subject}': {}",
+            reasons.join("; ")
+        );
+    }
+    print(&(escape::line(&format!("{file} is compatible with subject '{subject}'")) + "\n"))
+}
+
+async fn delete(
+    registry: &Registry,
+    subject: &str,
+    version: Option<u32>,
+    is_permanent: bool,
+) -> Result<()> {
+    let number = version.map(|number| number.to_string());
+    let mut path = vec!["subjects", subject];
+    path.extend(number.iter().flat_map(|number| ["versions", number]));
+    registry
+        .send::<Value>(
+            Method::DELETE,
+            &path,
+            &format!("permanent={is_permanent}"),
+            None,
+        )
+        .await?;
+    let which = number
+        .map(|number| format!("version {number} of "))
+        .unwrap_or_default();
+    let how = if is_permanent { " permanently" } else { "" };
+    print(&format!(
+        "{which}subject '{}' is deleted{how}\n",
+        escape::line(subject)
+    ))
+}
+
+impl Source {
+    fn body(&self) -> Result<Value> {
+        let text = std::fs::read_to_string(&self.file)
+            .with_context(|| format!("cannot read {}", self.file.display()))?;
+        let kind = match self.kind.or_else(|| kind_of(&self.file)) {
+            Some(Kind::Avro) => "AVRO",
+            Some(Kind::Protobuf) => "PROTOBUF",
+            Some(Kind::Json) => "JSON",
+            None => bail!(
+                "{} does not end in .avsc, .proto or .json; give --type",
+                self.file.display()
+            ),
+        };
+        Ok(json!({"schema": text, "schemaType": kind, "references": self.references}))
+    }
+}
+
+fn kind_of(file: &Path) -> Option<Kind> {
+    match file.extension()?.to_ascii_lowercase().to_str()? {
+        "avsc" => Some(Kind::Avro),
+        "proto" => Some(Kind::Protobuf),
+        "json" => Some(Kind::Json),
+        _ => None,
+    }
+}
+
+fn reference(text: &str) -> Result<Reference, &'static str> {
+    let parsed = || {
+        let (name, place) = text.split_once('=')?;
+        let (subject, version) = place.rsplit_once(':')?;
+        Some(Reference {
+            name: name.to_owned(),
+            subject: subject.to_owned(),
+            version: if version == "latest" {
+                -1
+            } else {
+                version.parse().ok()?
+            },
+        })
+    };
+    parsed().ok_or("write NAME=SUBJECT:VERSION, as in money.proto=money:1")
+}
+
+fn table(versions: &[Version]) -> Table<5> {
+    let mut table = Table::new(["SUBJECT", "VERSION", "ID", "TYPE", "REFERENCES"]);
+    for version in versions {
+        table.row([
+            version.subject.clone(),
+            version.version.to_string(),
+            version.id.to_string(),
+            version
+                .schema_type
+                .clone()
+                .unwrap_or_else(|| "AVRO".to_owned()),
+            version.references.len().to_string(),
+        ]);
+    }
+    table
+}
+
+fn config_table(config: &Value) -> Table<2> {
+    let mut table = Table::new(["COMPATIBILITY", "POLICY"]);
+    let text = |key: &str, default: &str| config[key].as_str().unwrap_or(default).to_owned();
+    table.row([
+        text("compatibilityLevel", "-"),
+        text("compatibilityPolicy", "STRICT"),
+    ]);
+    table
+}
