@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use protox::prost_reflect::prost_types::field_descriptor_proto::Type;
 use protox::prost_reflect::prost_types::{
-    DescriptorProto, EnumDescriptorProto, FileDescriptorProto,
+    DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto,
 };
 use protox::prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage as _, Value};
 
@@ -66,6 +67,7 @@ pub(super) fn check_file(file: &FileDescriptorProto) -> Result<(), Invalid> {
     let scope = file.package().len();
     let mut sizes = Sizes::default();
     sizes.add(scope, "", file.extension.len());
+    sizes.has_wide_escape = file.extension.iter().any(has_wide_escape);
     for service in &file.service {
         sizes.add(scope, service.name(), service.method.len());
     }
@@ -79,6 +81,11 @@ pub(super) fn check_file(file: &FileDescriptorProto) -> Result<(), Invalid> {
         return Err(Invalid::new(format!(
             "a full name has more than {NAME_BYTES_MAX} bytes, or messages nest more than {BRACKETS_MAX} deep"
         )));
+    }
+    if sizes.has_wide_escape {
+        return Err(Invalid::new(
+            "the default of a bytes field has an octal escape above 377",
+        ));
     }
     if sizes.has_overlap {
         return Err(Invalid::new("two reserved or extension ranges overlap"));
@@ -171,6 +178,8 @@ fn unresolved_options(file: &FileDescriptorProto) -> Vec<usize> {
 struct Sizes {
     /// The compiler would report every field in every range.
     has_overlap: bool,
+    /// The compiler would overflow a byte.
+    has_wide_escape: bool,
     name_bytes: usize,
     depth: usize,
     definitions: usize,
@@ -226,6 +235,11 @@ impl Sizes {
             message.field.len() + message.extension.len() + message.oneof_decl.len() + ranges;
         let scope = self.add(scope, message.name(), members);
         self.depth = self.depth.max(depth);
+        self.has_wide_escape |= message
+            .field
+            .iter()
+            .chain(&message.extension)
+            .any(has_wide_escape);
         for enumeration in &message.enum_type {
             self.add_enum(scope, enumeration);
         }
@@ -233,4 +247,10 @@ impl Sizes {
             self.add_message(scope, nested, depth + 1);
         }
     }
+}
+
+fn has_wide_escape(field: &FieldDescriptorProto) -> bool {
+    let is_wide = |four: &[u8]| matches!(four, [b'\\', b'4'..=b'7', b'0'..=b'7', b'0'..=b'7']);
+    let escapes = field.default_value().replace(r"\\", "_");
+    field.r#type() == Type::Bytes && escapes.as_bytes().windows(4).any(is_wide)
 }

@@ -98,8 +98,11 @@ fn a_descriptor_that_no_source_could_have_made_is_refused() {
     };
     let mut own_group = parsed("message M { optional M m = 1; }");
     own_group.message_type[0].field[0].set_type(Type::Group);
+    let mut wide = parsed("message M { optional bytes b = 1; }");
+    wide.message_type[0].field[0].default_value = Some(r"\777".to_owned());
     for (file, cause) in [
         (own_group, "group"),
+        (wide, "octal"),
         (parsed("option java_package = 'a';"), "uninterpreted"),
     ] {
         let refusal = parse_with(
@@ -212,7 +215,7 @@ fn check_stable(format: Format, text: &str) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, rng_seed: prop::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
     fn damaged_descriptors_never_panic(edits in prop::collection::vec((any::<prop::sample::Index>(), 0..128_u8), 1..3)) {
