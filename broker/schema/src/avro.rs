@@ -101,7 +101,7 @@ impl Schema {
 }
 
 impl Node {
-    /// What a union may hold only once: the full name, or the type.
+    /// The full name, or the keyword of an unnamed type. A union holds each label only once.
     fn label(&self) -> &str {
         self.name
             .as_ref()

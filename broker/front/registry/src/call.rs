@@ -1,4 +1,4 @@
-//! What a request brings besides its body: a user, a context and parameters.
+//! The user, the context and the parameters of a request.
 
 use std::sync::Arc;
 

@@ -45,7 +45,7 @@ impl Given {
         self.references.as_deref().unwrap_or_default()
     }
 
-    /// What can be refused without the registry's state.
+    /// The checks that do not need the registry's state.
     pub(super) fn check(&self, limits: Limits) -> Result<(), Failure> {
         limits.check_schema(self.schema.as_ref().map_or(0, String::len))?;
         if !is_blank(&self.rule_set) {

@@ -1,4 +1,4 @@
-//! Connections, and what is done to every request before and after its route.
+//! Accepts connections, strips the context prefix of each path, and sets the headers of each response.
 
 use std::time::Duration;
 

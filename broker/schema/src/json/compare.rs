@@ -23,7 +23,7 @@ pub(super) struct Comparison<'a> {
     trail: Vec<(Id, Written)>,
 }
 
-/// What is known of a value: it has one of the types and passes all the rules. No rule is an `All` or a `Types`.
+/// The writer's values have one of these types and pass all these rules. No rule is an `All` or a `Types`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Written {
     pub(super) types: Types,

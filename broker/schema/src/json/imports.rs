@@ -11,7 +11,7 @@ use crate::{Import, Invalid, parse_json};
 const URI_BYTES_MAX: usize = 512;
 /// Bytes that one schema may retrieve. One reference can answer many URIs, and each answer is a copy.
 const RETRIEVED_BYTES_MAX: usize = 8 << 20;
-/// What a retrieval counts for at least.
+/// A retrieval counts for at least this many bytes.
 const RETRIEVAL_BYTES: usize = 4 << 10;
 
 pub(super) struct Imports {

@@ -1,4 +1,4 @@
-//! What a JSON Schema says, without its annotations and without the differences between drafts.
+//! The rules of a JSON Schema, without its annotations and without the differences between drafts.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};

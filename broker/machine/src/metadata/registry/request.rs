@@ -1,4 +1,4 @@
-//! What the registry is asked, and what it answers. Subjects are qualified.
+//! The registry's requests and answers. Subjects are qualified.
 
 use std::sync::Arc;
 
