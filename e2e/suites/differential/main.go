@@ -29,11 +29,12 @@ func main() {
 	only := flag.String("only", "", "pattern of the cases to run; without it all of them")
 	credentials := flag.String("credentials", "", "folder of certificates and keys; selects the cases about access")
 	recorded := flag.String("recorded", "", "with -credentials: the file that -kafka writes and -millrace is compared with")
+	fresh := flag.Bool("fresh", false, "the clusters are new: use the same names in every run")
 	flag.Parse()
 	var err error
 	switch {
 	case *credentials == "":
-		err = run(strings.Split(*kafka, ","), strings.Split(*millrace, ","), *knownFile, *only)
+		err = run(strings.Split(*kafka, ","), strings.Split(*millrace, ","), *knownFile, *only, namePrefix(*fresh))
 	case *kafka != "":
 		err = recordAccess(*kafka, *credentials, *recorded, *only)
 	default:
@@ -45,7 +46,16 @@ func main() {
 	}
 }
 
-func run(kafka, millrace []string, knownFile, only string) error {
+// namePrefix begins the names of a run. Kafka's choice of a coordinator and the order of its sets follow the hashes of
+// names, so the names change only where a cluster may hold those of an earlier run.
+func namePrefix(fresh bool) string {
+	if fresh {
+		return "d0-"
+	}
+	return fmt.Sprintf("d%d-", time.Now().Unix()%1_000_000)
+}
+
+func run(kafka, millrace []string, knownFile, only, prefix string) error {
 	pattern, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -61,7 +71,7 @@ func run(kafka, millrace []string, knownFile, only string) error {
 	if err != nil {
 		return err
 	}
-	found, steps, ran := runCases(targets, pattern)
+	found, steps, ran := runCases(targets, pattern, prefix)
 	return report(known, knownFile, found, steps, ran)
 }
 
@@ -97,7 +107,7 @@ func report(known KnownList, knownFile string, found []Difference, steps int, ra
 
 // runCases runs the cases whose names match on both targets; says what differed, how many requests each target got,
 // and which cases ran.
-func runCases(targets [2]*Target, pattern *regexp.Regexp) ([]Difference, int, []string) {
+func runCases(targets [2]*Target, pattern *regexp.Regexp, prefix string) ([]Difference, int, []string) {
 	var (
 		mutex sync.Mutex
 		found []Difference
@@ -106,7 +116,8 @@ func runCases(targets [2]*Target, pattern *regexp.Regexp) ([]Difference, int, []
 		wait  sync.WaitGroup
 	)
 	slots := make(chan struct{}, casesAtOnce)
-	prefix := fmt.Sprintf("d%d-", time.Now().Unix()%1_000_000)
+	// Kafka verifies the writes of all transactions in one request, and maps each error by the version of the first write.
+	var oneTransactionCase sync.Mutex
 	for name, body := range cases {
 		if !pattern.MatchString(name) || strings.HasPrefix(name, threeBrokers) != (len(targets[0].brokers) == 3) {
 			continue
@@ -115,6 +126,10 @@ func runCases(targets [2]*Target, pattern *regexp.Regexp) ([]Difference, int, []
 		wait.Add(1)
 		go func() {
 			defer wait.Done()
+			if strings.HasPrefix(name, "transactions/") {
+				oneTransactionCase.Lock()
+				defer oneTransactionCase.Unlock()
+			}
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			var seen [2][]Step

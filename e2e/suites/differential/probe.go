@@ -306,6 +306,10 @@ func (p *Probe) TopicOn(base string, partitions, replicas int, configs ...string
 	}
 	p.knowTopic(name, base, resp.Topics[0].TopicID)
 	p.awaitLeaders(name, partitions)
+	// Kafka tells its group coordinator of a topic after the topic's leaders.
+	if strings.HasPrefix(p.name, "consumers/") || strings.HasPrefix(p.name, "share partitions/") {
+		p.settle()
+	}
 	return name
 }
 

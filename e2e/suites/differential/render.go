@@ -30,6 +30,8 @@ var brokerFields = map[string]bool{
 
 // Lists whose order is that of a hash table in Kafka, so that no client can go by it.
 var unordered = map[string]bool{
+	"AddPartitionsToTxnResponseTransactionTopicPartition": true,
+
 	"ListTransactionsResponseTransactionState": true, "AddPartitionsToTxnResponseTopicPartition": true,
 	"MetadataResponseTopic": true, "MetadataResponseBroker": true, "DescribeClusterResponseBroker": true,
 	"DescribeConfigsResponseResourceConfig": true, "ListGroupsResponseGroup": true, "CreateTopicsResponseTopicConfig": true,
@@ -120,6 +122,9 @@ func (p *Probe) renderList(v reflect.Value, name, path string, out map[string]st
 		var all []string
 		for i := range v.Len() {
 			all = append(all, p.scalar(v.Index(i), name))
+		}
+		if name == "Partitions" && strings.HasPrefix(path, "TransactionStates[") {
+			sort.Strings(all)
 		}
 		out[path] = fmt.Sprint(all)
 	}
