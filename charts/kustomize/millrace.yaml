@@ -3634,6 +3634,412 @@ metadata:
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
     app.kubernetes.io/version: 0.1.0
+  name: eventcontracts.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: EventContract
+    plural: eventcontracts
+    shortNames:
+    - mec
+    singular: eventcontract
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.mode
+      name: Mode
+      type: string
+    - jsonPath: .spec.subject
+      name: Subject
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: 'A contract for events: their envelope, their schema, and the
+          consumers that keep a ledger of them.'
+        properties:
+          spec:
+            description: A contract for events.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a contract that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it only if
+                  nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              appliesTo:
+                description: 'Where the brokers check publishes. Absent: nowhere,
+                  and only the ledgers refuse events.'
+                properties:
+                  exchanges:
+                    description: Exchanges, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                  queues:
+                    description: Queues, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                  topics:
+                    description: Topics, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                type: object
+              clusterRef:
+                description: The BrokerCluster that holds the contract. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              consumers:
+                description: Each consumer has a ledger, under the id NAME@RESULTVERSION.
+                items:
+                  description: One consumer in one result version.
+                  properties:
+                    accepts:
+                      description: The schema versions that the consumer understands.
+                      items:
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      maxItems: 100
+                      minItems: 1
+                      type: array
+                    effect:
+                      default: Internal
+                      description: 'External: the effect must not be repeated, so
+                        an event whose handling was cut off waits for a decision.'
+                      enum:
+                      - Internal
+                      - External
+                      type: string
+                    group:
+                      description: The Kafka group that reads an inbox. Its commit
+                        is the receipt.
+                      properties:
+                        from:
+                          description: The topic that has the events.
+                          maxLength: 249
+                          minLength: 1
+                          type: string
+                        id:
+                          description: The group's id.
+                          maxLength: 249
+                          minLength: 1
+                          type: string
+                        inbox:
+                          description: The topic that the brokers create and fill
+                            with admitted events. The group reads it in place of the
+                            original.
+                          maxLength: 249
+                          minLength: 1
+                          pattern: ^[a-zA-Z0-9._-]+$
+                          type: string
+                      required:
+                      - from
+                      - id
+                      - inbox
+                      type: object
+                    http:
+                      description: The consumer claims and confirms events over HTTP.
+                        Write {}.
+                      type: object
+                    keep:
+                      description: 'How long receipts are kept. Absent: 168h.'
+                      maxLength: 32
+                      pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                      - message: keep must be at least 1s, like 90s, 1h30m or 168h
+                        rule: duration(self) >= duration('1s') && duration(self) <=
+                          duration('2562047h')
+                    maxReceipts:
+                      description: 'Beyond this number the oldest receipts go, or
+                        an External consumer gets no more events. Absent: 100000000.'
+                      format: int64
+                      minimum: 1
+                      type: integer
+                    name:
+                      description: Unique in the cluster, together with resultVersion.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9-]+$
+                      type: string
+                    queue:
+                      description: The quorum queue that the consumer reads. Its acknowledgement
+                        is the receipt.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    reads:
+                      description: The fields of the data that the consumer reads.
+                        An accepted version must have each.
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      type: array
+                    refuseRenamed:
+                      default: false
+                      description: Refuses an event that equals an earlier one in
+                        all but its id. It doubles the size of the ledger.
+                      type: boolean
+                    resultVersion:
+                      description: The version of the result that the consumer makes
+                        of an event. A new one starts with an empty ledger.
+                      format: int32
+                      minimum: 1
+                      type: integer
+                  required:
+                  - accepts
+                  - name
+                  - resultVersion
+                  type: object
+                  x-kubernetes-validations:
+                  - message: a consumer has exactly one of queue, group and http
+                    rule: '[has(self.queue), has(self.group), has(self.http)].filter(given,
+                      given).size() == 1'
+                  - fieldPath: .effect
+                    message: 'a group reads records again after a crash: use queue
+                      or http for an External effect'
+                    rule: '!has(self.group) || self.effect != ''External'''
+                  - message: 'only accepts, reads, keep and maxReceipts can change:
+                      add an entry with another resultVersion'
+                    rule: has(self.queue) == has(oldSelf.queue) && (!has(self.queue)
+                      || self.queue == oldSelf.queue) && has(self.group) == has(oldSelf.group)
+                      && (!has(self.group) || self.group == oldSelf.group) && self.effect
+                      == oldSelf.effect && self.refuseRenamed == oldSelf.refuseRenamed
+                maxItems: 100
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                - resultVersion
+                x-kubernetes-list-type: map
+              deletionPolicy:
+                description: 'Delete ends the checks; ledgers stay until their .refused
+                  queues are deleted. Absent: Delete if this resource created the
+                  contract.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  What to do when the contract is changed or deleted directly in the brokers. Correct: undo that. Report: set the condition
+                  Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              mode:
+                default: Enforce
+                description: Enforce refuses a publish that breaks the contract. Observe
+                  only counts it. Ledgers refuse such an event in both modes.
+                enum:
+                - Enforce
+                - Observe
+                type: string
+              optional:
+                description: Attributes that an envelope may lack.
+                items:
+                  enum:
+                  - subject
+                  - occurredAt
+                  type: string
+                maxItems: 2
+                type: array
+                x-kubernetes-list-type: set
+              sourcePrefixes:
+                description: 'The source of an event begins with one of these. Absent:
+                  every source.'
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 100
+                type: array
+              subject:
+                description: The registry's subject. The data of an event is checked
+                  against the version that the event names.
+                maxLength: 255
+                minLength: 1
+                type: string
+              types:
+                description: 'The types of events. Absent: every type.'
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 100
+                type: array
+              vhost:
+                default: /
+                description: The virtual host of its exchanges and queues, and of
+                  the queues of its consumers. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: vhost is immutable
+                  rule: self == oldSelf
+            required:
+            - clusterRef
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied.
+                format: int64
+                type: integer
+              behind:
+                description: The consumers that do not accept that version.
+                items:
+                  type: string
+                type: array
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              newestVersion:
+                description: The newest version of the subject.
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+            type: object
+        required:
+        - spec
+        title: EventContract
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.1.0
   name: exchanges.millrace.dev
 spec:
   group: millrace.dev
@@ -3974,6 +4380,34 @@ spec:
                     be given bindings
                   rule: '!self.startsWith(''amq.'') || self in [''amq.direct'', ''amq.fanout'',
                     ''amq.topic'', ''amq.headers'', ''amq.match'']'
+              schema:
+                description: The brokers check each message against the schema registry.
+                  Immutable; a policy can change the check of a live exchange.
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
               type:
                 description: How a message finds its bindings. Immutable.
                 enum:
@@ -4066,6 +4500,14 @@ spec:
               message: arguments are fixed when the exchange is declared
               rule: has(dyn(self).arguments) == has(dyn(oldSelf).arguments) && (!has(dyn(self).arguments)
                 || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
+                ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .schema
+              message: schema is fixed when the exchange is declared
+              rule: has(self.schema) == has(oldSelf.schema) && (!has(self.schema)
+                || self.schema == oldSelf.schema)
             - fieldPath: .arguments
               message: alternateExchange, hashOn, delayedType and historyLength are
                 fields of their own
@@ -4549,6 +4991,34 @@ spec:
                 - RejectPublishDlx
                 - null
                 type: string
+              schema:
+                description: 'The brokers check each message against the schema registry.
+                  Absent: they do not.'
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
               singleActiveConsumer:
                 description: One consumer gets all messages, and the next takes over
                   when it leaves. Immutable.
@@ -4666,6 +5136,10 @@ spec:
               message: state either spec.deadLetter.strategy or the argument x-dead-letter-strategy
               rule: '!(has(self.deadLetter) && has(self.deadLetter.strategy)) || !has(dyn(self).arguments)
                 || ![''x-dead-letter-strategy''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
+                ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
             - fieldPath: .arguments
               message: type, deadLetter, deliveryLimit, maxLength and messageTtl are
                 fields of their own
@@ -4799,6 +5273,325 @@ spec:
         required:
         - spec
         title: Queue
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: millrace
+    app.kubernetes.io/name: millrace
+    app.kubernetes.io/version: 0.1.0
+  name: schemas.millrace.dev
+spec:
+  group: millrace.dev
+  names:
+    categories:
+    - millrace
+    kind: Schema
+    plural: schemas
+    shortNames:
+    - msc
+    singular: schema
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.type
+      name: Type
+      type: string
+    - jsonPath: .status.latestVersion
+      name: Latest
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A subject of the schema registry, with its versions and its compatibility
+          level.
+        properties:
+          spec:
+            description: A subject of the schema registry.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a subject that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it only if
+                  nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              clusterRef:
+                description: The BrokerCluster that holds the subject. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              compatibility:
+                description: 'Which versions must be able to read each other''s data.
+                  Absent: the subject''s level stays, which is Backward at first.'
+                enum:
+                - None
+                - Backward
+                - BackwardTransitive
+                - Forward
+                - ForwardTransitive
+                - Full
+                - FullTransitive
+                - null
+                type: string
+              compatibilityPolicy:
+                description: 'Lenient lets optional properties of a JSON Schema come
+                  and go. Absent: the subject''s policy stays, which is Strict at
+                  first.'
+                enum:
+                - Strict
+                - Lenient
+                - null
+                type: string
+              deletionPolicy:
+                description: 'Delete: deleting this resource soft-deletes the subject.
+                  Absent: Retain.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  What to do when the subject is changed or deleted directly in the brokers. Correct: undo that. Report: set the condition
+                  Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              subject:
+                description: Name of the subject, where it differs from metadata.name.
+                  Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+              type:
+                description: The format of all versions.
+                enum:
+                - Avro
+                - Protobuf
+                - Json
+                type: string
+              versions:
+                description: Oldest first, so that a new cluster gives them the same
+                  numbers. A version that leaves this list stays registered.
+                items:
+                  description: One version of a subject.
+                  properties:
+                    configMapRef:
+                      description: The entry of a ConfigMap in this namespace that
+                        holds the schema.
+                      properties:
+                        key:
+                          description: Key of the entry.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        name:
+                          description: Name of the ConfigMap.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - key
+                      - name
+                      type: object
+                    references:
+                      description: The versions of other subjects that the schema
+                        uses.
+                      items:
+                        properties:
+                          name:
+                            description: An Avro type's full name, a Protobuf import
+                              path, or the URI of a $ref.
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          subject:
+                            description: The subject that has the schema.
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          version:
+                            description: Its version there.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                        required:
+                        - name
+                        - subject
+                        - version
+                        type: object
+                      maxItems: 100
+                      type: array
+                    text:
+                      description: The schema.
+                      maxLength: 1048576
+                      minLength: 1
+                      type: string
+                  type: object
+                  x-kubernetes-validations:
+                  - message: a version has either text or configMapRef
+                    rule: has(self.text) != has(self.configMapRef)
+                maxItems: 100
+                minItems: 1
+                type: array
+            required:
+            - clusterRef
+            - type
+            - versions
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .subject
+              message: 'subject is immutable: another name is another subject'
+              rule: has(self.subject) == has(oldSelf.subject) && (!has(self.subject)
+                || self.subject == oldSelf.subject)
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              latestVersion:
+                description: The highest of those numbers.
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              versions:
+                description: The number and the id of each registered entry of spec.versions.
+                items:
+                  properties:
+                    id:
+                      description: The id that serializers write.
+                      format: int32
+                      type: integer
+                    version:
+                      description: The number in the subject.
+                      format: int32
+                      type: integer
+                  required:
+                  - id
+                  - version
+                  type: object
+                type: array
+            type: object
+        required:
+        - spec
+        title: Schema
         type: object
     selectableFields:
     - jsonPath: .spec.clusterRef.name
@@ -5119,6 +5912,39 @@ spec:
                       rule: self == 'Unlimited' || duration(self) >= duration('1s')
                         && duration(self) <= duration('2562047h')
                 type: object
+              schema:
+                description: 'The brokers check each record against the schema registry.
+                  Absent: they do not.'
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  key:
+                    default: false
+                    description: Checks keys too, by the subject with the topic's
+                      name and the suffix -key.
+                    type: boolean
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
             required:
             - clusterRef
             type: object
@@ -5160,6 +5986,11 @@ spec:
               message: state either spec.placement or millrace.placement.* in spec.config
               rule: '!(has(self.placement)) || !has(dyn(self).config) || ![''millrace.placement.required.zones'',
                 ''millrace.placement.avoided.zones'', ''millrace.placement.leader.zones''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.schema or millrace.schema.* in spec.config
+              rule: '!(has(self.schema)) || !has(dyn(self).config) || ![''millrace.schema.check'',
+                ''millrace.schema.mode'', ''millrace.schema.subject'', ''millrace.schema.key''].exists(k,
                 optional.of(dyn(self).config)[k].hasValue())'
             - fieldPath: .compaction
               message: 'compaction has no effect with cleanup Delete: set cleanup
@@ -5931,7 +6762,7 @@ metadata:
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
     verbs: [list, watch]
   # Reads a cluster's status afresh: it records the operations under way.
   - apiGroups: [millrace.dev]
@@ -5939,14 +6770,15 @@ rules:
     verbs: [get]
   # Looks at what lives in the brokers before it acts there, and sets its finalizer.
   - apiGroups: [millrace.dev]
-    resources: [topics, queues, exchanges, consumergroups, users]
+    resources: [topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
     verbs: [get, patch]
   # Where owner references are guarded: own objects that block the owner's deletion.
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/finalizers]
     verbs: [update]
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status]
+    resources: [brokerclusters/status, topics/status, queues/status, exchanges/status, consumergroups/status, users/status,
+      schemas/status, eventcontracts/status]
     verbs: [patch]
   # Applies a cluster's objects (apply is patch, and create for what is new), after it has read whose they are.
   # Deletes a StatefulSet, without its pods, to change its claim template.
@@ -6032,7 +6864,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -6048,7 +6880,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [millrace.dev]
-    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users]
+    resources: [brokerclusters, topics, queues, exchanges, consumergroups, users, schemas, eventcontracts]
     verbs: [create, update, patch, delete, deletecollection]
   - apiGroups: [millrace.dev]
     resources: [brokerclusters/scale]

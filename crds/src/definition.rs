@@ -6,8 +6,10 @@ use serde_json::{Map, Value, json};
 
 use crate::broker_cluster::BrokerCluster;
 use crate::consumer_group::ConsumerGroup;
+use crate::event_contract::EventContract;
 use crate::exchange::Exchange;
 use crate::queue::Queue;
+use crate::schema::Schema;
 use crate::topic::Topic;
 use crate::user::User;
 
@@ -31,6 +33,8 @@ pub fn all() -> Vec<Definition> {
         definition::<Exchange>(),
         definition::<ConsumerGroup>(),
         definition::<User>(),
+        definition::<Schema>(),
+        definition::<EventContract>(),
     ]
 }
 

@@ -7,10 +7,12 @@ use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::argument::lacks_when;
 use crate::argument::{Argument, lacks, unchanged};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::{DeletionPolicy, Origin};
 use crate::policy::{AdoptionPolicy, DriftPolicy};
+use crate::schema_check::{self, SchemaCheck};
 
 /// An AMQP exchange and the bindings that leave it.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -92,6 +94,10 @@ use crate::policy::{AdoptionPolicy, DriftPolicy};
         .message("internal is fixed when the exchange is declared").field_path(".internal"),
     validation = Rule::new(unchanged("arguments"))
         .message("arguments are fixed when the exchange is declared").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.schema)", "arguments", &schema_check::ARGUMENTS))
+        .message("state either spec.schema or the arguments x-schema-*").field_path(".arguments"),
+    validation = Rule::new("has(self.schema) == has(oldSelf.schema) && (!has(self.schema) || self.schema == oldSelf.schema)")
+        .message("schema is fixed when the exchange is declared").field_path(".schema"),
     validation = Rule::new(lacks("arguments", &["alternate-exchange", "hash-header", "hash-property", "x-delayed-type", "x-recent-history-length"]))
         .message("alternateExchange, hashOn, delayedType and historyLength are fields of their own").field_path(".arguments")
 )]
@@ -142,6 +148,9 @@ pub struct ExchangeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub alternate_exchange: Option<String>,
+    /// The brokers check each message against the schema registry. Immutable; a policy can change the check of a live exchange.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema: Option<SchemaCheck>,
     /// Other exchange arguments by their AMQP names. Immutable.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]

@@ -18,8 +18,10 @@
 
 pub mod broker_cluster;
 pub mod consumer_group;
+pub mod event_contract;
 pub mod exchange;
 pub mod queue;
+pub mod schema;
 pub mod topic;
 pub mod user;
 
@@ -32,6 +34,7 @@ pub mod deletion;
 pub mod duration;
 pub mod policy;
 pub mod quantity;
+pub mod schema_check;
 
 /// API group of every kind.
 pub const GROUP: &str = "millrace.dev";

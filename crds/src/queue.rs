@@ -13,6 +13,7 @@ use crate::deletion::{DeletionPolicy, Origin};
 use crate::duration::{Duration, at_least};
 use crate::policy::{AdoptionPolicy, DriftPolicy};
 use crate::quantity::Bytes;
+use crate::schema_check::{self, SchemaCheck};
 
 mod fixed;
 
@@ -107,6 +108,8 @@ pub const SINGLE_ACTIVE_CONSUMER: &str = "x-single-active-consumer";
         .message("state either spec.singleActiveConsumer or the argument x-single-active-consumer").field_path(".arguments"),
     validation = Rule::new(lacks_when("has(self.deadLetter) && has(self.deadLetter.strategy)", "arguments", &["x-dead-letter-strategy"]))
         .message("state either spec.deadLetter.strategy or the argument x-dead-letter-strategy").field_path(".arguments"),
+    validation = Rule::new(lacks_when("has(self.schema)", "arguments", &schema_check::ARGUMENTS))
+        .message("state either spec.schema or the arguments x-schema-*").field_path(".arguments"),
     validation = Rule::new(lacks("arguments", &["x-queue-type", "x-dead-letter-exchange", "x-dead-letter-routing-key", "x-delivery-limit", "x-max-length", "x-message-ttl"]))
         .message("type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their own").field_path(".arguments")
 )]
@@ -172,6 +175,9 @@ pub struct QueueSpec {
     /// One consumer gets all messages, and the next takes over when it leaves. Immutable.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub single_active_consumer: bool,
+    /// The brokers check each message against the schema registry. Absent: they do not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema: Option<SchemaCheck>,
     /// Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
     /// x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -330,6 +336,9 @@ impl QueueSpec {
         }
         if let Some(priority) = self.max_priority {
             set(MAX_PRIORITY, i64::from(priority).into());
+        }
+        for (name, value) in self.schema.iter().flat_map(SchemaCheck::arguments) {
+            set(name, value.as_str().into());
         }
         if self.single_active_consumer {
             set(SINGLE_ACTIVE_CONSUMER, Argument::Boolean(true));

@@ -13,6 +13,7 @@ use crate::deletion::{DeletionPolicy, Origin};
 use crate::duration::{Duration, Limit, at_least};
 use crate::policy::{AdoptionPolicy, DriftPolicy};
 use crate::quantity::ByteLimit;
+use crate::schema_check::{self, TopicSchemaCheck};
 
 mod cleanup;
 mod placement;
@@ -100,6 +101,8 @@ pub const PARTITIONS_ADDED: &str = "PartitionsAdded";
         .message("state either spec.compaction or the compaction configs in spec.config: min.compaction.lag.ms, max.compaction.lag.ms, delete.retention.ms, min.cleanable.dirty.ratio").field_path(".config"),
     validation = Rule::new(lacks_when("has(self.placement)", "config", &[REQUIRED_ZONES, AVOIDED_ZONES, LEADER_ZONES]))
         .message("state either spec.placement or millrace.placement.* in spec.config").field_path(".config"),
+    validation = Rule::new(lacks_when("has(self.schema)", "config", &schema_check::CONFIGS))
+        .message("state either spec.schema or millrace.schema.* in spec.config").field_path(".config"),
     validation = Rule::new("!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'")
         .message("compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete").field_path(".compaction"),
     validation = Rule::new("!has(self.placement) || !has(self.placement.requiredZones) || !has(self.replicationFactor) || size(self.placement.requiredZones) <= self.replicationFactor")
@@ -148,6 +151,9 @@ pub struct TopicSpec {
     /// The zones of replicas and leaders. Absent: replicas are spread over all zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Placement>,
+    /// The brokers check each record against the schema registry. Absent: they do not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema: Option<TopicSchemaCheck>,
     /// Other topic configs by their Kafka names, e.g. `max.message.bytes`: strings, numbers, booleans or lists.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
@@ -288,6 +294,7 @@ impl TopicSpec {
         configs.extend(self.cleanup.map(Cleanup::config));
         configs.extend(self.compaction.iter().flat_map(Compaction::configs));
         configs.extend(self.placement.iter().flat_map(Placement::configs));
+        configs.extend(self.schema.iter().flat_map(TopicSchemaCheck::configs));
         configs
     }
 }

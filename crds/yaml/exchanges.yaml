@@ -338,6 +338,32 @@ spec:
                     names that begin with 'amq.' belong to the broker; only amq.direct, amq.fanout,
                     amq.topic, amq.headers and amq.match can be given bindings
                   rule: "!self.startsWith('amq.') || self in ['amq.direct', 'amq.fanout', 'amq.topic', 'amq.headers', 'amq.match']"
+              schema:
+                description: >-
+                  The brokers check each message against the schema registry. Immutable; a policy
+                  can change the check of a live exchange.
+                properties:
+                  check:
+                    description: "Id: the value names a version of the subject. Payload: it also decodes with that version."
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: "The registry's subject. Absent: the object's name with the suffix -value."
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
               type:
                 description: How a message finds its bindings. Immutable.
                 enum:
@@ -440,6 +466,14 @@ spec:
               rule: >-
                 has(dyn(self).arguments) == has(dyn(oldSelf).arguments) &&
                 (!has(dyn(self).arguments) || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: "!(has(self.schema)) || !has(dyn(self).arguments) || !['x-schema-check', 'x-schema-mode', 'x-schema-subject'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .schema
+              message: schema is fixed when the exchange is declared
+              rule: >-
+                has(self.schema) == has(oldSelf.schema) && (!has(self.schema) || self.schema ==
+                oldSelf.schema)
             - fieldPath: .arguments
               message: alternateExchange, hashOn, delayedType and historyLength are fields of their own
               rule: "!has(dyn(self).arguments) || !['alternate-exchange', 'hash-header', 'hash-property', 'x-delayed-type', 'x-recent-history-length'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"

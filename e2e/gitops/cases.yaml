@@ -14,7 +14,7 @@
   flux: InProgress
 
 - name: declared
-  kinds: [Topic, Queue, Exchange, User]
+  kinds: [Topic, Queue, Exchange, User, Schema, EventContract]
   metadata: { generation: 2 }
   status: &declared
     observedGeneration: 2

@@ -91,6 +91,16 @@ millrace-group:
     Lag in records, top 20 partitions: { values: { orders 0: 12, orders 1: 18 } }
     Overtaken records: { values: { orders: 4 } }
 
+millrace-contracts:
+  panels:
+    Failed checks, top 20: { values: { "queue mail.events: unknown-schema-version (observe)": 2 } }
+    Outcomes: { values: { effect-recorded: 2, contract-update-required: 2, uncertain: 2, rejected: 0 } }
+    Pending events, top 20: { values: { mail@1: 0 } }
+    Refused events, top 20: { values: { mail@1: 2, charge@1: 2 } }
+    Uncertain effects, top 20: { values: { mail@1: 0, charge@1: 2 } }
+    Receipts, top 20: { values: { mail@1: 2, charge@1: 0 } }
+    Horizon, 20 shortest: { values: { mail@1: 604800 } }
+
 # After the roll of the scenario `watched`, with one Topic paused.
 millrace-operator:
   offers: { namespace: [flights] }

@@ -16,6 +16,7 @@ from alerts import catalogue
 
 # The reason of the `skip` marker on a runbook's block that this test runs.
 RUNS_HERE = "e2e/monitoring/run runs this block"
+CONTRACTS = "millrace-contracts"
 
 
 def main() -> None:
@@ -35,6 +36,7 @@ def main() -> None:
 
     # on_kubernetes.py runs its queries.
     del installed[queries.OPERATOR]
+    contracts = installed.pop(CONTRACTS)
     read = {metric for alert in catalogue.alerts(catalogue.ROOT) for metric in catalogue.METRIC.findall(alert.expression)}
     read -= catalogue.operator_metrics(catalogue.ROOT)
     # These brokers have no TLS. The scenario `secured` checks the metrics of certificates.
@@ -46,10 +48,13 @@ def main() -> None:
         workload.running(),
     ):
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
-        # After the dashboards, whose figures do not count this group.
+        # After the dashboards, whose figures do not count this group and these ledgers.
         workload.hold_share_dead_letter()
+        workload.fill_ledgers()
+        servers.await_none(lambda: list(queries.problems(contracts, expected[CONTRACTS])))
         servers.await_none(lambda: [*queries.absent(read), *servers.failing_rules()])
         blocks = run_runbooks(binary, Path(folder))
+    installed[CONTRACTS] = contracts
     count = queries.count(installed.values())
     print(f"monitoring: ok ({count} queries of {len(installed)} dashboards, {blocks} blocks of runbooks)")
 

@@ -12,7 +12,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 from pika.adapters.blocking_connection import BlockingChannel
 from servers import ADMIN_PORTS, DEADLINE_S, ask, await_data, await_none
-from traffic import limit_producer, open_transaction, take
+from traffic import declare_contract, limit_producer, open_transaction, send_events, take
 
 BOOTSTRAP = "127.0.0.1:9092"
 KAFKA = {"bootstrap.servers": BOOTSTRAP}
@@ -77,6 +77,14 @@ def hold_share_dead_letter() -> None:
         await_none(reject)
         member.commit_sync()
     await_data('millrace_share_waiting_dead_letters{group="shipping"} > 0')
+
+
+def fill_ledgers() -> None:
+    declare_contract(ADMIN_PORTS[0])
+    with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", heartbeat=0)) as connection:
+        for event_id in ("evt-1", "evt-2"):
+            send_events(connection.channel(), event_id)
+            await_scrape()
 
 
 def unsettled_shards() -> list[str]:

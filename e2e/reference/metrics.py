@@ -21,6 +21,7 @@ TITLES = {
     "Disk and logs": r"disk_|log_",
     "Kafka clients": r"kafka_",
     "Queues": r"queues?_",
+    "Schema checks and ledgers": r"checks_|ledger_",
     "Security": r"access_|audit_|certificate_|logins_",
     "Share groups": r"share_",
     "Transactions": r"transactions_",

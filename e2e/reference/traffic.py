@@ -1,7 +1,9 @@
 """Clients that make a broker export every metric. Many series exist only while there is something to count."""
 
 import contextlib
+import json
 import time
+import urllib.request
 from collections.abc import Callable, Iterator
 
 import confluent_kafka
@@ -43,6 +45,8 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
         pika.BlockingConnection(pika.URLParameters(f"amqp://guest:wrong@127.0.0.1:{ports.amqp}"))
     with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", ports.amqp, heartbeat=0)) as connection:
         fill_queues(connection.channel())
+        declare_contract(ports.admin)
+        send_events(connection.channel())
 
         def between_scrapes() -> None:
             produce()
@@ -93,6 +97,31 @@ def fill_queues(channel: BlockingChannel) -> None:
             channel.basic_publish("", queue, b"body", pika.BasicProperties(headers={"customer": "a"}))
         channel.basic_reject(take(channel, queue), requeue=False)
     take(channel, "dropping")
+
+
+def declare_contract(admin_port: int) -> None:
+    """Both consumers accept version 1. The contract only observes."""
+    consumers = [{"name": name, "accepts": [1], "queue": f"{name}.events", "external": name == "charge"} for name in ("mail", "charge")]
+    specs = {
+        "schemas/events-value": {"format": "JSON", "versions": [{"text": '{"type": "object"}'}]},
+        "contracts/events": {"queues": ["mail.events"], "observe": True, "subject": "events-value", "optional": ["subject", "occurredAt"],
+                             "consumers": consumers},
+    }
+    for path, spec in specs.items():
+        url = f"http://127.0.0.1:{admin_port}/v1/{path}"
+        request = urllib.request.Request(url, json.dumps(spec).encode(), {"content-type": "application/json"}, method="PUT")
+        urllib.request.urlopen(request, timeout=DEADLINE_S).close()
+
+
+def send_events(channel: BlockingChannel, event_id: str = "evt-1") -> None:
+    """Adds a receipt and a refused event for `mail@1`, and an uncertain effect for `charge@1`."""
+    channel.confirm_delivery()
+    for queue, version in (("mail.events", 1), ("mail.events", 2), ("charge.events", 1)):
+        channel.queue_declare(queue, durable=True, arguments=QUORUM)
+        event = {"contractVersion": 1, "id": event_id, "source": "shop", "type": "paid", "data": {"schemaVersion": version}}
+        channel.basic_publish("", queue, json.dumps(event))
+    channel.basic_ack(take(channel, "mail.events"))
+    channel.basic_reject(take(channel, "charge.events"), requeue=True)
 
 
 def take(channel: BlockingChannel, queue: str) -> int:

@@ -206,6 +206,8 @@ pub(crate) struct Applied {
     pub(crate) refusals: Vec<Refusal>,
     /// A step has to wait for the brokers, so the spec is not yet applied completely.
     pub(crate) is_partial: bool,
+    /// The object was to be created, and waits for another one or was refused.
+    pub(crate) is_still_absent: bool,
 }
 
 /// The state of an object.

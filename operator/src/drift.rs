@@ -10,8 +10,10 @@ use std::time::Duration;
 
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 use kube::ResourceExt;
@@ -46,6 +48,8 @@ pub(crate) struct Resources {
     pub(crate) exchanges: Watched<Exchange>,
     pub(crate) groups: Watched<ConsumerGroup>,
     pub(crate) users: Watched<User>,
+    pub(crate) schemas: Watched<Schema>,
+    pub(crate) contracts: Watched<EventContract>,
 }
 
 /// Follows all clusters for ever.
@@ -216,6 +220,8 @@ impl Follower {
         self.request_all(&self.resources.queues);
         self.request_all(&self.resources.exchanges);
         self.request_all(&self.resources.groups);
+        self.request_all(&self.resources.schemas);
+        self.request_all(&self.resources.contracts);
         self.request_all(&self.resources.users);
     }
 

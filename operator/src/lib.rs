@@ -30,6 +30,7 @@ mod metrics;
 mod parsed;
 mod pki;
 mod queue;
+mod registry;
 mod release;
 mod run;
 mod served;

@@ -533,6 +533,8 @@ impl Manifests {
             .chain(self.exchanges.iter().map(|l| l.resource.name_any()))
             .chain(self.groups.iter().map(|l| l.resource.name_any()))
             .chain(self.users.iter().map(|l| l.resource.name_any()))
+            .chain(self.schemas.iter().map(|l| l.resource.name_any()))
+            .chain(self.contracts.iter().map(|l| l.resource.name_any()))
             .collect()
     }
 }

@@ -8,8 +8,10 @@
 use api::admin::ErrorCode;
 use api::client;
 
+pub mod contract;
 pub mod exchange;
 pub mod queue;
+pub mod schema;
 pub mod topic;
 pub mod user;
 

@@ -90,6 +90,7 @@ impl Declared for Queue {
             Note::normal("Corrected", message)
         });
         Ok(Applied {
+            is_still_absent: false,
             notes: note.into_iter().collect(),
             refusals: altered.refusals,
             is_partial: false,

@@ -2,8 +2,10 @@
 //! and deleting a resource would hang.
 
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 use kube::api::ListParams;
@@ -21,6 +23,8 @@ pub(crate) async fn all(client: &Client, namespace: Option<&str>) -> Result<(), 
     kind::<Queue>(client, namespace).await?;
     kind::<Exchange>(client, namespace).await?;
     kind::<ConsumerGroup>(client, namespace).await?;
+    kind::<Schema>(client, namespace).await?;
+    kind::<EventContract>(client, namespace).await?;
     kind::<User>(client, namespace).await
 }
 

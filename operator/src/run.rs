@@ -8,8 +8,10 @@ use std::time::Duration;
 use anyhow::Context as _;
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 use futures::FutureExt;
@@ -150,21 +152,22 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
                 let namespace = object.namespace().unwrap_or_default();
                 cluster::load_credentials(&desk, &namespace, &object.name_any()).await;
             }
-            let users = async {
-                let api = scope.api::<Parsed<User>>();
-                tokio::select! {
-                    () = served::wait(&api) => {}
-                    () = stop.clone() => return,
-                }
-                kinds.users.declare(&scope, &desk, &own, stop.clone()).await;
-            };
+
             let all = async {
                 tokio::join!(
                     kinds.topics.declare(&scope, &desk, &own, stop.clone()),
                     kinds.queues.declare(&scope, &desk, &own, stop.clone()),
                     kinds.exchanges.declare(&scope, &desk, &own, stop.clone()),
                     kinds.groups.declare(&scope, &desk, &own, stop.clone()),
-                    users,
+                    kinds
+                        .users
+                        .declare_once_served(&scope, &desk, &own, stop.clone()),
+                    kinds
+                        .schemas
+                        .declare_once_served(&scope, &desk, &own, stop.clone()),
+                    kinds
+                        .contracts
+                        .declare_once_served(&scope, &desk, &own, stop.clone()),
                 )
             };
             let grace = Duration::from_secs(args.owner_grace_seconds.into());
@@ -197,6 +200,8 @@ struct Kinds {
     exchanges: Controller<Exchange>,
     groups: Controller<ConsumerGroup>,
     users: Controller<User>,
+    schemas: Controller<Schema>,
+    contracts: Controller<EventContract>,
 }
 
 impl Kinds {
@@ -208,6 +213,8 @@ impl Kinds {
             exchanges: self.exchanges.watched.clone(),
             groups: self.groups.watched.clone(),
             users: self.users.watched.clone(),
+            schemas: self.schemas.watched.clone(),
+            contracts: self.contracts.watched.clone(),
         }
     }
 }
@@ -248,6 +255,22 @@ impl<K: Kind> Controller<K> {
 }
 
 impl<K: Declared> Controller<K> {
+    /// For a kind whose definition an older installation lacks.
+    async fn declare_once_served(
+        self,
+        scope: &Scope,
+        desk: &Desk,
+        own: &Arc<Installation>,
+        stop: Stop,
+    ) {
+        let api = scope.api::<Parsed<K>>();
+        tokio::select! {
+            () = served::wait(&api) => {}
+            () = stop.clone() => return,
+        }
+        Box::pin(self.declare(scope, desk, own, stop)).await;
+    }
+
     async fn declare(self, scope: &Scope, desk: &Desk, own: &Arc<Installation>, stop: Stop) {
         let claimants = Claimants::new(self.watched.clone());
         let declarer = Declarer::new(desk.clone(), claimants.clone(), own.clone());

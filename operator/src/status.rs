@@ -5,8 +5,10 @@ use std::fmt::Debug;
 use crds::broker_cluster::{BrokerCluster, BrokerClusterStatus};
 use crds::condition::{self, Finding};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus};
+use crds::event_contract::{EventContract, EventContractStatus};
 use crds::exchange::{Exchange, ExchangeStatus};
 use crds::queue::{Queue, QueueStatus};
+use crds::schema::{Schema, SchemaStatus};
 use crds::topic::{Topic, TopicStatus};
 use crds::user::{User, UserStatus};
 use k8s_openapi::NamespaceResourceScope;
@@ -67,6 +69,8 @@ kind!(Queue, QueueStatus);
 kind!(Exchange, ExchangeStatus);
 kind!(ConsumerGroup, ConsumerGroupStatus);
 kind!(User, UserStatus);
+kind!(Schema, SchemaStatus);
+kind!(EventContract, EventContractStatus);
 
 /// The effect of a write. Both fields are empty if nothing was written.
 #[derive(Default)]

@@ -75,6 +75,7 @@ impl Declared for Topic {
             Note::normal("Corrected", message)
         });
         Ok(Applied {
+            is_still_absent: false,
             notes: note.into_iter().collect(),
             refusals: altered.refusals,
             is_partial: altered.is_partial,

@@ -53,6 +53,17 @@
 //! | `GET /v1/users/{name}` | | [`User`] |
 //! | `PUT /v1/users/{name}` | [`UserSpec`] | [`Put`]`<`[`User`]`>` |
 //! | `DELETE /v1/users/{name}` | | 204; removes its ACLs, permissions, quotas and delegation tokens too |
+//! | `PUT /v1/schemas/{subject}` | [`SchemaSpec`] | [`Put`]`<`[`SchemaSubject`]`>` |
+//! | `POST /v1/schemas/{subject}` | [`SchemaSpec`] | [`SchemaSubject`]; changes nothing |
+//! | `DELETE /v1/schemas/{subject}` | | 204; a soft delete |
+//! | `GET /v1/contracts` | | `[`[`Contract`]`]` |
+//! | `GET`, `DELETE /v1/contracts/{name}` | | [`Contract`]; 204 |
+//! | `PUT /v1/contracts/{name}` | [`ContractSpec`] | [`Put`]`<`[`Contract`]`>` |
+//! | `GET /v1/ledgers` | | `[`[`Ledger`]`]` |
+//! | `GET /v1/ledgers/{consumer}` | | [`Ledger`] |
+//! | `GET /v1/ledgers/{consumer}/receipt?source&id` | | [`Receipt`] |
+//! | `POST /v1/ledgers/{consumer}/resolve` | [`LedgerResolve`] | 204 |
+//! | `POST /v1/ledgers/{consumer}/replay` | [`LedgerReplay`] | [`LedgerReplayed`] |
 //! | `GET /v1/owners` | | `[`[`Ownership`]`]` |
 //! | `POST /v1/owners` | [`OwnerSwap`] | [`Owner`] or `null` |
 //! | `GET /v1/restart-permit` | | [`Permit`] or `null` |
@@ -66,14 +77,17 @@
 mod browse;
 mod changes;
 mod cluster;
+mod contract;
 mod error;
 mod feature;
 mod group;
 mod health;
+mod ledger;
 mod owner;
 mod rebalance;
 mod restart;
 mod salvage;
+mod schema;
 mod security;
 mod shard;
 mod topic;
@@ -83,12 +97,14 @@ mod vhost;
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
+pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};
 pub use error::{ErrorBody, ErrorCode};
 pub use feature::{FeatureLevel, Features};
 pub use group::{
     Group, GroupMember, GroupPartition, GroupSummary, MemberPartitions, OpenTransaction,
 };
 pub use health::{Health, Named, QueueName};
+pub use ledger::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, UncertainEffect};
 pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 pub use rebalance::{
     BrokerLoad, Cordon, Holdings, Load, Move, Moved, NAMES_MAX, Rebalance, RebalanceCause,
@@ -98,6 +114,7 @@ pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};
+pub use schema::{RegisteredVersion, SchemaReference, SchemaSpec, SchemaSubject, SchemaVersion};
 pub use security::{Advertised, ListenerCertificate, Security};
 pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, ReplicationFactor, Topic, TopicPlacement, TopicSpec};

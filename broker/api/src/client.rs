@@ -22,6 +22,7 @@ use crate::http::{self, InvalidTls, Trust};
 
 mod access;
 mod cluster;
+mod contract;
 mod owner;
 mod rebalance;
 mod security;

@@ -106,3 +106,20 @@ pub const TRANSACTIONS_ENDED: &str = "millrace_transactions_ended";
 /// Gauge, seconds for which one open transaction has held back records that a group could otherwise read. Labels `group`,
 /// `topic`, `partition`, `producer_id`, `transactional_id`.
 pub const GROUP_HELD_BACK_SECONDS: &str = "millrace_group_held_back_seconds";
+
+/// Counter by `kind`, `name`, `reason` and `mode`.
+pub const CHECKS_FAILED: &str = "millrace_checks_failed";
+/// Counter by `consumer` and `outcome`. The leader of the ledger's shard exports this and the following ones.
+pub const LEDGER_OUTCOMES: &str = "millrace_ledger_outcomes";
+pub const LEDGER_RECEIPTS: &str = "millrace_ledger_receipts";
+pub const LEDGER_PENDING: &str = "millrace_ledger_pending";
+pub const LEDGER_UNCERTAIN: &str = "millrace_ledger_uncertain";
+/// Events that wait in the consumer's `.refused` queue.
+pub const LEDGER_REFUSED: &str = "millrace_ledger_refused";
+/// How far back duplicates are found. It equals [`LEDGER_KEEP_SECONDS`] unless the ledger is full.
+pub const LEDGER_HORIZON_SECONDS: &str = "millrace_ledger_horizon_seconds";
+pub const LEDGER_KEEP_SECONDS: &str = "millrace_ledger_keep_seconds";
+/// Records that the journal or the inbox does not have yet.
+pub const LEDGER_UNWRITTEN: &str = "millrace_ledger_unwritten";
+/// Counter of outcomes that the journal will never have.
+pub const LEDGER_JOURNAL_DROPPED: &str = "millrace_ledger_journal_dropped";

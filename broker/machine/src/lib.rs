@@ -6,6 +6,7 @@
 pub mod access;
 pub mod age;
 pub mod delivery;
+pub mod ledger;
 pub mod metadata;
 pub mod placement;
 pub mod policy;

@@ -12,6 +12,7 @@ pub mod bindings;
 mod broker;
 pub mod command;
 mod config;
+pub mod contract;
 pub mod credential;
 mod depth;
 mod eligible;
@@ -115,6 +116,7 @@ impl Image {
             } => topic::create(self, &name, id, assignment, configs),
             Command::DeleteTopic { id } => {
                 topology::retention::protect(self, id)?;
+                contract::protect(self, id)?;
                 topic::delete(self, id)
             }
             Command::CreatePartitions {
@@ -123,6 +125,7 @@ impl Image {
                 assignments,
             } => {
                 topology::retention::protect(self, topic)?;
+                contract::protect(self, topic)?;
                 topic::create_partitions(self, topic, count, assignments)
             }
             Command::AlterConfigs { resource, changes } => {
@@ -224,6 +227,9 @@ impl Image {
                     now_ms,
                 };
                 Ok(Reply::Registry(self.registry.carry_out(request, at)))
+            }
+            Command::SetContract { name, contract } => {
+                contract::set(self, &name, contract.map(|contract| *contract))
             }
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SwapOwner {

@@ -99,6 +99,10 @@ impl Matcher {
         if queue.arguments.contains_key(PARKED_FROM) {
             held.user = None;
         }
+        // No limit or expiry may drop the refused events of a ledger.
+        if queue.arguments.contains_key(crate::ledger::Terms::ARGUMENT) {
+            held = Held::default();
+        }
         held
     }
 

@@ -241,9 +241,15 @@ impl Machine {
             auto_delete: self.config.auto_delete,
             single_active_consumer: self.config.single_active_consumer,
             priorities: self.config.priorities,
+            delivers_once: self.config.delivers_once,
             ..config
         };
         self.advance(now_ms, effects);
+    }
+
+    /// See [`Config::delivers_once`].
+    pub fn deliver_once(&mut self, is_once: bool) {
+        self.config.delivers_once = is_once;
     }
 
     /// Gives the consumers of a decoded classic queue these windows (see [`Attach`]), with nothing unwritten. A
@@ -607,6 +613,9 @@ impl Machine {
         if self.config.kind == Kind::Classic {
             self.ready.put_back(message);
             return;
+        }
+        if self.config.delivers_once {
+            return self.die(&message, Reason::DeliveryLimit, effects);
         }
         let failed = matches!(how, Return::Failed | Return::Lost);
         if self.config.every_return_counts {

@@ -4,6 +4,7 @@
 //! it; an exchange is visited once, so cycles end by themselves. An exchange that yields no destination
 //! tries its `alternate-exchange` (RabbitMQ's guide "Alternate Exchanges"). Nothing here changes state.
 
+pub mod checks;
 pub(crate) mod consistent_hash;
 pub(crate) mod delayed_message;
 pub mod filter;
@@ -47,6 +48,8 @@ pub struct Routed {
     pub later: Option<Later>,
     /// Streams in which exchanges on its way remember it: it is routed only if there are queues, too.
     pub histories: Vec<Arc<Queue>>,
+    /// The exchanges on its way and the queues that have checks.
+    pub checked: Vec<checks::Checked>,
 }
 
 /// Routes without a cache.
@@ -222,6 +225,8 @@ impl<'a> Walk<'a> {
                 self.delaying.push(exchange);
                 continue;
             }
+            let checked = self.finder().exchange(exchange);
+            self.note(checked);
             let history = self.vhost.histories.get(&exchange.name);
             self.routed.histories.extend(history.cloned());
             let destinations = self.destinations(exchange);
@@ -343,6 +348,24 @@ impl<'a> Walk<'a> {
             && self.reached.insert(queue.id)
         {
             self.routed.queues.push(queue.clone());
+            let checked = self.finder().queue(queue);
+            self.note(checked);
+        }
+    }
+
+    fn finder(&mut self) -> checks::Finder<'_> {
+        checks::Finder {
+            vhost: self.vhost,
+            policies: &mut self.policies,
+        }
+    }
+
+    fn note(&mut self, checked: Option<checks::Checked>) {
+        // A delayed message may pass an object a second time.
+        if let Some(checked) =
+            checked.filter(|checked| !self.has_waited || !self.routed.checked.contains(checked))
+        {
+            self.routed.checked.push(checked);
         }
     }
 }

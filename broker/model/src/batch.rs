@@ -38,7 +38,7 @@ pub use held::{
     DELIVER_AT, HELD_OFFSET, deliver_at, hand_over_nothing, hide, hold, without_claims,
 };
 pub use patch::{place, set_max_timestamp, set_payload};
-pub use record::{Record, Records};
+pub use record::{Record, Records, View};
 
 use crate::{Epoch, Offset};
 

@@ -18,6 +18,8 @@ use model::{
 use super::{
     clock,
     inflate::{self, Unreadable},
+    inspect::{Inspector, Objection, RecordFault},
+    key_versions::Offered,
     recompress::Target,
     settings::Settings,
 };
@@ -96,6 +98,9 @@ pub enum AppendError {
     /// `indexes` are the records inside the batch that are at fault, where some are.
     #[error("{message}")]
     InvalidRecord { indexes: Vec<i32>, message: String },
+    /// A schema check, a contract or the version of a key refuses these records.
+    #[error("{}", RecordFault::summary(.0))]
+    ChecksFailed(Vec<RecordFault>),
     #[error("batch was damaged on its way")]
     CorruptMessage,
     /// Larger than `max.message.bytes`.
@@ -172,6 +177,8 @@ pub(super) struct Unchecked {
     batch_bytes_max: usize,
     /// Records wait for no time of their own.
     compacted: bool,
+    inspector: Inspector,
+    key_version_header: Option<String>,
 }
 
 /// What is to be known of a batch that is in order.
@@ -180,10 +187,17 @@ pub(super) struct Checked {
     /// The batch as the topic wants it compressed, where that is not how it came. Not at all where records
     /// wait in it: those that are due are taken out one by one.
     recompressed: Option<Bytes>,
+    /// The inspector could not judge the batch.
+    pub(super) is_unjudged: bool,
+    pub(super) versions: Option<Offered>,
 }
 
 impl Unchecked {
-    pub(super) fn of(append: &Append, settings: &Settings) -> Result<Self, AppendError> {
+    pub(super) fn of(
+        append: &Append,
+        settings: &Settings,
+        inspector: Inspector,
+    ) -> Result<Self, AppendError> {
         let topic = settings.topic();
         let from_client = append.origin.is_client();
         let now_ms = clock::wall_ms();
@@ -226,6 +240,8 @@ impl Unchecked {
             target: from_client.then(|| Target::of(topic, codec)).flatten(),
             batch_bytes_max: rules.batch_bytes_max.min(segment_bytes_max),
             compacted: topic.compact,
+            inspector,
+            key_version_header: topic.key_version_header.clone().filter(|_| from_client),
         })
     }
 
@@ -234,7 +250,12 @@ impl Unchecked {
     pub(super) fn walk_here(&self) -> Option<Result<Checked, AppendError>> {
         let codec = self.batch.header.compression();
         let payload = validate::payload(&self.batch);
-        if payload.len() > HERE_BYTES_MAX && (codec != 0 || self.target.is_some()) {
+        let is_slow = self.target.is_some()
+            || self
+                .inspector
+                .as_ref()
+                .is_some_and(|inspector| inspector.reads_payloads());
+        if payload.len() > HERE_BYTES_MAX && (codec != 0 || is_slow) {
             return None;
         }
         if codec == 0 {
@@ -242,7 +263,7 @@ impl Unchecked {
         }
         // Whatever is wrong with it, the other way says so.
         let inflated = inflate::inflate(codec, payload, HERE_INFLATED_BYTES_MAX).ok()?;
-        if inflated.len() > HERE_BYTES_MAX && self.target.is_some() {
+        if inflated.len() > HERE_BYTES_MAX && is_slow {
             return None;
         }
         Some(self.walk_payload(&inflated))
@@ -271,6 +292,21 @@ impl Unchecked {
                 ),
             });
         }
+        let is_unjudged = match self
+            .inspector
+            .as_ref()
+            .map(|inspector| inspector.inspect(payload))
+        {
+            Some(Err(Objection::Records(faults))) => return Err(AppendError::ChecksFailed(faults)),
+            inspected => matches!(inspected, Some(Err(Objection::Unsure))),
+        };
+        let versions = self
+            .key_version_header
+            .as_ref()
+            .map(|header| Offered::of(payload, header));
+        let versions = versions
+            .transpose()
+            .map_err(|faults| stale(&self.inspector, faults))?;
         let waits = walked.first_waiting.is_some();
         let recompressed = match &self.target {
             _ if waits && self.batch.header.compression() == 0 => None,
@@ -294,6 +330,8 @@ impl Unchecked {
         Ok(Checked {
             walked,
             recompressed,
+            is_unjudged,
+            versions,
         })
     }
 
@@ -307,6 +345,7 @@ impl Unchecked {
         let Checked {
             walked,
             recompressed,
+            ..
         } = checked;
         // That the time is the broker's is not for the producer to say, nor that records wait.
         let waits = walked.first_waiting.is_some();
@@ -335,6 +374,14 @@ impl Unchecked {
         let batch = Batch::parse(&stamped).map_err(|e| AppendError::NotOneBatch(e.to_string()))?;
         Ok((batch, log_append_time))
     }
+}
+
+/// The refusal of records by the versions of their keys.
+pub(super) fn stale(inspector: &Inspector, faults: Vec<RecordFault>) -> AppendError {
+    if let Some(inspector) = inspector {
+        faults.iter().for_each(|_| inspector.count_stale());
+    }
+    AppendError::ChecksFailed(faults)
 }
 
 // === impl Acks ===

@@ -29,6 +29,7 @@ use std::{
 
 use commitlog::Resources;
 use machine::replica::Membership;
+use machine::replica::Refusal;
 use model::{BrokerId, TopicPartition};
 
 pub(super) use lost::watch as watch_peers;
@@ -178,13 +179,20 @@ impl Driver {
                 timeout,
                 log_append_time,
                 origin,
+                judged_in,
                 answer,
                 permit,
             } => self.with(partition, |hosted| {
                 if origin.is_client()
                     && let Some(why) = hosted.shortage(&batch)
                 {
-                    hosted.turn_away(&batch.header, why, now_ms, answer);
+                    hosted.turn_away(&batch.header, Refusal::Storage(why), now_ms, answer);
+                    return;
+                }
+                if judged_in
+                    .is_some_and(|epoch| epoch != hosted.local.machine().membership().leader_epoch)
+                {
+                    hosted.turn_away(&batch.header, Refusal::NotLeader, now_ms, answer);
                     return;
                 }
                 let times_ms = (now_ms, now_ms.saturating_add(millis(timeout)));
@@ -206,6 +214,10 @@ impl Driver {
                 answer,
             } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.delete_records(before));
+            }),
+            Job::WriteAdmitted { partition, answer } => self.with(partition, |hosted| {
+                hosted.write(now_ms);
+                let _unheard = answer.send(());
             }),
             Job::DescribeProducers { partition, answer } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.local.machine().producers().active().collect());

@@ -1,5 +1,7 @@
 //! What fronts and coordinators hold of one replica.
 
+mod checking;
+
 use std::sync::{
     Arc,
     atomic::{AtomicBool, Ordering},
@@ -20,9 +22,11 @@ use replica::AbortedIndex;
 use tokio::sync::{Semaphore, oneshot, watch};
 
 use super::{
-    append::{Acks, Append, AppendError, Appended, Origin, Unchecked},
+    append::{Acks, Append, AppendError, Appended, Origin},
     blocking::Pool,
     driver::{Job, Mailbox},
+    inspect::{Inspect, Inspector},
+    key_versions::KeyVersions,
     nearby::Nearby,
     read::{self, Read, ReadData, ReadError, TimedOffset},
     settings::Settings,
@@ -116,6 +120,7 @@ pub(super) struct Shared {
     pub suspected: AtomicBool,
     /// Held by the append that is being checked and handed over.
     pub turn: tokio::sync::Mutex<()>,
+    pub key_versions: parking_lot::Mutex<KeyVersions>,
     /// Where large batches are inflated, over all partitions.
     pub inflaters: Pool,
     /// Bytes that may still wait for drivers, over all partitions.
@@ -184,7 +189,16 @@ impl Handle {
     /// # Errors
     /// See [`AppendError`]; only where a variant says so may the batch have been written.
     pub fn append(&self, append: Append) -> impl Future<Output = Result<Appended, AppendError>> {
-        self.append_after(Vec::new(), append)
+        self.append_after(Vec::new(), append, None)
+    }
+
+    /// As [`Self::append`], unless `inspector` objects to the records.
+    pub fn append_inspected(
+        &self,
+        append: Append,
+        inspector: Option<Arc<dyn Inspect>>,
+    ) -> impl Future<Output = Result<Appended, AppendError>> {
+        self.append_after(Vec::new(), append, inspector)
     }
 
     /// Appends the batches of the coordinator that owns this partition, all or none, and waits for the ISR.
@@ -207,9 +221,11 @@ impl Handle {
         };
         let mut preceding = Vec::with_capacity(batches.len());
         for batch in batches {
-            preceding.push(self.check(&own(batch)).await?.0);
+            preceding.push(self.check(&own(batch), None).await?.batch);
         }
-        self.append_after(preceding, own(last)).await.map(drop)
+        self.append_after(preceding, own(last), None)
+            .await
+            .map(drop)
     }
 
     /// Whether the producer has a transaction open in this partition with this epoch.
@@ -223,6 +239,7 @@ impl Handle {
         &self,
         preceding: Vec<Batch>,
         append: Append,
+        inspector: Inspector,
     ) -> Result<Appended, AppendError> {
         let (leader, epoch, role) = self.leadership();
         let leads = role == Role::Leader;
@@ -234,9 +251,13 @@ impl Handle {
         }
         // Appends reach the driver in the order they came, however long each takes to check.
         let turn = self.0.turn.lock().await;
-        let checked = self.check(&append).await;
+        let checked = self.check(&append, inspector).await;
         // What is wrong with a batch is for its leader to say.
-        let (batch, log_append_time) = checked.map_err(|e| if leads { e } else { elsewhere })?;
+        let checking::Passed {
+            batch,
+            log_append_time,
+            judged_in,
+        } = checked.map_err(|e| if leads { e } else { elsewhere })?;
         let weight = u32::try_from(batch.bytes.len()).unwrap_or(u32::MAX);
         let permit = self
             .0
@@ -254,6 +275,7 @@ impl Handle {
             timeout: append.timeout,
             log_append_time,
             origin: append.origin,
+            judged_in,
             answer,
             permit,
         });
@@ -271,19 +293,6 @@ impl Handle {
             answer = answered => answer.unwrap_or(Err(AppendError::Stopping)),
             () = cut_off => Err(AppendError::CutOff),
         }
-    }
-
-    async fn check(&self, append: &Append) -> Result<(Batch, Option<i64>), AppendError> {
-        let unchecked = Unchecked::of(append, &self.0.settings.load())?;
-        let walked = match unchecked.walk_here() {
-            Some(walked) => walked,
-            None => {
-                let unchecked = unchecked.clone();
-                let walked = self.0.inflaters.run(move || unchecked.walk());
-                walked.await.unwrap_or(Err(AppendError::Stopping))
-            }
-        };
-        unchecked.stamp(walked?)
     }
 
     /// Reads whole batches. Never waits for appends, but may wait for the disk: see

@@ -51,6 +51,8 @@ pub struct Message {
     pub blind_copies: Option<Arc<[Arc<str>]>>,
     /// Where it died before; empty for a fresh message.
     pub deaths: Option<Arc<Deaths>>,
+    /// An encoded `machine::ledger::Stamp`, on the copy for a queue with a ledger.
+    pub stamp: Option<Arc<[u8]>>,
 }
 
 /// Death history of one message (RabbitMQ 4 keeps it beside the message, not in its headers: an
@@ -103,7 +105,11 @@ impl Message {
                 .map(|death| DEATH_BYTES + death.routing_keys.len() * DEATH_KEY_BYTES)
                 .sum()
         });
-        OVERHEAD_BYTES + names + self.size() + deaths
+        OVERHEAD_BYTES
+            + names
+            + self.size()
+            + deaths
+            + self.stamp.as_ref().map_or(0, |stamp| stamp.len())
     }
 
     /// As queues get it where it has to wait. Its header says that it has, so that it does not wait again.

@@ -161,6 +161,13 @@ impl Packed {
         (Head::read(&mut envelope).unwrap_or_default(), body)
     }
 
+    /// See [`Message::stamp`].
+    pub fn stamp(&self) -> Option<Arc<[u8]>> {
+        let (envelope, _) = self.split();
+        let mut rest = envelope;
+        Head::read(&mut rest).ok()?.stamp(envelope, rest)
+    }
+
     /// As [`Head::is_persistent`], without reading the rest.
     #[inline]
     pub fn is_persistent(&self) -> bool {

@@ -8,6 +8,7 @@ use machine::metadata::image::{Exchange, ExchangeKind, Image, Queue, QueueKind};
 use machine::metadata::topology::equivalence::{text_of, type_name};
 use machine::metadata::topology::{SOURCE_TOPIC, overrides, retention};
 use machine::queue::{Config, Kind, MAX_PARKED, NACK_COUNTS};
+use machine::routing::checks::SchemaCheck;
 use machine::routing::filter::{self, Filter};
 use machine::routing::headers::has_known_mode;
 use machine::value::{Table, Value};
@@ -119,6 +120,7 @@ const ARGUMENTS: &[(&str, &[&str], Rule)] = &[
 /// Checks the values of the arguments that the queue type takes, then refuses those of other types.
 fn check_known(subject: &str, queue_type: &str, arguments: &Table) -> Result<(), Invalid> {
     check_exchange_name(subject, DEAD_LETTER_EXCHANGE, arguments)?;
+    check_schema(subject, arguments)?;
     let mut foreign = None;
     for (argument, types, rule) in ARGUMENTS {
         let Some(value) = arguments.get(*argument) else {
@@ -140,6 +142,12 @@ fn check_known(subject: &str, queue_type: &str, arguments: &Table) -> Result<(),
             "invalid arg '{argument}' for {subject} of queue type {queue_type}"
         ))),
     }
+}
+
+fn check_schema(subject: &str, arguments: &Table) -> Result<(), Invalid> {
+    SchemaCheck::of(arguments)
+        .map(drop)
+        .map_err(|fault| invalid(subject, fault.name, fault.reason))
 }
 
 fn invalid(subject: &str, argument: &str, why: &str) -> Invalid {
@@ -291,6 +299,7 @@ impl Rule {
 
 pub fn check_exchange(vhost: &str, name: &str, arguments: &Table) -> Result<(), Invalid> {
     let subject = format!("exchange '{name}' in vhost '{vhost}'");
+    check_schema(&subject, arguments)?;
     check_exchange_name(&subject, "alternate-exchange", arguments)
 }
 

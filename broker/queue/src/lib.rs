@@ -15,6 +15,7 @@
 pub mod arguments;
 pub mod browse;
 pub mod digest;
+pub mod ledger;
 pub mod parked;
 pub mod protocol;
 pub mod replay;

@@ -65,6 +65,7 @@ pub(crate) struct Links {
     owners: Owners,
     deletions: Deletions,
     policies: Policies,
+    ledgers: super::ledger::Shared,
     moves: Moves,
     routes: Routes,
     /// `None` in a handle without hosts.
@@ -94,6 +95,7 @@ impl Links {
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
+            ledgers: super::ledger::Shared::new(config.memory_bytes_max),
             moves: Moves::default(),
             routes: Routes::default(),
             told: (0..config.drivers.max(1)).map(|_| 0.into()).collect(),
@@ -165,6 +167,10 @@ impl Links {
         &self.policies
     }
 
+    pub(crate) fn ledgers(&self) -> &super::ledger::Shared {
+        &self.ledgers
+    }
+
     pub(super) fn moves(&self) -> &Moves {
         &self.moves
     }
@@ -205,6 +211,13 @@ impl Links {
         match &self.metadata {
             Some(metadata) => metadata.await_freshness(broker_runtime::clock::now()).await,
             None => true,
+        }
+    }
+
+    /// Waits until the brokers that hold a lease have this broker's image.
+    pub(crate) async fn await_others(&self) {
+        if let Some(metadata) = &self.metadata {
+            metadata.await_others().await;
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod ages;
 mod depths;
+mod ledgers;
 
 use std::collections::HashMap;
 use std::fmt::{self, Display};
@@ -75,6 +76,7 @@ pub struct Metrics {
     dead_lettered: Family<DeathLabels, Counter>,
     dropped: Family<DeathLabels, Counter>,
     memory_bytes: Gauge,
+    ledgers: ledgers::Ledgers,
     source_lag: Family<Labels, Gauge>,
     /// By kind of the queue.
     classic: Arc<Mutex<TimeInQueue>>,
@@ -142,7 +144,16 @@ impl Metrics {
         );
         registry.register_collector(Box::new(Depths(metrics.clone())));
         registry.register_collector(Box::new(Ages(metrics.clone())));
+        registry.register_collector(Box::new(metrics.ledgers.clone()));
         metrics
+    }
+
+    pub(crate) fn follow_ledger(
+        &self,
+        id: u64,
+        views: tokio::sync::watch::Receiver<Arc<crate::quorum::ledgers::courier::View>>,
+    ) {
+        self.ledgers.0.lock().insert(id, views);
     }
 
     pub(crate) fn set_memory(&self, bytes: usize) {

@@ -20,6 +20,7 @@ mod effects;
 pub(crate) mod feeder;
 pub(crate) mod keeper;
 mod leaving;
+pub(crate) mod ledgers;
 mod letters;
 pub(crate) mod membership;
 pub(crate) mod parking;
@@ -52,6 +53,8 @@ use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
 use self::command::Command;
 use self::keeper::Outlook;
+use self::ledgers::courier::Couriers;
+use self::ledgers::{Ledgers, Stores};
 use self::letters::Letters;
 use self::retainer::Retainer;
 use self::retention::Retention;
@@ -96,6 +99,9 @@ pub(crate) struct Shard {
     memory: Share,
     log: Arc<BodyLog>,
     ahead: Ahead,
+    stores: Arc<Stores>,
+    /// On the leader, one for each ledger.
+    couriers: Couriers,
     /// What its log did not give back: nothing more may be answered.
     lost: Option<io::Error>,
 }
@@ -115,6 +121,9 @@ struct State {
     level: i16,
     letters: Letters,
     retention: Retention,
+    ledgers: Ledgers,
+    /// The ledger of each queue that a consumer reads. It follows from the rest.
+    ledger_of: BTreeMap<QueueId, QueueId>,
 }
 
 /// The newest batch of one broker.
@@ -164,6 +173,8 @@ impl Shard {
     ) -> Self {
         Self {
             id,
+            stores: Arc::new(Stores::new(&dir, links.ledgers().resources.clone())),
+            couriers: Couriers::new(),
             log: Arc::new(BodyLog::new(dir)),
             ahead: Ahead::default(),
             lost: None,
@@ -200,12 +211,13 @@ impl Shard {
                 name,
                 arguments,
             } => self.declare(queue, &vhost, &name, arguments, now_ms),
-            Command::Remove { queue } => self.remove(queue),
+            Command::Remove { queue } => self.remove(queue, now_ms),
             Command::Feed(feed) => return Ok(self.feed(feed, now_ms)),
             Command::Rewind(sources) => return Ok(self.rewind(sources, now_ms)),
             Command::Recall(recall) => return Ok(self.recall(recall)),
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
             Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
+            Command::Ledger(call) => return Ok(self.answer_ledger(call, now_ms)),
             Command::Digest => return Ok(self.digest(entry.index)),
             Command::Tick => self.tick(now_ms),
             Command::Gone { broker } => self.gone(broker, false, now_ms),
@@ -239,6 +251,9 @@ impl Shard {
         self.tell_feeders(&touched);
         self.count_memory();
         if self.leading {
+            if !self.state.ledgers.is_empty() {
+                self.tell_couriers(&touched);
+            }
             for id in touched {
                 if let Some(hosted) = self.state.queues.get(&id) {
                     hosted.observe(&self.metrics, now_ms);
@@ -249,6 +264,12 @@ impl Shard {
         }
         let deadlines = self.state.queues.values();
         let deadlines = deadlines.filter_map(|hosted| hosted.machine.next_deadline_ms());
+        let deadlines = deadlines.chain(
+            self.state
+                .ledgers
+                .values()
+                .filter_map(|ledger| ledger.next_deadline_ms()),
+        );
         self.outlook.set_deadline(deadlines.min().unwrap_or(NEVER));
     }
 
@@ -321,6 +342,10 @@ impl StateMachine for Shard {
                 self.metrics.forget(&hosted.labels);
             }
         }
+        self.couriers.clear();
+        if leading {
+            self.tell_couriers(&self.state.ledgers.keys().copied().collect());
+        }
         self.outlook.set_leading(leading);
         self.retainer = None;
         self.send_acknowledged();
@@ -328,14 +353,14 @@ impl StateMachine for Shard {
     }
 
     fn snapshot(&self) -> Snapshot {
-        let captured = snapshot::Captured::of(&self.state, &self.log);
+        let captured = snapshot::Captured::of(&self.state, &self.log, &self.stores);
         Box::new(move |out: &mut dyn Write| captured.write(out))
     }
 
     fn completion(&self) -> Option<Completion> {
-        let (shard, log) = (self.id, self.log.clone());
+        let (shard, log, stores) = (self.id, self.log.clone(), self.stores.clone());
         Some(Completion(Arc::new(move |from, to| {
-            snapshot::complete(shard, &log, from, to)
+            snapshot::complete(shard, &log, &stores, from, to)
         })))
     }
 
@@ -347,6 +372,8 @@ impl StateMachine for Shard {
             }
         }
         self.state = state;
+        self.stores.close();
+        self.couriers.clear();
         self.ahead.clear();
         self.retainer = None;
         match bodies {
@@ -356,6 +383,7 @@ impl StateMachine for Shard {
             }
             snapshot::Bodies::Here(here) => self.take_bodies(here)?,
         }
+        self.stores.restore(&self.state.ledgers, from)?;
         let queues = self.state.queues.values().map(|hosted| &hosted.queue);
         self.outlook.restored(self.state.level, queues);
         self.touched.extend(self.state.queues.keys());

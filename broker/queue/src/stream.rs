@@ -41,7 +41,7 @@ pub use declaration::{Defaults, Invalid, command, own_name as own_topic_name};
 pub use filter::Filter;
 pub use provisional::is_provisional;
 pub(super) use reader::{Reader, first};
-pub(super) use record::{message, published};
+pub(super) use record::{Place, message, published};
 pub use start::{InvalidStart, STREAM_OFFSET, Start};
 
 /// The stream queues of the sessions of this broker.

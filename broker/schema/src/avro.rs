@@ -4,6 +4,7 @@ mod compare;
 mod default;
 mod parse;
 mod print;
+mod walk;
 
 use std::collections::BTreeSet;
 

@@ -11,6 +11,8 @@ mod evaluate;
 mod imports;
 mod members;
 mod rule;
+mod unevaluated;
+mod validate;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 

@@ -1,4 +1,4 @@
-//! Parses, prints and compares Avro, Protobuf and JSON schemas.
+//! Parses, prints and compares Avro, Protobuf and JSON schemas, and checks payloads against them.
 //!
 //! A [`Schema`] is parsed from its text and the texts that it refers to. No file or address is ever opened. Recursion and
 //! work are bounded, so any text gets a result or an error.
@@ -11,6 +11,7 @@
 mod avro;
 mod comparison;
 mod json;
+mod payload;
 mod protobuf;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ mod tests;
 use model::schema::{Compatibility, Format, Policy};
 
 pub use comparison::{Difference, Direction, Incompatibility};
+pub use payload::{JSON_BYTES_MAX, Mismatch};
 
 /// Bytes of the full name of an Avro or Protobuf type. Every use of a type repeats its name in the canonical text.
 const NAME_BYTES_MAX: usize = 512;
@@ -136,6 +138,36 @@ impl Schema {
                 .map_err(|found| found.going(Direction::Forward))?;
         }
         Ok(())
+    }
+
+    /// Whether `payload` is one whole value of this schema. `message` is the path of indexes to a Protobuf message.
+    ///
+    /// # Errors
+    /// The first fault, or a limit on size, depth or steps.
+    pub fn check(&self, payload: &[u8], message: &[usize]) -> Result<(), Mismatch> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.check(payload),
+            Parsed::Protobuf(schema) => schema.check(payload, message),
+            Parsed::Json(schema) => schema.check(payload),
+        }
+    }
+
+    /// The name that record name strategies use: an Avro type's or a Protobuf message's full name, or a JSON Schema's title.
+    pub fn record_name(&self, message: &[usize]) -> Option<String> {
+        match &self.0 {
+            Parsed::Avro(schema) => Some(schema.record_name()),
+            Parsed::Protobuf(schema) => schema.record_name(message),
+            Parsed::Json(schema) => schema.record_name(),
+        }
+    }
+
+    /// Whether the top level of a value has a field with this name.
+    pub fn has_field(&self, name: &str) -> bool {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.has_field(name),
+            Parsed::Protobuf(schema) => schema.has_field(name),
+            Parsed::Json(schema) => schema.has_field(name),
+        }
     }
 
     fn reads(&self, writer: &Self, policy: Policy) -> Result<(), Difference> {

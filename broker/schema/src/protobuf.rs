@@ -5,6 +5,7 @@ mod builtin;
 mod compare;
 mod option;
 mod print;
+mod walk;
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
 mod drawn_json;
 mod hostile;
+mod payloads;
 mod text;
 
 use model::schema::{Compatibility, Format, Policy};

@@ -103,6 +103,8 @@ impl Serving {
 
         let leaders = Leaders::start(metadata.clone(), partitions.roster(), mesh.clone());
         queues.start_streams(leaders.clone());
+        queues.follow_groups(group_offsets(coordinators.clone()));
+        telemetry.register_named(|registry| queues.checks().register(registry));
         let shares = broker_share::Parts {
             config: Arc::clone(&base),
             metadata: metadata.clone(),
@@ -127,6 +129,7 @@ impl Serving {
             roster: partitions.roster(),
             groups: coordinators.clone(),
             shares,
+            checks: queues.checks().clone(),
             security: security.clone(),
             mesh: mesh.clone(),
             stop: stop.clone(),
@@ -179,10 +182,12 @@ impl Serving {
             management::Config::of(&config),
             stop.clone(),
         ));
-        let limits = broker_registry::Limits::of(&config);
+        let limits = broker_contract::registration::Limits::of(|key, default| {
+            config.setting_or(key, default)
+        });
         fronts.spawn(broker_registry::serve(
             sockets.take(Listener::Registry, &listeners),
-            broker_registry::Api::new(metadata.clone(), security.clone(), limits),
+            broker_registry::Api::new(metadata.clone(), security.clone(), limits, queues.clone()),
             stop.clone(),
         ));
         let (_started, started) = watch::channel(true);
@@ -222,4 +227,20 @@ impl Serving {
         let partitions = self.partitions.stop().await;
         partitions && queues.unwrap_or(false)
     }
+}
+
+fn group_offsets(coordinators: Coordinators) -> queue::ledger::GroupOffsets {
+    Box::new(move |id, topic| {
+        let coordinators = coordinators.clone();
+        Box::pin(async move {
+            let groups = coordinators.groups().await.into_iter();
+            let partitions = groups
+                .filter(|group| group.summary.id == id)
+                .flat_map(|group| group.partitions);
+            partitions
+                .filter(|one| one.topic == topic)
+                .map(|one| (one.partition, one.committed))
+                .collect()
+        })
+    })
 }

@@ -15,3 +15,5 @@ spec:
     - { apiVersion: millrace.dev/v1alpha1, kind: Queue, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: Topic, inProgress: *deleting, failed: *stalled, current: *ready }
     - { apiVersion: millrace.dev/v1alpha1, kind: User, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: Schema, inProgress: *deleting, failed: *stalled, current: *ready }
+    - { apiVersion: millrace.dev/v1alpha1, kind: EventContract, inProgress: *deleting, failed: *stalled, current: *ready }

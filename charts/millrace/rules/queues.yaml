@@ -53,10 +53,11 @@ groups:
           description: |
             At least one consumer of queue {{ $labels.queue }} in virtual host {{ $labels.vhost }} of cluster
             {{ $labels.namespace }}/{{ $labels.cluster }} seems to be stuck. Its messages are delivered again when its channel closes.
-      # Queues of dead letters have no consumers by design, and MillraceQueueDeadLetters covers them.
+      # Queues of dead letters have no consumers by design, and MillraceQueueDeadLetters covers them. MillraceEventsRefused covers
+      # the queues of ledgers.
       - alert: MillraceQueueNoConsumers
         expr: |
-          last_over_time((max by (namespace, cluster, vhost, queue) (millrace_queue_ready{queue!~"(?i).*[._-](dlq|dead|parked)"}))[2m:15s]) > 0
+          last_over_time((max by (namespace, cluster, vhost, queue) (millrace_queue_ready{queue!~"(?i).*[._-](dlq|dead|parked)|.+@[0-9]+[.]refused"}))[2m:15s]) > 0
           and last_over_time((max by (namespace, cluster, vhost, queue) (millrace_queue_consumers))[2m:15s]) == 0
           unless sum by (namespace, cluster, vhost, queue) (increase(millrace_queue_acknowledged_messages_total[5m])) > 0
         for: 10m

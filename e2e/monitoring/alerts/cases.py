@@ -16,6 +16,8 @@ SHORTHANDS = {
     "main": 'namespace="shop",cluster="main"',
     "jobs": 'namespace="shop",cluster="main",vhost="/",queue="jobs"',
     "billing": 'namespace="shop",cluster="main",group="billing",topic="orders"',
+    "mail": 'namespace="shop",cluster="main",consumer="mail@1"',
+    "unframed": 'namespace="shop",cluster="main",kind="topic",name="orders",reason="unframed",mode="enforce"',
     "orders": 'kind="Topic",namespace="shop",name="orders"',
     "cluster": 'kind="BrokerCluster",namespace="shop",name="main"',
 }

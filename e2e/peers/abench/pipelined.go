@@ -1,6 +1,22 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strconv"
+)
+
+// event appends the plain envelope of a contract, filled up to -size with spaces.
+func event(body []byte, id int64) []byte {
+	body = append(append(append(body, `{"contractVersion":1,"source":"`...), *events...), `","id":"`...)
+	body = append(strconv.AppendInt(body, id, 10), `","type":"t","subject":"s","occurredAt":"2026-01-01T00:00:00Z","data":{"schemaVersion":1}}`...)
+	if len(body) > *size {
+		die(fmt.Errorf("an event needs -size %d", len(body)))
+	}
+	for len(body) < *size {
+		body = append(body, ' ')
+	}
+	return body
+}
 
 // publishAll sends n messages, -window of them ahead of their confirms, and closes. A nack ends the program. Of some it
 // returns the nanoseconds until they and all before them were confirmed.
@@ -22,7 +38,11 @@ func (w *wire) publishAll(exchange string, n int64, key func(k int64) string) (w
 			arguments = append(shortString(shortString(append(arguments[:0], 0, 0), exchange), key(sent)), 0)
 			w.say(1, basicPublish, arguments)
 			w.put(headerFrame, 1, header, nil)
-			for body := bodies[int(sent)%len(bodies)]; len(body) > 0; {
+			body := bodies[int(sent)%len(bodies)]
+			if *events != "" {
+				body = event(body[:0], sent)
+			}
+			for len(body) > 0 {
 				part := min(len(body), frameMax-frameHead-1)
 				w.put(bodyFrame, 1, body[:part], nil)
 				body = body[part:]

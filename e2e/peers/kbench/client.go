@@ -86,6 +86,12 @@ func payloads(size int) [][]byte {
 	r := rand.New(rand.NewSource(1))
 	p := make([][]byte, k)
 	for i := range p {
+		if path, isFile := strings.CutPrefix(*payload, "@"); isFile {
+			var err error
+			p[i], err = os.ReadFile(path)
+			die(err)
+			continue
+		}
 		if *payload == "json" {
 			for len(p[i]) < size {
 				p[i] = fmt.Appendf(p[i], `{"ts":%d,"level":"info","service":"checkout-%d","trace":"%016x","user":%d,"msg":"request served","status":200,"latency_ms":%d}`, 1700000000000+r.Intn(1e9), r.Intn(20), r.Uint64(), r.Intn(1e6), r.Intn(900))

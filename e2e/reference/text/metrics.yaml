@@ -24,6 +24,16 @@ descriptions:
   millrace_amqp_replies_dropped_total: Direct replies dropped because the requester had disconnected or had too many replies waiting.
   millrace_access_denied_total: Requests that an ACL, a permission or a role denied.
   millrace_audit_events_dropped_total: Audit events that were not written, because the audit log was too slow or failed.
+  millrace_checks_failed_total: Records and messages that failed a schema check or a contract. `kind` and `name` are the topic, queue or exchange.
+  millrace_ledger_horizon_seconds: How far back the consumer's ledger finds duplicates. It equals `keep` unless the ledger has forgotten newer receipts.
+  millrace_ledger_journal_dropped_total: Outcomes that the journal lacks, because its backlog was full. Their receipts are stored.
+  millrace_ledger_keep_seconds: The consumer's `keep`.
+  millrace_ledger_outcomes_total: Events by outcome, since the ledger began. The count continues under a new leader.
+  millrace_ledger_pending: Admitted events without a receipt.
+  millrace_ledger_receipts: Receipts that the ledger has not forgotten.
+  millrace_ledger_refused: Events in the consumer's `.refused` queue.
+  millrace_ledger_uncertain: External effects that wait for a decision.
+  millrace_ledger_unwritten: Records that the consumer's journal or inbox does not have yet.
   millrace_logins_failed_total: Logins that were refused.
   millrace_broker_restart_permitted: 1 while somebody holds the restart permit for the named broker. Every broker reports all brokers.
   millrace_broker_unfenced: 1 while the named broker is registered and not fenced. Every broker reports all brokers.
@@ -143,6 +153,11 @@ descriptions:
   MillraceResourceNotReady: A `Topic`, `Queue`, `Exchange` or `ConsumerGroup` is not ready, and is neither paused nor moving replicas.
   MillraceRestartPermitStuck: The restart permit is held for one broker.
   MillraceRollBlocked: A roll has waited for 10 minutes.
+  MillraceChecksFail: Writes failed a schema check or a contract in the last 10 minutes.
+  MillraceEventsRefused: A ledger holds refused events for 5 minutes.
+  MillraceEffectsUncertain: An external effect waits for a decision.
+  MillraceLedgerHorizonShort: A ledger's receipts cover less than 90 % of its `keep`, for 5 minutes.
+  MillraceLedgerStalled: A ledger's unwritten records do not shrink for 5 to 10 minutes.
   MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.
   MillraceZoneSpreadViolated: Partitions are in the wrong zones, and neither moves nor a healthy roll are under way.
 

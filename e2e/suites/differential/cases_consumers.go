@@ -246,6 +246,13 @@ func consumerMigration(p *Probe) {
 	p.ConsumerBeat("its member leaves", consumerBeatOf(group, "a", -1))
 	p.Ask("an old member id", classicConsumerOf(group, c, topic))
 	p.Join("the empty consumer group is replaced", "last", classicConsumerOf(group, "", topic))
+	// Kafka answers this join before its records are committed, and lists committed groups.
+	p.txnAwait("a classic group", func() bool {
+		req := kmsg.NewPtrListGroupsRequest()
+		req.TypesFilter = []string{"classic"}
+		listed := p.quietly(req).(*kmsg.ListGroupsResponse).Groups
+		return slices.ContainsFunc(listed, func(g kmsg.ListGroupsResponseGroup) bool { return g.Group == group })
+	})
 	p.ListOwnGroups("classic again")
 }
 

@@ -58,6 +58,8 @@ enum Verb {
     Lag(verb::group::LagArgs),
     /// Register, show, check, delete, export and import schemas
     Schema(verb::schema::Args),
+    /// Show the ledgers of consumers, resolve uncertain effects, and replay events
+    Ledger(verb::ledger::Args),
     /// List, show and delete users
     User(verb::user::Args),
     /// Make a line of the users file that AMQP clients log in by
@@ -84,6 +86,7 @@ fn main() -> ExitCode {
         Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),
         Verb::Group(args) => runtime::one_thread(verb::group::run(args)),
         Verb::Lag(args) => runtime::one_thread(verb::group::lag(args)),
+        Verb::Ledger(args) => runtime::one_thread(verb::ledger::run(args)),
         Verb::Schema(args) => runtime::one_thread(verb::schema::run(args)),
         Verb::User(args) => runtime::one_thread(verb::user::run(args)),
         Verb::AmqpUser(args) => verb::amqp_user::run(&args),

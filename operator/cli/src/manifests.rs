@@ -34,8 +34,8 @@ impl Files {
 /// What the brokers of a new cluster would refuse, asked in the order in which `local` applies manifests.
 pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Problem>> {
     let config = broker::Config::parse(&manifests.broker_properties(), &[]);
-    let mut brokers = match (config, &manifests.cluster) {
-        (Ok(config), _) => DryRun::new(config.stream_defaults(), BROKERS),
+    let config = match (config, &manifests.cluster) {
+        (Ok(config), _) => config,
         (Err(invalid), Some(Located { resource, document })) => {
             let keys = resource.spec.config.keys();
             return Ok(vec![about_entry(
@@ -47,6 +47,7 @@ pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Pr
         }
         (Err(invalid), None) => return Err(invalid.into()),
     };
+    let mut brokers = DryRun::new(config.stream_defaults(), BROKERS);
     let mut problems = Vec::new();
     for Located { resource, document } in &manifests.topics {
         let spec = plan::topic::creation(&resource.spec);
@@ -96,7 +97,56 @@ pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Pr
             problems.push(document.problem(&format!("spec.{field}"), error.message));
         }
     }
+    problems.extend(refused_schemas_and_contracts(
+        manifests,
+        &mut brokers,
+        &config,
+    ));
     Ok(problems)
+}
+
+/// A subject or a topic that the manifests lack may be in the cluster, so it is no problem.
+fn refused_schemas_and_contracts(
+    manifests: &Manifests,
+    brokers: &mut DryRun,
+    config: &broker::Config,
+) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for schema in manifests.schemas_in_order() {
+        match manifests
+            .schema_declaration(schema)
+            .map(|spec| brokers.schema(schema.resource.subject(), &spec, config))
+        {
+            Ok(Err(error)) if error.code != ErrorCode::NotFound => {
+                let version = error
+                    .message
+                    .split_once(": ")
+                    .filter(|(field, _)| field.starts_with("versions["));
+                let (field, reason) = version.map_or_else(
+                    || ("spec".to_owned(), &*error.message),
+                    |(field, reason)| (format!("spec.{field}"), reason),
+                );
+                problems.push(schema.document.problem(&field, reason));
+            }
+            Ok(_) => {}
+            Err(problem) => problems.push(problem),
+        }
+    }
+    for Located { resource, document } in &manifests.contracts {
+        if let Err(error) = brokers.contract(
+            resource.broker_name(),
+            plan::contract::declaration(&resource.spec),
+        ) && error.code != ErrorCode::NotFound
+        {
+            let field = if error.field.is_none_or(|field| field == "consumers") {
+                "spec.consumers"
+            } else {
+                "spec"
+            };
+            problems.push(document.problem(field, error.message));
+        }
+    }
+    problems
 }
 
 /// A problem at the entry of `map` that `message` names first, else at `spec`.

@@ -9,6 +9,7 @@ pub(crate) mod convert;
 pub(crate) mod export;
 pub(crate) mod forward;
 pub(crate) mod group;
+pub(crate) mod ledger;
 pub(crate) mod local;
 pub(crate) mod operator;
 pub(crate) mod pre_stop;

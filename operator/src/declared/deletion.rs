@@ -159,7 +159,10 @@ impl<K: Declared> Declarer<K> {
 
     fn is_guarded(&self, object: &K) -> bool {
         self.installation.guard.is_on()
-            && !matches!(K::OWNED, OwnedKind::Exchange | OwnedKind::User)
+            && !matches!(
+                K::OWNED,
+                OwnedKind::Exchange | OwnedKind::User | OwnedKind::Schema | OwnedKind::Contract
+            )
             && object.deletion() != DeletionPolicy::DeleteIfEmpty
             && !is_annotated(object, CONFIRM)
     }

@@ -302,6 +302,15 @@ impl<K: Declared> Declarer<K> {
             record.give_up(brokers).await?;
         }
         let applied = applied?;
+        if applied.is_still_absent {
+            if before.origin.is_none() {
+                record.give_up(brokers).await?;
+            }
+            return Ok(Outcome::of(
+                object.report(&change.seen, true),
+                refused(&applied.refusals).map(Cause::stalled),
+            ));
+        }
         let has_changed = change.creates || !applied.notes.is_empty();
         if change.creates {
             let (kind, (namespace, name)) = (K::NOUN, name_of(object));

@@ -70,6 +70,8 @@ impl Sweeper<'_> {
                 OwnedKind::Exchange => self.is_stale(&all.exchanges, &record).await,
                 OwnedKind::Group => self.is_stale(&all.groups, &record).await,
                 OwnedKind::User => self.is_stale(&all.users, &record).await,
+                OwnedKind::Schema => self.is_stale(&all.schemas, &record).await,
+                OwnedKind::Contract => self.is_stale(&all.contracts, &record).await,
             };
             if is_stale? {
                 let swap = OwnerSwap {

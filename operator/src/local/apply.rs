@@ -31,6 +31,7 @@ use crate::plan::topic::Plan;
 use crate::plan::{self, Refusal};
 use crate::{queue, topic};
 
+mod registry;
 mod user;
 
 /// Pause before a request is sent again that found no controller or no broker.
@@ -81,6 +82,15 @@ pub(super) async fn apply(
         run.report
             .row("BrokerCluster", &resource.name_any(), "serving", &detail);
     }
+    for schema in manifests.schemas_in_order() {
+        match manifests.schema_declaration(schema) {
+            Ok(spec) => {
+                let result = run.schema(&schema.resource, &spec).await;
+                run.tell("Schema", schema, &schema.resource.name_any(), result);
+            }
+            Err(problem) => run.problems.push(problem),
+        }
+    }
     for topic in &manifests.topics {
         let result = run.topic(&topic.resource, brokers).await;
         run.tell("Topic", topic, &topic.resource.name_any(), result);
@@ -93,6 +103,15 @@ pub(super) async fn apply(
     for exchange in &manifests.exchanges {
         let result = run.exchange(&exchange.resource).await;
         run.tell("Exchange", exchange, &exchange.resource.name_any(), result);
+    }
+    for contract in &manifests.contracts {
+        let result = run.contract(&contract.resource).await;
+        run.tell(
+            "EventContract",
+            contract,
+            &contract.resource.name_any(),
+            result,
+        );
     }
     for Located { resource, .. } in &manifests.groups {
         let detail = format!("group '{}': see millrace lag", resource.id());

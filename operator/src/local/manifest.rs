@@ -13,8 +13,10 @@ use std::sync::Arc;
 
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 
@@ -28,6 +30,7 @@ mod problem;
 pub mod raw;
 mod resource;
 mod scalar;
+mod schemas;
 mod secrets;
 mod set;
 mod source;
@@ -54,8 +57,11 @@ pub struct Manifests {
     pub exchanges: Vec<Located<Exchange>>,
     pub groups: Vec<Located<ConsumerGroup>>,
     pub users: Vec<Located<User>>,
+    pub schemas: Vec<Located<Schema>>,
+    pub contracts: Vec<Located<EventContract>>,
     /// Those of all files, whichever cluster they are for.
     secrets: Arc<Secrets>,
+    config_maps: Arc<Vec<Document>>,
     /// What is taken and may be a mistake: config keys that no broker reads, bindings to what is not here.
     pub doubtful: Vec<Problem>,
     /// Objects that are not this program's to apply.
@@ -122,7 +128,10 @@ fn read_grouped(
         clusters.push(Manifests::default());
     }
     let (secrets, mut in_use) = (Arc::new(found.secrets), BTreeSet::new());
+    let config_maps = Arc::new(found.config_maps);
     for manifests in &mut clusters {
+        manifests.config_maps = Arc::clone(&config_maps);
+        in_use.extend(manifests.config_maps_in_use());
         manifests.secrets = Arc::clone(&secrets);
         in_use.extend(manifests.secrets_in_use());
     }
@@ -141,6 +150,7 @@ fn read_grouped(
 struct Found {
     resources: Vec<Resource>,
     secrets: Secrets,
+    config_maps: Vec<Document>,
     problems: Vec<Problem>,
     warnings: Vec<Problem>,
     skipped: Vec<Problem>,
@@ -160,9 +170,10 @@ impl Found {
             });
             for document in documents {
                 let is_secret = Secrets::is_secret(&document);
+                let is_config_map = schemas::is_config_map(&document);
                 if resource::is_foreign(&document) {
                     self.skipped.push(foreign::describe(&document));
-                    if !is_secret {
+                    if !is_secret && !is_config_map {
                         continue;
                     }
                 }
@@ -176,6 +187,10 @@ impl Found {
                 }
                 if is_secret {
                     self.secrets.add(document);
+                    continue;
+                }
+                if is_config_map {
+                    self.config_maps.push(document);
                     continue;
                 }
                 match judge.judge(document) {
@@ -199,7 +214,12 @@ impl Manifests {
     pub fn len(&self) -> usize {
         let cluster = usize::from(self.cluster.is_some());
         let objects = self.topics.len() + self.queues.len() + self.exchanges.len();
-        cluster + objects + self.groups.len() + self.users.len()
+        cluster
+            + objects
+            + self.groups.len()
+            + self.users.len()
+            + self.schemas.len()
+            + self.contracts.len()
     }
 
     #[must_use]

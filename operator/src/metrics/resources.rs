@@ -43,6 +43,8 @@ impl Collector for Resources {
         conditions.add(&self.exchanges, now);
         conditions.add(&self.groups, now);
         conditions.add(&self.users, now);
+        conditions.add(&self.schemas, now);
+        conditions.add(&self.contracts, now);
         conditions.encode(&mut encoder)?;
         let all = self.clusters.store.state();
         clusters::encode(all.iter().filter_map(|c| c.valid()), now, &mut encoder)?;

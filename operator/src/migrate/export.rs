@@ -131,7 +131,7 @@ impl Export<'_> {
     fn queues(&mut self) {
         let mut temporary = 0;
         for queue in &self.snapshot.queues {
-            if !self.wants(Kind::Queue, &queue.vhost) {
+            if !self.wants(Kind::Queue, &queue.vhost) || holds_ledger(queue) {
                 continue;
             }
             if is_temporary(queue) {
@@ -238,7 +238,7 @@ impl Export<'_> {
                     OwnedKind::Queue => (Kind::Queue, &*object.vhost),
                     OwnedKind::Exchange => (Kind::Exchange, &*object.vhost),
                     OwnedKind::Group => (Kind::Group, "/"),
-                    OwnedKind::User => return None,
+                    OwnedKind::User | OwnedKind::Schema | OwnedKind::Contract => return None,
                 };
                 Some(((kind, (vhost, &*object.name)), owner))
             })
@@ -298,6 +298,11 @@ impl Export<'_> {
             bindings,
         });
     }
+}
+
+/// Its contract declares it.
+fn holds_ledger(queue: &admin::Queue) -> bool {
+    queue.arguments.contains_key("x-millrace-ledger")
 }
 
 fn is_temporary(queue: &admin::Queue) -> bool {

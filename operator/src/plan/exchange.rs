@@ -136,6 +136,11 @@ fn arguments(spec: &ExchangeSpec) -> admin::Arguments {
         .filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
     let length = spec.history_length;
     let length = length.map(|length| ("x-recent-history-length".to_owned(), length.into()));
+    let checks = spec
+        .schema
+        .iter()
+        .flat_map(crds::schema_check::SchemaCheck::arguments);
+    let texts = texts.chain(checks.map(|(name, value)| (name.to_owned(), value.into())));
     let untyped = spec.arguments.iter();
     let untyped = untyped.map(|(name, value)| (name.clone(), json(value)));
     untyped.chain(texts).chain(length).collect()

@@ -15,7 +15,7 @@ mod tests;
 
 /// Arguments that change together or not at all, and their spec field. A lower limit without its overflow rule would
 /// drop messages.
-pub const UNITS: [(&str, &[&str]); 5] = [
+pub const UNITS: [(&str, &[&str]); 6] = [
     (
         DEAD_LETTER_UNIT,
         &[
@@ -31,6 +31,7 @@ pub const UNITS: [(&str, &[&str]); 5] = [
     ("messageTtl", &["x-message-ttl"]),
     ("expires", &["x-expires"]),
     ("deliveryLimit", &["x-delivery-limit"]),
+    ("schema", &crds::schema_check::ARGUMENTS),
 ];
 
 /// The first of the [`UNITS`].

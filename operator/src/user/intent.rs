@@ -161,6 +161,7 @@ impl Intent {
     /// An obstacle that ends by itself is no reason to apply the spec again, which would undo reported drift.
     pub(super) fn applied(&self, notes: Vec<Note>) -> Applied {
         Applied {
+            is_still_absent: false,
             notes,
             refusals: self.refusals(),
             is_partial: false,

@@ -23,6 +23,8 @@ pub enum OwnedKind {
     Exchange,
     Group,
     User,
+    Schema,
+    Contract,
 }
 
 /// A Kubernetes resource. Each text has at most 255 bytes.

@@ -68,7 +68,7 @@ pub struct Queue {
 }
 
 /// The arguments that [`QueueOverrides`] may name.
-pub const OVERRIDABLE_ARGUMENTS: [&str; 9] = [
+pub const OVERRIDABLE_ARGUMENTS: [&str; 12] = [
     "x-dead-letter-exchange",
     "x-dead-letter-routing-key",
     "x-dead-letter-strategy",
@@ -78,6 +78,9 @@ pub const OVERRIDABLE_ARGUMENTS: [&str; 9] = [
     "x-max-length-bytes",
     "x-message-ttl",
     "x-overflow",
+    "x-schema-check",
+    "x-schema-mode",
+    "x-schema-subject",
 ];
 
 /// Values that take the place of a live queue's declared arguments. They replace all earlier overrides.

@@ -31,6 +31,8 @@ pub struct Settings {
     pub flush_ms: i64,
     pub follower_throttled_replicas: ThrottledReplicas,
     pub index_interval_bytes: u64,
+    /// `millrace.key.version.header`.
+    pub key_version_header: Option<String>,
     pub leader_throttled_replicas: ThrottledReplicas,
     /// Bytes of one record of a compressed batch.
     pub max_decompressed_message_bytes: usize,
@@ -78,6 +80,8 @@ impl Settings {
             flush_ms: keys.number("flush.ms"),
             follower_throttled_replicas: keys.throttled("follower.replication.throttled.replicas"),
             leader_throttled_replicas: keys.throttled("leader.replication.throttled.replicas"),
+            key_version_header: Some(keys.text("millrace.key.version.header"))
+                .filter(|name| !name.is_empty()),
             index_interval_bytes: keys.unsigned("index.interval.bytes"),
             max_decompressed_message_bytes: keys.unsigned("max.decompressed.message.bytes")
                 as usize,

@@ -1,18 +1,22 @@
 //! Declarations of the admin API, carried out on a metadata image in memory. `millrace check` learns here what
 //! brokers would refuse: the same code checks the requests, and the same state machine applies them.
 
-use api::admin::{Binding, ErrorBody, ExchangeSpec, QueueSpec, TopicSpec};
+use api::admin::{
+    Binding, ContractSpec, ErrorBody, ExchangeSpec, QueueSpec, SchemaSpec, TopicSpec,
+};
+use broker_contract::registration::{Declared, Limits};
 use broker_queue::stream::Defaults;
 use machine::metadata::NEW_PARTITIONS_MAX;
 use machine::metadata::command::{Assignment, Command, Reply};
 use machine::metadata::feature::{Level, Levels};
 use machine::metadata::image::Image;
+use machine::metadata::registry;
 use machine::placement::zones;
 use model::{BrokerId, TopicId};
 use uuid::Uuid;
 
 use super::error::Failure;
-use super::{exchange, queue, topic};
+use super::{contract, exchange, queue, topic};
 
 /// A new, empty cluster at the newest level. Each declaration fails with the answer of the admin API.
 pub struct DryRun {
@@ -106,6 +110,40 @@ impl DryRun {
 
     pub fn bind(&mut self, vhost: &str, source: &str, binding: Binding) -> Result<(), ErrorBody> {
         self.submit(exchange::binding(vhost, source, binding)?)
+    }
+
+    /// Registers the versions in order, each against those before it.
+    pub fn schema(
+        &mut self,
+        subject: &str,
+        spec: &SchemaSpec,
+        config: &broker_config::Config,
+    ) -> Result<(), ErrorBody> {
+        let limits = Limits::of(|key, default| config.setting_or(key, default));
+        let declared = Declared::new(subject, spec, limits).map_err(Failure::from)?;
+        let configuration = declared.configuration(&self.image.registry);
+        self.register(configuration)?;
+        for index in 0..declared.versions.len() {
+            let registration = declared
+                .registration(&self.image.registry, index)
+                .map_err(Failure::from)?;
+            self.register(registration)?;
+        }
+        Ok(())
+    }
+
+    /// Fails with `NotFound` if the contract needs a subject or a topic that was not declared here.
+    pub fn contract(&mut self, name: &str, spec: ContractSpec) -> Result<(), ErrorBody> {
+        let stored = contract::stored(name, spec)?;
+        contract::check(&self.image, &stored)?;
+        self.submit(contract::command(&stored))
+    }
+
+    fn register(&mut self, request: Option<registry::Request>) -> Result<(), ErrorBody> {
+        match request.map(|request| apply(&mut self.image, Command::Registry(request))) {
+            Some(Reply::Registry(Err(refusal))) => Err(super::schema::refused(refusal).into()),
+            _ => Ok(()),
+        }
     }
 
     fn vhost(&mut self, name: &str) -> Result<(), ErrorBody> {

@@ -13,6 +13,7 @@
 mod arguments;
 mod browse;
 mod cluster;
+mod contract;
 mod dry_run;
 mod error;
 mod exchange;
@@ -20,6 +21,7 @@ mod feature;
 mod gate;
 mod group;
 mod health;
+mod ledger;
 mod opening;
 mod owner;
 mod parked;
@@ -30,6 +32,7 @@ mod rebalance;
 mod replay;
 mod restart;
 mod role;
+mod schema;
 mod security;
 mod shard;
 #[cfg(test)]
@@ -177,6 +180,24 @@ fn routes() -> Router<Api> {
             "/v1/users/{name}",
             get(user::show).put(user::put).delete(user::delete),
         )
+        .route(
+            "/v1/schemas/{subject}",
+            post(schema::compare)
+                .put(schema::put)
+                .delete(schema::delete),
+        )
+        .route("/v1/contracts", get(contract::list))
+        .route(
+            "/v1/contracts/{name}",
+            get(contract::show)
+                .put(contract::put)
+                .delete(contract::delete),
+        )
+        .route("/v1/ledgers", get(ledger::list))
+        .route("/v1/ledgers/{consumer}", get(ledger::show))
+        .route("/v1/ledgers/{consumer}/receipt", get(ledger::receipt))
+        .route("/v1/ledgers/{consumer}/resolve", post(ledger::resolve))
+        .route("/v1/ledgers/{consumer}/replay", post(ledger::replay))
         .route("/v1/owners", get(owner::list).post(owner::swap))
         .route(
             "/v1/rebalance",

@@ -36,7 +36,7 @@ impl Role {
         let segments: Vec<&str> = path.split('/').skip(1).collect();
         let (to_read, to_change) = match segments[..] {
             ["healthz" | "readyz" | "metrics"] => (Self::Public, Self::Administrator),
-            ["v1", "topics" | "groups", ..]
+            ["v1", "topics" | "groups" | "schemas" | "contracts", ..]
             | ["v1", "vhosts"]
             | ["v1", "vhosts", _]
             | ["v1", "vhosts", _, "exchanges", ..]
@@ -49,6 +49,7 @@ impl Role {
                 | "owners" | "rebalance" | "restart-permit" | "security" | "shards",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
+            ["v1", "ledgers"] | ["v1", "ledgers", _] => (Self::Monitoring, Self::Administrator),
             _ => (Self::Administrator, Self::Administrator),
         };
         if matches!(*method, Method::GET | Method::HEAD) {

@@ -66,6 +66,7 @@ pub(super) fn request(
 ) -> Result<(Tag, ConsumeRequest), reply_code::Error> {
     let tag = tag(channel, consume)?;
     let queue = client.queue(queue)?;
+    crate::checks::check_acknowledges(&client.front, &queue, consume.no_ack)?;
     arguments::check_type(&queue, &consume.arguments).map_err(Error::from)?;
     let priority = arguments::priority(&queue, &consume.arguments).map_err(Error::from)?;
     let timeout_ms = arguments::timeout_ms(&queue, &consume.arguments).map_err(Error::from)?;

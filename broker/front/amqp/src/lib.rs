@@ -13,6 +13,7 @@
 
 mod access;
 mod channel;
+mod checks;
 mod config;
 mod confirms;
 mod connection;

@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::access::{Denied, Resource};
 use super::channel::Channel;
+use super::checks;
 use super::direct_reply::{self, Token};
 use super::topology;
 use super::topology::Client;
@@ -39,6 +40,8 @@ pub(super) enum Error {
     NoReplyConsumer,
     #[error(transparent)]
     Denied(#[from] Denied),
+    #[error(transparent)]
+    Check(#[from] checks::Refused),
     #[error("message properties: {0}")]
     Properties(#[from] field::Invalid),
 }
@@ -166,7 +169,9 @@ pub(super) fn route(
         delay_ms: None,
         blind_copies,
         deaths: None,
+        stamp: None,
     };
+    checks::check(&client.front, &routed, &message)?;
     if !routed.histories.is_empty() && message.is_remembered() {
         let routed = Arc::make_mut(&mut routed);
         routed.queues.append(&mut routed.histories);

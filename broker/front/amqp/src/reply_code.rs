@@ -27,6 +27,8 @@ pub(super) enum Error {
     Stream(#[from] stream::Error),
     #[error(transparent)]
     Outage(#[from] Outage),
+    #[error(transparent)]
+    NeedsAck(#[from] super::checks::NeedsAck),
     #[error(
         "number of channels opened for user '{user}' has reached the maximum allowed user limit of ({limit})"
     )]
@@ -48,7 +50,7 @@ impl Error {
             Self::Topology(error) => topology_code(error),
             Self::Publish(error) => publish_code(error),
             Self::Consume(error) => consume_code(error),
-            Self::UnknownTag(_) => ReplyCode::PreconditionFailed,
+            Self::UnknownTag(_) | Self::NeedsAck(_) => ReplyCode::PreconditionFailed,
             Self::Transaction(error) => transaction_code(*error),
             Self::Denied(_) => ReplyCode::AccessRefused,
             Self::Stream(error) => stream_code(error),
@@ -86,9 +88,11 @@ fn publish_code(error: &publish::Error) -> ReplyCode {
     match error {
         E::NoExchange { .. } => ReplyCode::NotFound,
         E::InternalExchange { .. } | E::Denied(_) => ReplyCode::AccessRefused,
-        E::UserId { .. } | E::Expiration { .. } | E::SenderSelected { .. } | E::NoReplyConsumer => {
-            ReplyCode::PreconditionFailed
-        }
+        E::UserId { .. }
+        | E::Expiration { .. }
+        | E::SenderSelected { .. }
+        | E::NoReplyConsumer
+        | E::Check(_) => ReplyCode::PreconditionFailed,
         // Undecodable properties cost the connection; RabbitMQ says 541 too.
         E::Properties(_) => ReplyCode::InternalError,
     }

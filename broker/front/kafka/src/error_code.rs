@@ -14,7 +14,9 @@ pub(crate) fn append(error: &AppendError) -> ErrorCode {
         AppendError::NotLeader { .. } | AppendError::CutOff | AppendError::Stopping => {
             ErrorCode::NotLeaderOrFollower
         }
-        AppendError::NotOneBatch(_) | AppendError::InvalidRecord { .. } => ErrorCode::InvalidRecord,
+        AppendError::NotOneBatch(_)
+        | AppendError::ChecksFailed(_)
+        | AppendError::InvalidRecord { .. } => ErrorCode::InvalidRecord,
         AppendError::CorruptMessage => ErrorCode::CorruptMessage,
         AppendError::MessageTooLarge { .. } => ErrorCode::MessageTooLarge,
         AppendError::RecordListTooLarge { .. } => ErrorCode::RecordListTooLarge,

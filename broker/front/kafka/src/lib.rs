@@ -77,6 +77,7 @@ pub struct Front {
     roster: Roster,
     groups: Coordinators,
     shares: Shares,
+    checks: broker_contract::Checks,
     transactions: broker_txn::Transactions,
     producer_ids: cluster_metadata::ProducerIds,
     fetch_sessions: fetch::Sessions,
@@ -107,6 +108,7 @@ pub struct Parts {
     pub roster: Roster,
     pub groups: Coordinators,
     pub shares: Shares,
+    pub checks: broker_contract::Checks,
     pub security: Security,
     pub mesh: Mesh,
     pub stop: CancellationToken,
@@ -120,6 +122,7 @@ impl Front {
             roster,
             groups,
             shares,
+            checks,
             security,
             mesh,
             stop,
@@ -154,6 +157,7 @@ impl Front {
             roster,
             groups,
             shares,
+            checks,
             stop,
         })
     }

@@ -2,6 +2,7 @@
 //!
 //! Opens no batch: what is in one is checked where it is appended.
 
+mod inspector;
 mod transactional;
 
 use std::time::Duration;
@@ -143,6 +144,8 @@ struct Failed {
     message: Option<String>,
     /// Records of the batch that are at fault.
     records: Vec<i32>,
+    /// The reason of each, where they differ.
+    reasons: Vec<String>,
     /// Tell where the log starts, as Kafka does of what came as far as the log.
     at_log: bool,
     leader: Option<LeaderIdAndEpoch>,
@@ -154,6 +157,7 @@ impl Failed {
             code,
             message: None,
             records: Vec::new(),
+            reasons: Vec::new(),
             at_log: false,
             leader: None,
         }
@@ -173,6 +177,13 @@ impl From<AppendError> for Failed {
             AppendError::InvalidRecord { indexes, .. }
             | AppendError::InvalidTimestamp { indexes, .. }
             | AppendError::DeliveryTooFar { indexes, .. } => indexes.clone(),
+            AppendError::ChecksFailed(faults) => faults.iter().map(|fault| fault.index).collect(),
+            _ => Vec::new(),
+        };
+        let reasons = match &error {
+            AppendError::ChecksFailed(faults) => {
+                faults.iter().map(|fault| fault.reason.clone()).collect()
+            }
             _ => Vec::new(),
         };
         let at_log = !matches!(
@@ -188,6 +199,7 @@ impl From<AppendError> for Failed {
         );
         Self {
             records,
+            reasons,
             at_log,
             message: Some(error.to_string()),
             ..Self::code(error_code::append(&error))
@@ -262,16 +274,20 @@ async fn append_to(
         timeout: terms.timeout,
         origin,
     };
-    replica.append(append).await.map_err(|error| {
-        let leader = match &error {
-            AppendError::NotLeader { leader, epoch } => hint(*leader, epoch.0),
-            _ => None,
-        };
-        Failed {
-            leader,
-            ..Failed::from(error)
-        }
-    })
+    let inspector = inspector::of(front, image, target.topic);
+    replica
+        .append_inspected(append, inspector)
+        .await
+        .map_err(|error| {
+            let leader = match &error {
+                AppendError::NotLeader { leader, epoch } => hint(*leader, epoch.0),
+                _ => None,
+            };
+            Failed {
+                leader,
+                ..Failed::from(error)
+            }
+        })
 }
 
 /// What this request must not bring, whatever the topic allows. Bytes that are no batch are the log's to refuse.
@@ -309,13 +325,20 @@ fn failure(
     hints: bool,
 ) -> PartitionProduceResponse {
     let message = failed.message.map(Str::from);
-    let record_errors = failed
-        .records
-        .iter()
-        .map(|record| BatchIndexAndErrorMessage {
-            batch_index: *record,
-            batch_index_error_message: message.clone(),
-        });
+    let record_errors =
+        failed
+            .records
+            .iter()
+            .enumerate()
+            .map(|(at, record)| BatchIndexAndErrorMessage {
+                batch_index: *record,
+                batch_index_error_message: failed
+                    .reasons
+                    .get(at)
+                    .cloned()
+                    .map(Str::from)
+                    .or_else(|| message.clone()),
+            });
     let log_start_offset = match target {
         Ok(target) if failed.at_log => front
             .roster

@@ -47,6 +47,7 @@ pub(super) async fn serve(settings: &str) -> Server {
     };
     let shares = broker_share::Shares::start(shares, &Default::default());
     let front = Front::new(super::Parts {
+        checks: broker_contract::Checks::default(),
         config,
         metadata: metadata.clone(),
         roster: Roster::default(),

@@ -96,6 +96,33 @@ impl Access {
         ))
     }
 
+    /// A ledger has the ACLs of its journal topic.
+    pub(super) fn check_ledger(
+        &self,
+        image: &Image,
+        operation: Operation,
+        journal: &str,
+    ) -> Result<(), Failure> {
+        if self.is_administrator
+            || self
+                .permissions
+                .check(image, operation, ResourceType::Topic, journal)
+        {
+            return Ok(());
+        }
+        Err(Failure::new(
+            40301,
+            format!(
+                "User is denied this operation; it needs an ACL for {operation:?} on Topic '{journal}'"
+            ),
+        ))
+    }
+
+    pub(super) fn begin_resolution(&self, consumer: &str) -> PendingChange {
+        self.permissions
+            .begin_change("ResolveEffect", &format!("Ledger:{consumer}"))
+    }
+
     /// For a schema that is only in subjects that the user does not see. Their names are not told.
     pub(super) fn deny_schema(&self, id: i32) -> Failure {
         self.permissions

@@ -3,7 +3,6 @@
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderMap, header};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{Api, Failure};
@@ -71,15 +70,4 @@ fn is_json(headers: &HeaderMap) -> bool {
     MEDIA_TYPES
         .iter()
         .any(|known| known.eq_ignore_ascii_case(given.trim()))
-}
-
-/// Whether a field asks for nothing. Clients send the fields that they know, also when these are empty.
-pub(super) fn is_blank(value: &Value) -> bool {
-    match value {
-        Value::Null | Value::Bool(false) => true,
-        Value::String(text) => text.is_empty(),
-        Value::Array(items) => items.is_empty(),
-        Value::Object(members) => members.values().all(is_blank),
-        Value::Bool(true) | Value::Number(_) => false,
-    }
 }

@@ -9,9 +9,9 @@ use machine::metadata::image::Image;
 use machine::metadata::registry::{Outcome, Refusal, Registry, Request, name};
 
 use super::access::Access;
-use super::limits::SUBJECT_BYTES_MAX;
 use super::server::PathContext;
 use super::{Api, Failure};
+use broker_contract::registration::SUBJECT_BYTES_MAX;
 
 pub(super) struct Call {
     pub(super) api: Api,

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use broker_contract::registration::Refused;
 use machine::metadata::registry::Refusal;
 use serde::Serialize;
 
@@ -26,44 +27,27 @@ impl Failure {
     }
 
     pub(super) fn invalid_schema(reason: impl std::fmt::Display) -> Self {
-        Self::new(42201, format!("Invalid schema: {reason}"))
+        Refused::invalid_schema(reason).into()
     }
 
     pub(super) fn not_permitted(message: impl Into<String>) -> Self {
-        Self::new(42205, message)
+        Refused::not_permitted(message).into()
     }
 
     pub(super) fn timed_out() -> Self {
-        Self::new(
-            50002,
-            "The operation timed out, and may still take effect; try again",
-        )
+        Refused::timed_out().into()
+    }
+}
+
+impl From<Refused> for Failure {
+    fn from(refused: Refused) -> Self {
+        Self::new(refused.code, refused.message)
     }
 }
 
 impl From<Refusal> for Failure {
     fn from(refusal: Refusal) -> Self {
-        let code = match refusal {
-            Refusal::UnknownSubject(_) => 40401,
-            Refusal::UnknownVersion(_) => 40402,
-            Refusal::SubjectIsDeleted(_) => 40404,
-            Refusal::SubjectIsLive(_) => 40405,
-            Refusal::VersionIsDeleted(..) => 40406,
-            Refusal::VersionIsLive(..) => 40407,
-            Refusal::UnknownReference(..) | Refusal::NotNextVersion(_) => {
-                return Self::invalid_schema(refusal);
-            }
-            Refusal::ReadOnly(_)
-            | Refusal::NotImporting(_)
-            | Refusal::Importing(_)
-            | Refusal::IdIsTaken(_)
-            | Refusal::VersionIsTaken(..)
-            | Refusal::NotEmpty
-            | Refusal::NumbersUsedUp => 42205,
-            Refusal::Referenced(..) => 42206,
-            Refusal::Stale => 50002,
-        };
-        Self::new(code, refusal.to_string())
+        Refused::from(refusal).into()
     }
 }
 

@@ -1,7 +1,7 @@
-//! The schema registry, over the REST API of Confluent's.
+//! The schema registry, over the REST API of Confluent's, and the ledgers' HTTP API on the same port.
 //!
 //! The state is in the metadata image (`machine::metadata::registry`), so every broker answers every request. [`call`] is what
-//! each request brings: its user, its context and its parameters. [`candidate`] parses and compares a schema. The other files
+//! each request brings: its user, its context and its parameters. The crate `contract` parses and compares a schema. The other files
 //! with `routes` each serve one part of the API.
 #![deny(unsafe_code)]
 #![cfg_attr(
@@ -12,11 +12,9 @@
 mod access;
 mod body;
 mod call;
-mod candidate;
 mod failure;
 mod ids;
-mod imports;
-mod limits;
+mod ledger;
 mod register;
 mod server;
 mod settings;
@@ -29,7 +27,9 @@ use std::sync::Arc;
 use axum::routing::get;
 use axum::{Json, Router};
 use broker_auth::Security;
+use broker_contract::registration::Limits;
 use broker_metadata as metadata;
+use broker_queue::Queues;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::registry::{Outcome, Refusal, Request};
 use serde_json::json;
@@ -37,7 +37,6 @@ use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
 use call::Call;
 use failure::Failure;
-pub use limits::Limits;
 pub use server::serve;
 
 /// Schemas that one broker parses at once.
@@ -51,6 +50,7 @@ pub struct Api {
     metadata: metadata::Handle,
     security: Security,
     limits: Limits,
+    queues: Queues,
     /// Bytes of the request bodies that are in memory.
     bodies: Arc<Semaphore>,
     parsers: Arc<Semaphore>,
@@ -76,16 +76,23 @@ fn routes() -> Router<Api> {
         .merge(register::routes())
         .merge(ids::routes())
         .merge(settings::routes())
+        .merge(ledger::routes())
         .fallback(async || Failure::new(404, "HTTP 404 Not Found"))
         .method_not_allowed_fallback(async || Failure::new(405, "HTTP 405 Method Not Allowed"))
 }
 
 impl Api {
-    pub fn new(metadata: metadata::Handle, security: Security, limits: Limits) -> Self {
+    pub fn new(
+        metadata: metadata::Handle,
+        security: Security,
+        limits: Limits,
+        queues: Queues,
+    ) -> Self {
         Self {
             metadata,
             security,
             limits,
+            queues,
             bodies: Arc::new(Semaphore::new(4 * limits.body_bytes_max())),
             parsers: Arc::new(Semaphore::new(PARSERS)),
             turns: Arc::default(),

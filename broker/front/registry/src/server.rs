@@ -14,8 +14,8 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tower_service::Service as _;
 
-use super::limits::REQUEST_TIMEOUT;
 use super::{Api, Failure};
+use broker_contract::registration::REQUEST_TIMEOUT;
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -60,11 +60,15 @@ async fn answer(mut routes: Router, mut request: Request) -> Response {
         *request.uri_mut() = uri;
     }
     let accepted = request.headers().get(header::ACCEPT);
-    let wants_plain =
-        accepted.is_some_and(|accepted| accepted.as_bytes().starts_with(b"application/json"));
+    let is_ledger = request.uri().path().starts_with("/ledger/");
+    let wants_plain = is_ledger
+        || accepted.is_some_and(|accepted| accepted.as_bytes().starts_with(b"application/json"));
     // A router is always ready.
     let mut response = match timeout(REQUEST_TIMEOUT, routes.call(request)).await {
         Ok(Ok(response)) => response,
+        Err(_) if is_ledger => {
+            Failure::from(broker_queue::ledger::Error::Unavailable).into_response()
+        }
         Err(_) => Failure::timed_out().into_response(),
     };
     let media_type = if wants_plain {

@@ -7,8 +7,9 @@ use machine::metadata::registry::{Config, Mode, Outcome, Refusal, Request, Setti
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::body::{Body, is_blank};
+use super::body::Body;
 use super::{Api, Call, Failure};
+use broker_contract::registration::is_blank;
 
 type Fields = Map<String, Value>;
 

@@ -8,8 +8,8 @@ use model::schema::Format;
 use serde::ser::{Serialize, SerializeMap as _, Serializer};
 use serde_json::Value;
 
-use super::imports::parse_stored;
 use super::{Call, Failure};
+use broker_contract::parse_stored;
 
 pub(super) struct View {
     subject: String,
@@ -50,9 +50,9 @@ impl View {
             (Format::Avro, Some("resolved")) => schema::Schema::resolved,
             _ => return Ok(view),
         };
-        let (image, limits) = (image.clone(), call.api.limits);
+        let image = image.clone();
         let format = move || {
-            let parsed = parse_stored(&image.registry, &view.subject, &view.schema, limits)?;
+            let parsed = parse_stored(&image.registry, &view.subject, &view.schema)?;
             let text = print(&parsed)
                 .ok_or_else(|| Failure::invalid_schema("it nests too deep for this format"))?;
             Ok(Self {

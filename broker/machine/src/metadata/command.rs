@@ -264,6 +264,11 @@ pub enum Command {
     Security(security::Request),
     /// Needs level 9.
     Registry(super::registry::Request),
+    /// `None` deletes the contract. Needs level 9.
+    SetContract {
+        name: String,
+        contract: Option<Box<super::contract::Contract>>,
+    },
     /// Sets or removes the owner of an object, if its owner is `expected`. Needs level 9.
     SwapOwner {
         object: Owned,

@@ -19,7 +19,7 @@
 //! quorum queue expires a requeued message with a TTL of 0, counts a delivery to an unreachable broker as acquired, and
 //! reports its held dead letters.
 //! Level 9 also has cordons, rebalances, zone rules and owners, and the requests of [`super::security`].
-//! Level 9 also has the schema registry.
+//! Level 9 also has the schema registry, checks of records and messages, contracts and ledgers.
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -32,7 +32,7 @@ use super::image::{ExchangeKind, Image};
 use super::patterns;
 use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
 use crate::placement::zones;
-use crate::routing::filter;
+use crate::routing::{checks, filter};
 
 /// What clients call the level (KIP-584).
 pub const NAME: &str = "millrace.version";
@@ -92,6 +92,8 @@ fn level_of(command: &Command) -> i16 {
         | Command::Registry(_)
         | Command::SwapOwner { .. } => 9,
         command if sets_zone_rule(command) => 9,
+        Command::SetContract { .. } => 9,
+        command if asks_for_checks(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,
         Command::DeleteQueueById { .. } | Command::DeleteStrandedQueue { .. } => 5,
         Command::DeclareQueue { arguments, .. } if retention::is_asked(arguments) => {
@@ -126,8 +128,22 @@ fn level_of(command: &Command) -> i16 {
     }
 }
 
+/// An older broker would let unchecked messages in.
+fn asks_for_checks(command: &Command) -> bool {
+    match command {
+        Command::DeclareQueue { arguments, .. }
+        | Command::DeclareStream { arguments, .. }
+        | Command::DeclareExchange { arguments, .. } => arguments.contains_key(checks::CHECK),
+        Command::SetPolicy { policy, .. } => policy.definition.contains_key(checks::CHECK_SETTING),
+        command => sets_config(command, |key| checks::is_topic_key(key)),
+    }
+}
+
 fn sets_zone_rule(command: &Command) -> bool {
-    let is_rule = |key: &String| key.starts_with(zones::PREFIX);
+    sets_config(command, |key| key.starts_with(zones::PREFIX))
+}
+
+fn sets_config(command: &Command, is_rule: fn(&String) -> bool) -> bool {
     match command {
         Command::CreateTopic { configs, .. } => configs.iter().any(|(key, _)| is_rule(key)),
         Command::AlterConfigs { changes, .. } | Command::ReviseConfigs { changes, .. } => {

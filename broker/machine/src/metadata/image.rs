@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::bindings::Bindings;
+use super::contract::{self, Contracts};
 use super::feature::{Level, Levels};
 use super::leading::Leading;
 use super::owner::Owners;
@@ -85,6 +86,8 @@ pub struct Image {
     pub security: Security,
     #[serde(default, skip_serializing_if = "Registry::is_unused")]
     pub registry: Registry,
+    #[serde(default, skip_serializing_if = "Contracts::is_empty")]
+    pub contracts: Contracts,
     #[serde(skip)]
     pub leading: Leading,
 }
@@ -227,6 +230,8 @@ pub struct Vhost {
     /// `description`, `tags`, `default_queue_type`, `tracing`, as they were given.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub about: Table,
+    #[serde(default, skip_serializing_if = "contract::Index::is_empty")]
+    pub contracts: contract::Index,
 }
 
 impl Vhost {

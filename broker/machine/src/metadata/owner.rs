@@ -30,6 +30,8 @@ pub enum Kind {
     Exchange,
     Group,
     User,
+    Schema,
+    Contract,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

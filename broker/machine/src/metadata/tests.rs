@@ -6,6 +6,7 @@ use super::feature::Levels;
 use super::image::{Image, Partition};
 
 mod brokers;
+mod contracts;
 mod deletions;
 mod eligible;
 mod feature;

@@ -28,7 +28,7 @@ pub const SHOWN_TOPIC: &str = "x-topic";
 
 /// Shards made when the first quorum queue is declared, and replicas of each where there are brokers.
 const SHARDS: u32 = 8;
-const SHARD_REPLICAS_MAX: usize = 3;
+pub(super) const SHARD_REPLICAS_MAX: usize = 3;
 
 /// Exchanges that are there in every virtual host.
 const PREDECLARED: [(&str, ExchangeKind, bool); 7] = [
@@ -47,6 +47,7 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             created: create_vhost(image, &name),
         }),
         Command::DeleteVhost { name } => {
+            super::contract::check_vhost_deletion(image, &name)?;
             let topics = stream::owned_topics(image, &name);
             if image.vhosts.remove(name.as_str()).is_none() {
                 return Err(Refusal::NotFound(name.into()));
@@ -268,10 +269,14 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
         return Ok(Reply::Declared { created: false });
     }
     has_room(image, &queue)?;
+    let beside_ledger = super::contract::shard_for(image, &queue, quorum)?;
     if quorum {
         retention::begin(image, &queue)?;
     }
-    queue.kind = locator::locate(image, &queue, quorum)?;
+    queue.kind = match beside_ledger {
+        Some(kind) => kind,
+        None => locator::locate(image, &queue, quorum)?,
+    };
     image.next_queue_id += 1;
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
         queues::insert(&mut Arc::make_mut(vhost).queues, queue);
@@ -280,7 +285,7 @@ fn declare_queue(image: &mut Image, mut queue: Queue, quorum: bool) -> Result<Re
 }
 
 /// Puts a changed queue in the place of the one with its name.
-fn replace_queue(image: &mut Image, queue: Queue) {
+pub(super) fn replace_queue(image: &mut Image, queue: Queue) {
     if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
         queues::insert(&mut Arc::make_mut(vhost).queues, queue);
     }
@@ -304,6 +309,10 @@ fn has_room(image: &Image, queue: &Queue) -> Result<(), Refusal> {
 pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool {
     let chooses = match command {
         Command::DeclareQueue { quorum: true, .. } => image.shards.is_empty(),
+        Command::SetContract {
+            contract: Some(contract),
+            ..
+        } => !contract.consumers.is_empty() && image.shards.is_empty(),
         Command::DeclareExchange {
             vhost,
             name,

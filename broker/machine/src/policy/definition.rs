@@ -46,6 +46,12 @@ const STREAMS: &[Subject] = &[Subject::Stream];
 const QUEUES_AND_STREAMS: &[Subject] =
     &[Subject::ClassicQueue, Subject::QuorumQueue, Subject::Stream];
 const EXCHANGES: &[Subject] = &[Subject::Exchange];
+const EVERYTHING: &[Subject] = &[
+    Subject::ClassicQueue,
+    Subject::QuorumQueue,
+    Subject::Stream,
+    Subject::Exchange,
+];
 /// Read from the definitions of others, and without a meaning here.
 const NOBODY: &[Subject] = &[];
 
@@ -165,6 +171,27 @@ const SETTINGS: &[Setting] = &[
     ),
     setting("queue-mode", Form::Text, Meeting::First, NOBODY, false),
     setting("queue-version", Form::Number, Meeting::First, NOBODY, true),
+    setting(
+        "schema-check",
+        Form::OneOf(&["none", "id", "payload"]),
+        Meeting::First,
+        EVERYTHING,
+        false,
+    ),
+    setting(
+        "schema-mode",
+        Form::OneOf(&["enforce", "observe"]),
+        Meeting::First,
+        EVERYTHING,
+        false,
+    ),
+    setting(
+        "schema-subject",
+        Form::Text,
+        Meeting::First,
+        EVERYTHING,
+        false,
+    ),
     setting(
         "stream-max-segment-size-bytes",
         Form::Number,
@@ -291,7 +318,7 @@ fn add(arguments: &mut Table, subject: Subject, policy: &Policy, own: &Table) {
             continue;
         }
         let argument = match subject {
-            Subject::Exchange => name.clone(),
+            Subject::Exchange if !name.starts_with("schema-") => name.clone(),
             _ => format!("x-{name}"),
         };
         if name == "dead-letter-routing-key" && own.contains_key("x-dead-letter-exchange") {

@@ -78,6 +78,9 @@ pub struct Config {
     /// A message with a TTL of 0 may be delivered, also again, during the whole millisecond in which it arrived.
     /// Otherwise it goes only to a consumer that has credit as it arrives.
     pub zero_ttl_lasts_a_millisecond: bool,
+    /// Quorum only: a delivery that comes back dies of [`Reason::DeliveryLimit`]. A ledger sets this, not an argument.
+    #[serde(default)]
+    pub delivers_once: bool,
 }
 
 /// RabbitMQ's 406 `invalid arg 'x-…' for queue …`.
@@ -119,6 +122,7 @@ impl Config {
             every_return_counts: false,
             properties_count: false,
             zero_ttl_lasts_a_millisecond: false,
+            delivers_once: false,
         }
     }
 

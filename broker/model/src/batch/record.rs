@@ -28,6 +28,31 @@ pub struct Records {
     compressed: bool,
 }
 
+/// One record of a payload that [`super::validate::records`] has accepted. It borrows everything.
+pub struct View<'a>(Frame<'a>);
+
+impl<'a> View<'a> {
+    /// The records of an uncompressed payload.
+    pub fn all(mut payload: &'a [u8]) -> impl Iterator<Item = Self> {
+        std::iter::from_fn(move || Frame::read(&mut payload).ok().map(Self))
+    }
+
+    #[inline]
+    pub fn key(&self) -> Option<&'a [u8]> {
+        self.0.key
+    }
+
+    #[inline]
+    pub fn value(&self) -> Option<&'a [u8]> {
+        self.0.value
+    }
+
+    #[inline]
+    pub fn each_header(&self, each: impl FnMut(&'a [u8], Option<&'a [u8]>)) {
+        let _well_formed = self.0.each_header(each);
+    }
+}
+
 /// Where the parts of one record lie in the payload, and its deltas. Found without allocating.
 pub(super) struct Frame<'a> {
     /// Bytes of the record without the length in front.

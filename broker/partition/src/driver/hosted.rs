@@ -13,6 +13,7 @@ use crate::{
     append::{Acks, AppendError, Appended, Origin},
     clock,
     handle::{DeleteError, Handle, Progress, Role, Shared, Snapshot},
+    key_versions::KeyVersions,
     settings::Settings,
     strays::{self, REMOVED},
     sync::Pending as PendingSync,
@@ -68,6 +69,11 @@ impl Hosted {
         let was_leading = self.local.machine().is_leading();
         let effects = self.local.assign(membership, rules, log, now_ms);
         self.act(effects);
+        if (!self.local.machine().is_leading() || settings.topic().key_version_header.is_none())
+            && let Some(mut versions) = self.shared.key_versions.try_lock()
+        {
+            *versions = KeyVersions::default();
+        }
         let machine = self.local.machine();
         if was_leading && machine.is_leading() {
             let after = machine.membership().in_sync.len();

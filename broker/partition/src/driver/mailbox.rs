@@ -39,6 +39,8 @@ pub(crate) enum Job {
         timeout: Duration,
         log_append_time: Option<i64>,
         origin: Origin,
+        /// The batch is refused in any other leader epoch.
+        judged_in: Option<Epoch>,
         answer: oneshot::Sender<Result<Appended, AppendError>>,
         permit: OwnedSemaphorePermit,
     },
@@ -46,6 +48,11 @@ pub(crate) enum Job {
         partition: TopicPartition,
         before: Offset,
         answer: oneshot::Sender<Result<Offset, DeleteError>>,
+    },
+    /// Answered when the log has every batch that was sent before.
+    WriteAdmitted {
+        partition: TopicPartition,
+        answer: oneshot::Sender<()>,
     },
     DescribeProducers {
         partition: TopicPartition,

@@ -87,6 +87,7 @@ impl Hosted {
             progress: watch::channel(Progress::default()).0,
             nearby: Nearby::default(),
             suspected: AtomicBool::new(false),
+            key_versions: parking_lot::Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             inflaters: context.inflaters.clone(),
             room: context.room.clone(),

@@ -32,11 +32,10 @@ impl Hosted {
     pub(super) fn turn_away(
         &mut self,
         header: &Header,
-        why: String,
+        why: Refusal,
         now_ms: i64,
         answer: oneshot::Sender<Result<Appended, AppendError>>,
     ) {
-        let why = Refusal::Storage(why);
         if let Admission::Refused(why) = self.local.turn_away(header, why, now_ms) {
             let _unheard = answer.send(Err(self.refused(why)));
         }

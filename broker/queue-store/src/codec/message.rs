@@ -17,6 +17,8 @@ const PERSISTENT: u8 = 1;
 const DEATHS: u8 = 2;
 const DELAY: u8 = 4;
 const BLIND_COPIES: u8 = 8;
+/// Of level 9.
+const STAMP: u8 = 16;
 
 /// The beginning of an envelope, and all of most: borrowed from where it is read.
 #[derive(Clone, Copy, Debug, Default)]
@@ -54,7 +56,8 @@ impl<'a> Head<'a> {
             flags: flag(message.persistent, PERSISTENT)
                 | flag(message.deaths.is_some(), DEATHS)
                 | flag(message.delay_ms.is_some(), DELAY)
-                | flag(message.blind_copies.is_some(), BLIND_COPIES),
+                | flag(message.blind_copies.is_some(), BLIND_COPIES)
+                | flag(message.stamp.is_some(), STAMP),
             exchange: message.exchange.as_bytes(),
             routing_key: message.routing_key.as_bytes(),
             properties: &message.properties,
@@ -81,6 +84,19 @@ impl<'a> Head<'a> {
 
     pub fn is_delayed(&self) -> bool {
         self.flags & DELAY != 0
+    }
+
+    /// The stamp of the encoded envelope that this is the head of. `rest` is what follows the head.
+    pub(crate) fn stamp(&self, envelope: &[u8], mut rest: &[u8]) -> Option<Arc<[u8]>> {
+        match self.flags & !PERSISTENT {
+            STAMP => slice(&mut rest).ok().map(Arc::from),
+            flags if flags & STAMP != 0 => {
+                self::envelope(&mut Bytes::copy_from_slice(envelope))
+                    .ok()?
+                    .stamp
+            }
+            _ => None,
+        }
     }
 
     /// Bytes of its names and properties.
@@ -124,6 +140,9 @@ pub fn put_envelope(out: &mut BytesMut, message: &Message) {
     }
     if let Some(keys) = &message.blind_copies {
         put_texts(out, keys);
+    }
+    if let Some(stamp) = &message.stamp {
+        put_bytes(out, stamp);
     }
 }
 
@@ -211,6 +230,9 @@ pub fn envelope(input: &mut Bytes) -> Result<Message, Malformed> {
     }
     if flags & BLIND_COPIES != 0 {
         message.blind_copies = Some(texts(input)?.into());
+    }
+    if flags & STAMP != 0 {
+        message.stamp = Some(Arc::from(&*bytes(input)?));
     }
     Ok(message)
 }

@@ -52,6 +52,7 @@ pub(super) fn letter(dead: &Dead, exchange: &Arc<str>, routing_key: &Arc<str>) -
         routing_key: routing_key.clone(),
         expiration: None,
         delay_ms: None,
+        stamp: None,
         blind_copies: match dead.routing_key {
             Some(_) => None,
             None => message.blind_copies.clone(),

@@ -130,6 +130,19 @@ impl Shard {
         now_ms: i64,
         effects: &mut Vec<Effect>,
     ) -> bool {
+        match self.state.ledger_in_force(id) {
+            Some(ledger) => self.enqueue_judged(ledger, id, message, now_ms, effects),
+            None => self.enqueue_unjudged(id, message, now_ms, effects),
+        }
+    }
+
+    pub(super) fn enqueue_unjudged(
+        &mut self,
+        id: QueueId,
+        message: &Packed,
+        now_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) -> bool {
         if self.awaits_topics(id) {
             return false;
         }

@@ -10,6 +10,7 @@ use super::parking::{self, Resolve};
 use super::retention::Recall;
 use super::source::{self, Feed, Source};
 use crate::codec::{self, Malformed};
+use crate::ledger::call::Call;
 use crate::protocol::{QueueId, Request, SessionKey, request};
 
 /// Who sends a batch: one broker in one life, numbering its batches to this shard from 1.
@@ -96,6 +97,8 @@ pub(crate) enum Command {
     Resolve(Resolve),
     /// Every member takes a digest of its state here, to be compared. Of level 5.
     Digest,
+    /// Of level 9.
+    Ledger(Call),
 }
 
 const BATCH: u8 = 1;
@@ -112,6 +115,7 @@ const PARKED: u8 = 11;
 const RESOLVE: u8 = 12;
 const DIGEST: u8 = 13;
 const RECALL: u8 = 14;
+const LEDGER: u8 = 15;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -135,6 +139,10 @@ impl Command {
                 codec::put_uint(&mut out, *queue);
             }
             Self::Digest => out.put_u8(DIGEST),
+            Self::Ledger(call) => {
+                out.put_u8(LEDGER);
+                call.put(&mut out);
+            }
             Self::Tick => out.put_u8(TICK),
             Self::Gone { broker } => {
                 out.put_u8(GONE);
@@ -204,6 +212,7 @@ impl Command {
             },
             DIGEST => Self::Digest,
             TICK => Self::Tick,
+            LEDGER => Self::Ledger(Call::parse(&mut input)?),
             GONE => {
                 let key = input.get(..4).and_then(|four| four.try_into().ok());
                 let broker = i32::from_be_bytes(key.ok_or(Malformed)?);

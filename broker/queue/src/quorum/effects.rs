@@ -14,7 +14,11 @@ impl Shard {
         self.touched.insert(id);
         // Looked up once, and only where something is acknowledged.
         let mut retains = None;
+        let has_ledger = self.state.ledger_of.contains_key(&id);
         for effect in effects {
+            if has_ledger && self.tell_ledger(&effect, now_ms) {
+                continue;
+            }
             match effect {
                 Effect::Deliver {
                     consumer,

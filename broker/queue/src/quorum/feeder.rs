@@ -6,10 +6,12 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_contract::Stamper;
 use broker_partition::leaders::{Gone, Leaders};
 use broker_raft::{Group, ProposeError, WORTH_BYTES};
 use futures::FutureExt;
 use futures::future::{join, try_join_all};
+use machine::ledger::Terms;
 use machine::metadata::image::{Image, Queue};
 use machine::metadata::topology::retention;
 use machine::routing::filter::Filter;
@@ -23,6 +25,7 @@ use super::keeper::Outlook;
 use super::room::Room;
 use super::source::{Fed, Feed, Fill, Part, topic_of};
 use super::source_lag;
+use crate::ledger::stamping;
 use crate::links::Links;
 use crate::message::Message;
 use crate::metrics::Metrics;
@@ -125,7 +128,15 @@ impl Feeder {
         let mut next: Option<Read> = None;
         loop {
             let room = self.room().await?;
-            let parts = gather(&mut reader, &filter, &mut next, &mut cursors, room);
+            let stamper = self.stamper(&fill.queue, topic);
+            let parts = gather(
+                &mut reader,
+                &filter,
+                stamper.as_ref(),
+                &mut next,
+                &mut cursors,
+                room,
+            );
             if !parts.is_empty() {
                 let is_small = bytes_of(&parts) < WORTH_BYTES;
                 self.propose(topic, parts).await?;
@@ -159,6 +170,16 @@ impl Feeder {
                 }
             }
         }
+    }
+
+    /// For a queue with a ledger, or for an inbox. With the name of the topic.
+    fn stamper(&self, queue: &Queue, topic: TopicId) -> Option<(Stamper, Arc<str>)> {
+        let (checks, image) = (&self.links.ledgers().checks, self.links.image());
+        let stamper = match Terms::of(queue) {
+            Some(terms) => Stamper::of_consumer(checks, &image, &terms.consumer),
+            None => Stamper::of_queue(checks, &image, queue),
+        };
+        Some((stamper?, image.topics.get(&topic)?.name.clone()))
     }
 
     fn fill(&self) -> Result<Fill, Changed> {
@@ -284,13 +305,22 @@ pub(crate) fn source(image: &Image, queue: &Queue) -> Option<(TopicId, i32)> {
     Some((topic.id, partitions))
 }
 
-fn read(reader: &mut Reader) -> Option<Read> {
+fn read(reader: &mut Reader, stamper: Option<&(Stamper, Arc<str>)>) -> Option<Read> {
     let (partition, record) = reader.next()?;
     let place = reader.place(partition, &record);
+    let offset = record.offset.0;
+    let message = match stamper {
+        None => message(record, place),
+        Some((stamper, topic)) => {
+            let mut message = message(record.clone(), place);
+            stamping::stamp_record(stamper, &mut message, topic, partition, &record);
+            message
+        }
+    };
     Some(Read {
         partition,
-        offset: record.offset.0,
-        message: message(record, place),
+        offset,
+        message,
     })
 }
 
@@ -299,12 +329,13 @@ fn read(reader: &mut Reader) -> Option<Read> {
 fn gather(
     reader: &mut Reader,
     filter: &Filter,
+    stamper: Option<&(Stamper, Arc<str>)>,
     next: &mut Option<Read>,
     cursors: &mut [i64],
     mut room: Room,
 ) -> Vec<Part> {
     let mut parts: BTreeMap<i32, Part> = BTreeMap::new();
-    while let Some(read) = next.take().or_else(|| read(reader)) {
+    while let Some(read) = next.take().or_else(|| read(reader, stamper)) {
         let is_admitted = filter.admits(&read.message.routing_key, || read.message.headers());
         if is_admitted {
             let Some(left) = room.after(read.message.size()) else {

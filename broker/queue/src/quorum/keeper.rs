@@ -197,6 +197,10 @@ impl Keeper {
                 if due.unseen || !compared.as_ref().is_some_and(same) {
                     for command in changes(self.shard, &self.outlook, &image, self.links.policies())
                     {
+                        if has_terms(&command) {
+                            // Every broker stamps messages before the ledger asks for stamps.
+                            self.links.await_others().await;
+                        }
                         carried_out &= self.propose(&command).await;
                     }
                     compared = carried_out.then(|| image.vhosts.clone());
@@ -305,6 +309,10 @@ pub(super) fn changes(
     let dropped = dropped.filter(|id| image.has_declared(**id) && !wanted.contains(id));
     commands.extend(dropped.map(|id| Command::Remove { queue: *id }));
     commands
+}
+
+fn has_terms(command: &Command) -> bool {
+    matches!(command, Command::Declare { arguments, .. } | Command::Configure { arguments, .. } if arguments.contains_key(machine::ledger::Terms::ARGUMENT))
 }
 
 pub(crate) fn declare(queue: &Queue, image: &Image, policies: &Policies) -> Command {

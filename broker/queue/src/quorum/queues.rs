@@ -55,6 +55,7 @@ impl Shard {
         self.outlook.declared(&hosted.queue);
         self.state.queues.insert(id, hosted);
         self.touched.insert(id);
+        self.follow_terms(id, now_ms);
     }
 
     /// All members know that level.
@@ -84,10 +85,11 @@ impl Shard {
             policies::report(&hosted.queue, &unfit);
         }
         hosted.machine.configure(now_ms, config, &mut effects);
+        self.follow_terms(id, now_ms);
         self.carry_effects(id, effects, now_ms);
     }
 
-    pub(super) fn remove(&mut self, id: QueueId) {
+    pub(super) fn remove(&mut self, id: QueueId, now_ms: i64) {
         let Some(hosted) = self.state.queues.remove(&id) else {
             return;
         };
@@ -97,9 +99,18 @@ impl Shard {
             self.state.removed.pop_first();
         }
         self.outlook.removed(id);
+        if self.state.ledger_of.contains_key(&id) {
+            // Equal members may hold the positions in different orders.
+            let mut positions: Vec<u64> = hosted.machine.positions().collect();
+            positions.sort_unstable();
+            positions
+                .into_iter()
+                .for_each(|position| self.free_key(position, "queue-deleted", now_ms));
+        }
         for position in hosted.machine.positions() {
             self.release(position);
         }
+        self.forget_ledger(id);
         self.forget_letters(id);
         self.forget_acknowledged(id);
         for consumer in hosted.machine.consumers() {
@@ -110,6 +121,7 @@ impl Shard {
     }
 
     pub(super) fn tick(&mut self, now_ms: i64) {
+        self.advance_ledgers(now_ms);
         let due: Vec<QueueId> = self
             .state
             .queues

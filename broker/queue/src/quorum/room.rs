@@ -48,6 +48,16 @@ impl Room {
         })
     }
 
+    /// For an inbox with so many unwritten messages and bytes.
+    pub(super) fn of_inbox(len: u64, bytes: u64) -> Option<Self> {
+        (len <= READY_MAX / 2 && bytes <= READY_BYTES_MAX / 2).then(|| Self {
+            messages: READY_MAX - len,
+            limit_bytes: u64::MAX,
+            command_bytes: COMMAND_BYTES,
+            is_empty: len == 0,
+        })
+    }
+
     /// What is left when a message of so many bytes has come in; `None` when it does not fit.
     pub(super) fn after(self, bytes: usize) -> Option<Self> {
         let bytes = bytes as u64;

@@ -6,14 +6,15 @@
 //!
 //! ```text
 //! u8 3, bytes(next, origins, deleted queues, level, letters, how far topics have come in, if some have,
-//!             from level 5 on: always that, and what queues retain),
+//!             from level 5 on: always that, and what queues retain; bytes(ledgers), if there are any),
 //! n, n x (bytes(id, virtual host, name, arguments), bytes(machine)),
 //! 0, (position + 1, bytes(message)) ..., 0     with all bodies, for another broker
 //! or 1, reach                                  with those below `reach` in the log of bodies here
+//! the receipts of the ledgers, see `ledgers::stores`
 //! ```
 //! Numbers are LEB128 varints, `bytes` are preceded by their length.
 
-mod input;
+pub(super) mod input;
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -27,10 +28,12 @@ use sha2::{Digest as _, Sha256};
 
 use self::input::Input;
 use super::body_log::{BodyLog, Shelving};
+use super::ledgers::{self, Stores};
 use super::letters::Letter;
 use super::retention::Retention;
 use super::{Hosted, LEVEL_4, Last, State, queues, source};
 use crate::codec::{self, Malformed};
+use crate::ledger::call;
 use crate::message::Message;
 use crate::metrics::Labels;
 use crate::pack::Packed;
@@ -47,6 +50,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 pub(super) struct Captured {
     state: State,
     shelving: Shelving,
+    receipts: ledgers::Captured,
     log: Arc<BodyLog>,
 }
 
@@ -63,8 +67,9 @@ pub(super) enum Here<'a> {
 }
 
 impl Captured {
-    pub(super) fn of(state: &State, log: &Arc<BodyLog>) -> Self {
+    pub(super) fn of(state: &State, log: &Arc<BodyLog>, stores: &Arc<Stores>) -> Self {
         Self {
+            receipts: stores.capture(&state.ledgers),
             state: State {
                 queues: state.queues.clone(),
                 origins: state.origins.clone(),
@@ -72,6 +77,8 @@ impl Captured {
                 letters: state.letters.clone(),
                 sources: state.sources.clone(),
                 retention: state.retention.clone(),
+                ledgers: state.ledgers.clone(),
+                ledger_of: std::collections::BTreeMap::new(),
                 bodies: super::Bodies::default(),
                 ..*state
             },
@@ -95,6 +102,7 @@ impl Captured {
         codec::put_uint(&mut out, BODIES_BESIDE);
         codec::put_uint(&mut out, self.shelving.reach);
         to.write_all(&out)?;
+        self.receipts.write(to)?;
         let needed_from = least_position(&self.state).unwrap_or(self.shelving.reach);
         self.log.needs_from(self.shelving.generation, needed_from);
         Ok(())
@@ -105,6 +113,7 @@ impl Captured {
 pub(super) fn complete(
     shard: ShardId,
     log: &BodyLog,
+    stores: &Stores,
     from: &mut dyn Read,
     to: &mut dyn Write,
 ) -> io::Result<()> {
@@ -116,9 +125,34 @@ pub(super) fn complete(
     }
     let (state, bodies) = read_3(shard, Input::new(from))?;
     write_state(&state, layout(&state), to)?;
+    match bodies {
+        Bodies::Beside { .. } => stores.complete(&state.ledgers, from, to, |to| {
+            let mut positions: Vec<u64> = positions(&state).collect();
+            positions.sort_unstable();
+            write_bodies(to, |put| log.read_all(&positions, put))
+        }),
+        Bodies::Here(mut here) => {
+            write_bodies(to, |put| {
+                while let Some((position, message)) = here.next()? {
+                    put(position, &(&message).into())?;
+                }
+                Ok(())
+            })?;
+            // It came from another broker, so it has the receipts too.
+            io::copy(from, to).map(drop)
+        }
+    }
+}
+
+type PutBody<'a> = &'a mut dyn FnMut(u64, &Packed) -> io::Result<()>;
+
+fn write_bodies(
+    to: &mut dyn Write,
+    each: impl FnOnce(PutBody<'_>) -> io::Result<()>,
+) -> io::Result<()> {
     let mut out = BytesMut::new();
     codec::put_uint(&mut out, WITH_BODIES);
-    let mut put = |position: u64, message: &Packed| {
+    each(&mut |position, message| {
         codec::put_uint(&mut out, position + 1);
         codec::put_bytes(&mut out, message.encoded());
         if out.len() > CHUNK_BYTES {
@@ -126,19 +160,7 @@ pub(super) fn complete(
             out.clear();
         }
         Ok(())
-    };
-    match bodies {
-        Bodies::Beside { .. } => {
-            let mut positions: Vec<u64> = positions(&state).collect();
-            positions.sort_unstable();
-            log.read_all(&positions, put)?;
-        }
-        Bodies::Here(mut here) => {
-            while let Some((position, message)) = here.next()? {
-                put(position, &(&message).into())?;
-            }
-        }
-    }
+    })?;
     codec::put_uint(&mut out, 0);
     to.write_all(&out)
 }
@@ -167,7 +189,16 @@ fn least_position(state: &State) -> Option<u64> {
 /// What has left its queue and is not safe elsewhere yet.
 fn outgoing(state: &State) -> impl Iterator<Item = u64> + '_ {
     let acknowledged = state.retention.acknowledged.keys();
-    state.letters.keys().chain(acknowledged).copied()
+    let inboxes = state
+        .ledgers
+        .values()
+        .flat_map(|ledger| ledger.inbox.positions());
+    state
+        .letters
+        .keys()
+        .chain(acknowledged)
+        .copied()
+        .chain(inboxes)
 }
 
 // === writing ===
@@ -197,6 +228,9 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
     }
     if may_retain {
         state.retention.put(&mut out);
+    }
+    if !state.ledgers.is_empty() {
+        codec::put_bytes(&mut out, &call::encode(&state.ledgers));
     }
     let head = out.split();
     out.put_u8(3);
@@ -318,11 +352,19 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
     if !head.is_empty() {
         state.retention = Retention::parse(&mut head).map_err(malformed)?;
     }
+    if !head.is_empty() {
+        state.ledgers = codec::bytes(&mut head)
+            .and_then(|ledgers| call::decode(&ledgers))
+            .map_err(malformed)?;
+    }
     for _ in 0..input.uint()? {
         let mut description = input.bytes()?;
         let queue = parse_queue(shard, &mut description).map_err(malformed)?;
         let machine = input.bytes()?;
         host(&mut state, queue, &machine).map_err(malformed)?;
+    }
+    if !state.ledgers.is_empty() {
+        state.bind_ledgers();
     }
     for letter in state.letters.values() {
         if let Some(hosted) = state.queues.get_mut(&letter.queue) {

@@ -98,6 +98,10 @@ impl Shard {
     }
 
     fn feed_part(&mut self, id: QueueId, part: Part, now_ms: i64) -> bool {
+        let inbox = self.state.ledgers.contains_key(&id).then_some(id);
+        if let Some(ledger) = inbox.or_else(|| self.state.ledger_in_force(id)) {
+            return self.feed_judged(ledger, id, part, now_ms);
+        }
         let State {
             queues,
             sources,
@@ -185,6 +189,9 @@ impl Shard {
     fn fill(&self, id: QueueId) -> Option<Fill> {
         if self.state.level < LEVEL_4 {
             return None;
+        }
+        if self.state.ledgers.contains_key(&id) {
+            return self.inbox_fill(id);
         }
         let hosted = self.state.queues.get(&id)?;
         let is_recall = self.state.retention.ends.contains_key(&id);

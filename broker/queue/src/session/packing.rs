@@ -5,6 +5,7 @@ use std::sync::Arc;
 use machine::metadata::image::Queue;
 
 use super::Session;
+use crate::ledger::stamping;
 use crate::links::Host;
 use crate::pack::Packer;
 use crate::protocol::Op;
@@ -58,7 +59,7 @@ impl Session {
         };
         let copies = Copies::among(queues.iter().filter(is_here).map(|queue| queue.id));
         for queue in &queues {
-            let messages = messages.clone();
+            let messages = stamping::for_queue(&self.links, queue, &messages);
             self.gather(
                 queue,
                 Op::Publish {

@@ -132,6 +132,8 @@ fn parts(record: Record) -> (Message, Properties) {
     message.body = record.value.unwrap_or_default();
     // It has waited in the log.
     message.delay_ms = None;
+    // Any producer can write the envelope header.
+    message.stamp = None;
     (message, properties)
 }
 

@@ -144,7 +144,7 @@ pub(super) fn rules_for(
     Ok(properties.rules_for(name))
 }
 
-fn measure(value: &Value) -> Number {
+pub(super) fn measure(value: &Value) -> Number {
     match value {
         Value::Number(number) => number.clone(),
         Value::String(text) => text.chars().count().into(),
@@ -155,7 +155,7 @@ fn measure(value: &Value) -> Number {
 }
 
 /// 1 and 1.0 are the same value.
-fn is_same(a: &Value, b: &Value) -> bool {
+pub(super) fn is_same(a: &Value, b: &Value) -> bool {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) => rule::compare(a, b).is_eq(),
         (Value::Array(a), Value::Array(b)) => {

@@ -247,6 +247,30 @@ spec:
                 - RejectPublishDlx
                 - null
                 type: string
+              schema:
+                description: "The brokers check each message against the schema registry. Absent: they do not."
+                properties:
+                  check:
+                    description: "Id: the value names a version of the subject. Payload: it also decodes with that version."
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: "The registry's subject. Absent: the object's name with the suffix -value."
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
               singleActiveConsumer:
                 description: >-
                   One consumer gets all messages, and the next takes over when it leaves.
@@ -339,6 +363,9 @@ spec:
             - fieldPath: .arguments
               message: state either spec.deadLetter.strategy or the argument x-dead-letter-strategy
               rule: "!(has(self.deadLetter) && has(self.deadLetter.strategy)) || !has(dyn(self).arguments) || !['x-dead-letter-strategy'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: "!(has(self.schema)) || !has(dyn(self).arguments) || !['x-schema-check', 'x-schema-mode', 'x-schema-subject'].exists(k, optional.of(dyn(self).arguments)[k].hasValue())"
             - fieldPath: .arguments
               message: >-
                 type, deadLetter, deliveryLimit, maxLength and messageTtl are fields of their

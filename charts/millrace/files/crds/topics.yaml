@@ -301,6 +301,34 @@ spec:
                         self == 'Unlimited' || duration(self) >= duration('1s') && duration(self) <=
                         duration('2562047h')
                 type: object
+              schema:
+                description: "The brokers check each record against the schema registry. Absent: they do not."
+                properties:
+                  check:
+                    description: "Id: the value names a version of the subject. Payload: it also decodes with that version."
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  key:
+                    default: false
+                    description: Checks keys too, by the subject with the topic's name and the suffix -key.
+                    type: boolean
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: "The registry's subject. Absent: the object's name with the suffix -value."
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
             required:
             - clusterRef
             type: object
@@ -334,6 +362,9 @@ spec:
             - fieldPath: .config
               message: state either spec.placement or millrace.placement.* in spec.config
               rule: "!(has(self.placement)) || !has(dyn(self).config) || !['millrace.placement.required.zones', 'millrace.placement.avoided.zones', 'millrace.placement.leader.zones'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: state either spec.schema or millrace.schema.* in spec.config
+              rule: "!(has(self.schema)) || !has(dyn(self).config) || !['millrace.schema.check', 'millrace.schema.mode', 'millrace.schema.subject', 'millrace.schema.key'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
             - fieldPath: .compaction
               message: "compaction has no effect with cleanup Delete: set cleanup to Compact or CompactDelete"
               rule: "!has(self.compaction) || !has(self.cleanup) || self.cleanup != 'Delete'"

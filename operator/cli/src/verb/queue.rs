@@ -293,7 +293,7 @@ fn letters(letters: &[DeadLetter]) -> Table<5> {
 }
 
 /// Where in a topic.
-fn place(text: &str) -> Result<RewindFrom, String> {
+pub(super) fn place(text: &str) -> Result<RewindFrom, String> {
     match text {
         "first" => return Ok(RewindFrom::First),
         "next" => return Ok(RewindFrom::Next),

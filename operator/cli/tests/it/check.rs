@@ -322,3 +322,34 @@ fn two_thousand_large_topics_are_checked_within_the_caps() {
     };
     assert_eq!(piped((0..2000).map(topic).collect::<String>()), right(2000));
 }
+
+#[test]
+fn a_breaking_schema_version_is_found_without_a_cluster() {
+    let schema = |second: &str| {
+        let versions =
+            format!(r#"type: Avro, versions: [{{text: '"int"'}}, {{text: '"{second}"'}}]"#);
+        resource("Schema", "orders-value", &versions)
+    };
+    assert_eq!(piped(schema("long")), right(1));
+    let (code, text) = piped(schema("string"));
+    assert_eq!(code, 1);
+    assert!(
+        text.contains(":6: spec.versions[1]: ") && text.contains("TYPE_MISMATCH"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_contract_is_held_against_the_schema_of_its_subject() {
+    let schema = r#"type: Json, versions: [{text: '{"properties": {"status": {}}}'}]"#;
+    let both = |field: &str| {
+        let contract = format!(
+            "subject: orders, consumers: [{{name: a, resultVersion: 1, accepts: [1], reads: [{field}], http: {{}}}}]"
+        );
+        resource("Schema", "orders", schema) + &resource("EventContract", "orders", &contract)
+    };
+    assert_eq!(piped(both("status")), right(2));
+    let (code, text) = piped(both("state"));
+    assert_eq!(code, 1);
+    assert!(text.contains("a@1 reads 'state'"), "{text}");
+}

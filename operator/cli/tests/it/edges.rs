@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 34] = [
+const ARROWS: [(&str, &[&str]); 35] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -126,6 +126,7 @@ const ARROWS: [(&str, &[&str]); 34] = [
             "amqp-wire",
             "api",
             "broker-config",
+            "broker-contract",
             "broker-metadata",
             "broker-partition",
             "broker-peer",
@@ -143,6 +144,7 @@ const ARROWS: [(&str, &[&str]); 34] = [
             "api",
             "broker-auth",
             "broker-config",
+            "broker-contract",
             "broker-coordinator",
             "broker-coordinator-machine",
             "broker-metadata",
@@ -163,6 +165,7 @@ const ARROWS: [(&str, &[&str]); 34] = [
             "amqp-wire",
             "broker-auth",
             "broker-config",
+            "broker-contract",
             "broker-metadata",
             "broker-net",
             "broker-peer",
@@ -211,6 +214,7 @@ const ARROWS: [(&str, &[&str]); 34] = [
             "api",
             "broker-auth",
             "broker-config",
+            "broker-contract",
             "broker-coordinator",
             "broker-metadata",
             "broker-net",
@@ -231,6 +235,7 @@ const ARROWS: [(&str, &[&str]); 34] = [
             "broker-amqp",
             "broker-auth",
             "broker-config",
+            "broker-contract",
             "broker-coordinator",
             "broker-kafka",
             "broker-management",
@@ -250,13 +255,17 @@ const ARROWS: [(&str, &[&str]); 34] = [
         ],
     ),
     ("schema", &["model"]),
+    ("broker-contract", &["api", "machine", "model", "schema"]),
     (
         "broker-registry",
         &[
+            "api",
             "broker-auth",
             "broker-config",
+            "broker-contract",
             "broker-metadata",
             "broker-net",
+            "broker-queue",
             "machine",
             "model",
             "schema",

@@ -6,21 +6,25 @@ use crds::admission::Admission;
 use crds::broker_cluster::BrokerCluster;
 use crds::cluster_ref::ClusterRef;
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 use serde::de::DeserializeOwned;
 
 use super::{Document, Located, Problem, metadata};
 
-pub(super) const KINDS: [&str; 6] = [
+pub(super) const KINDS: [&str; 8] = [
     "BrokerCluster",
     "Topic",
     "Queue",
     "Exchange",
     "ConsumerGroup",
     "User",
+    "Schema",
+    "EventContract",
 ];
 /// Memory of one resource as JSON. An API server stores at most 1.5 MiB of text.
 const RESOURCE_BYTES_MAX: usize = 16 << 20;
@@ -32,6 +36,8 @@ pub(super) enum Resource {
     Exchange(Box<Located<Exchange>>),
     Group(Box<Located<ConsumerGroup>>),
     User(Box<Located<User>>),
+    Schema(Box<Located<Schema>>),
+    Contract(Box<Located<EventContract>>),
 }
 
 impl Resource {
@@ -43,6 +49,8 @@ impl Resource {
             Self::Exchange(located) => &located.document,
             Self::Group(located) => &located.document,
             Self::User(located) => &located.document,
+            Self::Schema(located) => &located.document,
+            Self::Contract(located) => &located.document,
         }
     }
 
@@ -60,6 +68,8 @@ impl Resource {
             Self::Exchange(located) => Some(&located.resource.spec.cluster_ref),
             Self::Group(located) => Some(&located.resource.spec.cluster_ref),
             Self::User(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Schema(located) => Some(&located.resource.spec.cluster_ref),
+            Self::Contract(located) => Some(&located.resource.spec.cluster_ref),
         }
     }
 }
@@ -109,6 +119,8 @@ impl Judge {
             "Exchange" => self.admit(document).map(Resource::Exchange),
             "ConsumerGroup" => self.admit(document).map(Resource::Group),
             "User" => self.admit(document).map(Resource::User),
+            "Schema" => self.admit(document).map(Resource::Schema),
+            "EventContract" => self.admit(document).map(Resource::Contract),
             _ => {
                 let (group, kinds) = (crds::GROUP, KINDS.join(", "));
                 refuse(

@@ -3,8 +3,10 @@
 
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
 use crds::queue::Queue;
+use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
 use kube::ResourceExt;
@@ -25,6 +27,8 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
             Resource::Exchange(located) => set.exchange(*located),
             Resource::Group(located) => set.group(*located),
             Resource::User(located) => set.user(*located),
+            Resource::Schema(located) => set.schema(*located),
+            Resource::Contract(located) => set.contract(*located),
         }
     }
     set.check_references();
@@ -142,6 +146,24 @@ impl Builder {
         let problem = once(&mut self.objects, secret, document, "spec.secret.name");
         self.problems.extend(problem);
         self.manifests.users.push(located);
+    }
+
+    fn schema(&mut self, located: Located<Schema>) {
+        self.object(
+            format!("subject '{}'", located.resource.subject()),
+            &located.document,
+        );
+        self.reference(&located.resource.spec.cluster_ref.name, &located.document);
+        self.manifests.schemas.push(located);
+    }
+
+    fn contract(&mut self, located: Located<EventContract>) {
+        self.object(
+            format!("contract '{}'", located.resource.broker_name()),
+            &located.document,
+        );
+        self.reference(&located.resource.spec.cluster_ref.name, &located.document);
+        self.manifests.contracts.push(located);
     }
 
     fn check_users(&mut self) {

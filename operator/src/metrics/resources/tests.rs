@@ -24,6 +24,8 @@ fn series_follow_their_resources_and_end_with_them() {
         queues: Watched::new().0,
         exchanges: Watched::new().0,
         users: Watched::new().0,
+        schemas: Watched::new().0,
+        contracts: Watched::new().0,
         groups,
     }));
     let series = || -> Vec<String> {
@@ -98,6 +100,8 @@ fn an_objective_from_another_namespace_counts_where_the_cluster_allows_it() {
             queues: Watched::new().0,
             exchanges: Watched::new().0,
             users: Watched::new().0,
+            schemas: Watched::new().0,
+            contracts: Watched::new().0,
             groups,
         }));
         let mut text = String::new();

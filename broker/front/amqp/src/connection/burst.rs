@@ -25,6 +25,8 @@ struct Burst<'a> {
     vhost: Option<Arc<Vhost>>,
     /// Exchange and routing key of the last publish, and where it went.
     last: Option<(&'a str, &'a str, &'a Routed)>,
+    /// The last topic of a stream that was found without checks.
+    unchecked_topic: Option<model::TopicId>,
     published: u64,
     settled: u64,
     /// Not given to the session yet.
@@ -43,6 +45,7 @@ impl Connection {
             session: &mut self.session,
             vhost: None,
             last: None,
+            unchecked_topic: None,
             published: 0,
             settled: 0,
             acknowledged: Vec::new(),
@@ -114,8 +117,20 @@ impl<'a> Burst<'a> {
         }
         let vhost = self.vhost.get_or_insert_with(|| self.client.vhost());
         let routed = self.routes.known(vhost, exchange, key)?;
-        if routed.queues.is_empty() || routed.later.is_some() || !routed.histories.is_empty() {
+        if routed.queues.is_empty()
+            || routed.later.is_some()
+            || !routed.histories.is_empty()
+            || !routed.checked.is_empty()
+        {
             return None;
+        }
+        for topic in routed.topics() {
+            if self.unchecked_topic != Some(topic)
+                && crate::checks::has_checks(&self.client.front, topic)
+            {
+                return None;
+            }
+            self.unchecked_topic = Some(topic);
         }
         self.last = Some((exchange, key, routed));
         Some(routed)

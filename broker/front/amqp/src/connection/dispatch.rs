@@ -165,6 +165,7 @@ impl Connection {
         self.client.may_read_topic(&queue)?;
         stream::refuse(&queue, stream::Error::Get)?;
         let no_ack = get.no_ack;
+        crate::checks::check_acknowledges(&self.client.front, &queue, no_ack)?;
         let got = self.session.get(channel.id, &queue, no_ack);
         let late = Outage::late(&queue, GETTING);
         self.begin(number, (60, 70), late, async move {
@@ -293,7 +294,14 @@ impl Connection {
         }
         self.metrics.messages_published.inc();
         let (client, routes) = (&self.client, &mut self.routes);
-        let routed = publish::route(client, routes, channel, &publish, content)?;
+        let routed = match publish::route(client, routes, channel, &publish, content) {
+            Err(publish::Error::Check(refused))
+                if refused.is_unsure && matches!(channel.mode, Mode::Confirm(_)) =>
+            {
+                return self.refuse(number).map(drop);
+            }
+            routed => routed?,
+        };
         if self.is_cut_off && self.refuse_if_unsure(number, &routed)? {
             return Ok(());
         }

@@ -27,8 +27,15 @@ impl Connection {
 
     /// For a broker that is cut off. True if the publish has been answered with a nack.
     pub(super) fn refuse_if_unsure(&mut self, number: u16, routed: &Routed) -> Result<bool, Error> {
-        let channel = self.channels.get_mut(&number);
-        let Some(channel) = channel.filter(|_| !routed.is_complete_on_any_image()) else {
+        if routed.is_complete_on_any_image() {
+            return Ok(false);
+        }
+        self.refuse(number)
+    }
+
+    /// Answers the channel's next publish with a nack. False if the channel has no way to tell its client.
+    pub(super) fn refuse(&mut self, number: u16) -> Result<bool, Error> {
+        let Some(channel) = self.channels.get_mut(&number) else {
             return Ok(false);
         };
         let confirms = match &mut channel.mode {

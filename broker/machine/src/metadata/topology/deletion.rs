@@ -3,7 +3,7 @@
 use super::super::command::{Command, Refusal, Reply};
 use super::super::feature::Level;
 use super::super::image::{Destination, Image, Queue, QueueKind};
-use super::super::topic;
+use super::super::{contract, topic};
 use super::{in_vhost, stream, unbinding};
 
 /// From this level on a queue can be deleted for being stranded.
@@ -42,7 +42,15 @@ pub fn is_stranded(image: &Image, queue: &Queue) -> bool {
 }
 
 pub(super) fn by_name(image: &mut Image, vhost: &str, name: &str) -> Result<Reply, Refusal> {
-    let topic = stream::owned_topic(image, vhost, name);
+    let mut topics = Vec::from_iter(stream::owned_topic(image, vhost, name));
+    if let Some(queue) = image
+        .vhosts
+        .get(vhost)
+        .and_then(|vhost| vhost.queues.get(name))
+    {
+        contract::check_deletion(queue)?;
+        topics.extend(contract::topics_of(image, queue));
+    }
     let deleted = in_vhost(image, vhost, |vhost| {
         if vhost.queues.remove(name).is_none() {
             return Err(Refusal::NotFound(name.into()));
@@ -50,10 +58,10 @@ pub(super) fn by_name(image: &mut Image, vhost: &str, name: &str) -> Result<Repl
         unbinding::to(vhost, Destination::Queue(name.into()));
         Ok(Reply::Done)
     })?;
-    match topic {
-        Some(topic) => topic::delete(image, topic),
-        None => Ok(deleted),
+    for topic in topics {
+        topic::delete(image, topic)?;
     }
+    Ok(deleted)
 }
 
 pub(super) fn by_id(image: &mut Image, vhost: &str, name: &str, id: u64) -> Result<Reply, Refusal> {

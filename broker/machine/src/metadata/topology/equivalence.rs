@@ -4,7 +4,7 @@ use super::super::command::Refusal;
 use super::super::image::{Exchange, ExchangeKind, Queue, QueueKind};
 use super::{SHOWN_TOPIC, SOURCE_TOPIC, retention};
 use crate::queue::MAX_PARKED;
-use crate::routing::{delayed_message, filter};
+use crate::routing::{checks, delayed_message, filter};
 use crate::value::{Table, Value};
 
 /// Arguments that are compared; unknown ones never matter.
@@ -52,10 +52,21 @@ pub fn exchanges(vhost: &str, present: &Exchange, asked: &Exchange) -> Result<()
         present.auto_delete,
     )?;
     same(&subject, "internal", asked.internal, present.internal)?;
+    asked_checks(&subject, &asked.arguments, &present.arguments)?;
     for name in ["alternate-exchange", delayed_message::TYPE] {
         same_argument(&subject, name, &asked.arguments, &present.arguments)?;
     }
     Ok(())
+}
+
+/// A client need not repeat a check, but it must not believe in one that the object lacks.
+fn asked_checks(subject: &str, asked: &Table, present: &Table) -> Result<(), Refusal> {
+    if !asked.contains_key(checks::CHECK) {
+        return Ok(());
+    }
+    checks::ARGUMENTS
+        .iter()
+        .try_for_each(|name| same_argument(subject, name, asked, present))
 }
 
 pub fn queues(present: &Queue, asked: &Queue, quorum: bool) -> Result<(), Refusal> {
@@ -78,6 +89,9 @@ pub fn queues(present: &Queue, asked: &Queue, quorum: bool) -> Result<(), Refusa
         _ => "classic",
     };
     same(&subject, "x-queue-type", asked_kind, kind)?;
+    if !present.is_overridden(checks::CHECK) {
+        asked_checks(&subject, &asked.arguments, &present.arguments)?;
+    }
     for name in QUEUE_ARGUMENTS.iter().chain(of_kind) {
         if *name != "x-queue-type" && !present.is_overridden(name) {
             same_argument(&subject, name, &asked.arguments, &present.arguments)?;

@@ -35,7 +35,11 @@ pub fn unmet_group_size(image: &Image, queue: &Queue) -> Option<usize> {
 }
 
 /// The place of a queue that comes as a classic one of the declaring broker.
-pub(super) fn locate(image: &mut Image, queue: &Queue, quorum: bool) -> Result<QueueKind, Refusal> {
+pub(in crate::metadata) fn locate(
+    image: &mut Image,
+    queue: &Queue,
+    quorum: bool,
+) -> Result<QueueKind, Refusal> {
     let QueueKind::Classic { home } = queue.kind else {
         return Ok(queue.kind);
     };

@@ -43,6 +43,11 @@ pub(super) fn set(
     overrides: Table,
 ) -> Result<Reply, Refusal> {
     let before = find(image, vhost, name, id)?.clone();
+    if crate::ledger::Terms::of(&before).is_some() {
+        return Err(Refusal::InvalidArgument(format!(
+            "queue '{name}' holds a ledger, and its arguments are fixed"
+        )));
+    }
     let queue = Queue {
         overrides: (!overrides.is_empty()).then(|| Arc::new(overrides)),
         ..before.clone()

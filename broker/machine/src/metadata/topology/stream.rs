@@ -10,7 +10,7 @@ use model::TopicId;
 
 use super::super::command::{Assignment, Refusal, Reply, StreamTopic};
 use super::super::image::{Destination, Image, Queue, QueueKind};
-use super::super::topic;
+use super::super::{contract, topic};
 use super::{equivalence, history, retention, stream_bounds, unbinding};
 use crate::value::Table;
 
@@ -57,6 +57,7 @@ pub(super) fn declare(
         )));
     }
     super::has_room(image, &queue)?;
+    contract::shard_for(image, &queue, false)?;
     if let Some(topic) = image.topic_names.get(asked.name.as_str()) {
         queue.kind = QueueKind::Stream {
             topic: shown(*topic, &asked)?,
@@ -110,9 +111,11 @@ pub(super) fn owned_topics(image: &Image, vhost: &str) -> Vec<TopicId> {
         return Vec::new();
     };
     let queues = vhost.queues.values().chain(vhost.histories.values());
-    queues
-        .filter_map(|queue| owned(queue).or_else(|| retention::topic_of(image, queue)))
-        .collect()
+    let topics = |queue: &Arc<Queue>| {
+        let own = owned(queue).or_else(|| retention::topic_of(image, queue));
+        own.into_iter().chain(contract::topics_of(image, queue))
+    };
+    queues.flat_map(topics).collect()
 }
 
 /// Removes the queues that showed a deleted topic.

@@ -9,11 +9,11 @@ pub(in crate::quorum) struct Input<'a> {
 }
 
 impl<'a> Input<'a> {
-    pub(super) fn new(from: &'a mut dyn Read) -> Self {
+    pub(in crate::quorum) fn new(from: &'a mut dyn Read) -> Self {
         Self { from }
     }
 
-    pub(super) fn uint(&mut self) -> io::Result<u64> {
+    pub(in crate::quorum) fn uint(&mut self) -> io::Result<u64> {
         let mut number = 0_u64;
         for shift in (0..64).step_by(7) {
             let mut next = [0];
@@ -27,7 +27,7 @@ impl<'a> Input<'a> {
     }
 
     /// Allocates no more than what is there.
-    pub(super) fn bytes(&mut self) -> io::Result<Bytes> {
+    pub(in crate::quorum) fn bytes(&mut self) -> io::Result<Bytes> {
         let len = self.uint()?;
         let mut bytes = Vec::new();
         (&mut *self.from).take(len).read_to_end(&mut bytes)?;

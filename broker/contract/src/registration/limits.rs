@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use machine::metadata::registry::{Registration, Registry, name};
 
-use super::Failure;
+use super::Refused;
 
 /// From the headers of a request to its answer.
-pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Bytes of a qualified subject.
-pub(super) const SUBJECT_BYTES_MAX: usize = 512;
+pub const SUBJECT_BYTES_MAX: usize = 512;
 /// References of one schema.
 pub(super) const REFERENCES_MAX: usize = 100;
 const CONTEXTS_MAX: usize = 1_000;
@@ -17,37 +17,38 @@ const CONTEXTS_MAX: usize = 1_000;
 /// Each is a `millrace.registry.*` key. The broker that is asked checks them, so concurrent requests may pass them slightly.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    pub(super) connections_max: usize,
-    pub(super) schema_bytes_max: usize,
+    pub connections_max: usize,
+    pub schema_bytes_max: usize,
     bytes_max: u64,
     versions_max: u64,
 }
 
 impl Limits {
-    pub fn of(broker: &broker_config::Config) -> Self {
+    /// `setting` answers a key's value, or the default that it is given.
+    pub fn of(setting: impl Fn(&str, u64) -> u64) -> Self {
         Self {
-            connections_max: broker.setting_or("millrace.registry.connections.max", 1_024),
-            schema_bytes_max: broker.setting_or("millrace.registry.schema.bytes.max", 1 << 20),
-            bytes_max: broker.setting_or("millrace.registry.bytes.max", 64 << 20),
-            versions_max: broker.setting_or("millrace.registry.versions.max", 100_000),
+            connections_max: setting("millrace.registry.connections.max", 1_024) as usize,
+            schema_bytes_max: setting("millrace.registry.schema.bytes.max", 1 << 20) as usize,
+            bytes_max: setting("millrace.registry.bytes.max", 64 << 20),
+            versions_max: setting("millrace.registry.versions.max", 100_000),
         }
     }
 
     /// A body holds a schema as a JSON string, with escapes.
-    pub(super) fn body_bytes_max(self) -> usize {
+    pub fn body_bytes_max(self) -> usize {
         2 * self.schema_bytes_max + (64 << 10)
     }
 
-    pub(super) fn check_schema(self, bytes: usize) -> Result<(), Failure> {
+    pub fn check_schema(self, bytes: usize) -> Result<(), Refused> {
         if bytes > self.schema_bytes_max {
             return Err(self.too_large());
         }
         Ok(())
     }
 
-    pub(super) fn too_large(self) -> Failure {
+    pub fn too_large(self) -> Refused {
         let max = self.schema_bytes_max;
-        Failure::new(
+        Refused::new(
             42209,
             format!(
                 "The schema has more than {max} bytes; split it with references, or raise millrace.registry.schema.bytes.max"
@@ -56,12 +57,12 @@ impl Limits {
     }
 
     /// Whether the registry has room for a new version with this id.
-    pub(super) fn check_room(
+    pub fn check_room(
         self,
         registry: &Registry,
         registration: &Registration,
         id: i32,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Refused> {
         let context = name::context(&registration.subject);
         let is_new = registry.stored(context, id).is_none();
         if is_new && registry.bytes + registration.schema.bytes() > self.bytes_max {
@@ -75,7 +76,7 @@ impl Limits {
             ));
         }
         if registry.contexts.len() >= CONTEXTS_MAX && !registry.contexts.contains_key(context) {
-            return Err(Failure::not_permitted(format!(
+            return Err(Refused::not_permitted(format!(
                 "The registry has {CONTEXTS_MAX} contexts; use one of them"
             )));
         }
@@ -83,7 +84,7 @@ impl Limits {
     }
 
     /// Whether the registry has room for the settings of `scope`, which need not be a subject yet.
-    pub(super) fn check_settings(self, registry: &Registry, scope: &str) -> Result<(), Failure> {
+    pub fn check_settings(self, registry: &Registry, scope: &str) -> Result<(), Refused> {
         if registry.settings.len() as u64 >= self.versions_max
             && !registry.settings.contains_key(scope)
         {
@@ -97,8 +98,8 @@ impl Limits {
     }
 }
 
-fn full(max: u64, unit: &str, key: &str) -> Failure {
-    Failure::not_permitted(format!(
+fn full(max: u64, unit: &str, key: &str) -> Refused {
+    Refused::not_permitted(format!(
         "The registry is full at {max} {unit}; delete some permanently, or raise {key}"
     ))
 }

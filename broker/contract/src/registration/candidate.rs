@@ -13,26 +13,25 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use super::body::is_blank;
-use super::imports::{Imports, parse_stored};
 use super::limits::{REFERENCES_MAX, REQUEST_TIMEOUT, SUBJECT_BYTES_MAX};
-use super::{Failure, Limits};
+use super::{Limits, Refused};
+use crate::imports::{Imports, parse_stored};
 
 /// The body of a request to register, to look up or to compare.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Given {
+pub struct Given {
     schema: Option<String>,
     schema_type: Option<String>,
     references: Option<Vec<Reference>>,
     metadata: Value,
     rule_set: Value,
-    pub(super) id: Option<i32>,
-    pub(super) version: Option<i32>,
-    pub(super) guid: Option<String>,
+    pub id: Option<i32>,
+    pub version: Option<i32>,
+    pub guid: Option<String>,
 }
 
-pub(super) struct Candidate {
+pub struct Candidate {
     parsed: schema::Schema,
     format: Format,
     references: Vec<Reference>,
@@ -41,27 +40,39 @@ pub(super) struct Candidate {
 }
 
 impl Given {
-    pub(super) fn references(&self) -> &[Reference] {
+    pub(super) fn of(format: Format, text: &str, references: Vec<Reference>) -> Self {
+        let schema_type = serde_json::to_value(format)
+            .ok()
+            .and_then(|name| Some(name.as_str()?.to_owned()));
+        Self {
+            schema: Some(text.to_owned()),
+            schema_type,
+            references: Some(references),
+            ..Self::default()
+        }
+    }
+
+    pub fn references(&self) -> &[Reference] {
         self.references.as_deref().unwrap_or_default()
     }
 
     /// The checks that do not need the registry's state.
-    pub(super) fn check(&self, limits: Limits) -> Result<(), Failure> {
+    pub fn check(&self, limits: Limits) -> Result<(), Refused> {
         limits.check_schema(self.schema.as_ref().map_or(0, String::len))?;
         if !is_blank(&self.rule_set) {
-            return Err(Failure::new(
+            return Err(Refused::new(
                 42210,
                 "Invalid ruleset: rules are not supported; leave out ruleSet",
             ));
         }
         if !matches!(self.metadata, Value::Null | Value::Object(_)) {
-            return Err(Failure::invalid_schema("metadata is not an object"));
+            return Err(Refused::invalid_schema("metadata is not an object"));
         }
         let references = self.references();
         let is_named = |name: &String| (1..=SUBJECT_BYTES_MAX).contains(&name.len());
         let names: BTreeSet<&String> = references.iter().map(|reference| &reference.name).collect();
         if references.len() > REFERENCES_MAX || names.len() < references.len() {
-            return Err(Failure::invalid_schema(format!(
+            return Err(Refused::invalid_schema(format!(
                 "it has more than {REFERENCES_MAX} references, or two with one name"
             )));
         }
@@ -69,19 +80,19 @@ impl Given {
             .iter()
             .all(|reference| is_named(&reference.name) && is_named(&reference.subject))
         {
-            return Err(Failure::invalid_schema(format!(
+            return Err(Refused::invalid_schema(format!(
                 "a reference needs a name and a subject of at most {SUBJECT_BYTES_MAX} bytes"
             )));
         }
         Ok(())
     }
 
-    fn format(&self) -> Result<Format, Failure> {
+    fn format(&self) -> Result<Format, Refused> {
         let Some(name) = self.schema_type.as_deref().filter(|name| !name.is_empty()) else {
             return Ok(Format::Avro);
         };
         let format = serde_json::from_value(name.to_ascii_uppercase().into());
-        format.map_err(|_| Failure::invalid_schema("schemaType is not AVRO, PROTOBUF or JSON"))
+        format.map_err(|_| Refused::invalid_schema("schemaType is not AVRO, PROTOBUF or JSON"))
     }
 
     /// Without the parts that clients send empty, so that every client has the same identity for it.
@@ -112,15 +123,14 @@ impl Given {
 }
 
 impl Candidate {
-    pub(super) fn parse(
+    pub fn parse(
         registry: &Registry,
         subject: &str,
         given: &Given,
         asks_normalized: bool,
-        limits: Limits,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Refused> {
         let (format, references) = (given.format()?, given.pinned_references(registry, subject)?);
-        let imports = Imports::of(registry, subject, format, &references, limits)?;
+        let imports = Imports::of(registry, subject, format, &references)?;
         let parsed = imports.parse(given.schema.as_deref().unwrap_or_default(), Rules::Accepted)?;
         Ok(Self {
             parsed,
@@ -135,39 +145,29 @@ impl Candidate {
     }
 
     /// Applies the rules that a stored or imported schema is spared.
-    pub(super) fn check_new(
-        &self,
-        registry: &Registry,
-        subject: &str,
-        limits: Limits,
-    ) -> Result<(), Failure> {
-        let imports = Imports::of(registry, subject, self.format, &self.references, limits)?;
+    pub fn check_new(&self, registry: &Registry, subject: &str) -> Result<(), Refused> {
+        let imports = Imports::of(registry, subject, self.format, &self.references)?;
         imports
             .parse(&self.parsed.canonical(), Rules::New)
             .map(drop)
     }
 
     /// A version without metadata of its own takes that of the subject's latest.
-    pub(super) fn inherit(&mut self, registry: &Registry, subject: &str) {
+    pub fn inherit(&mut self, registry: &Registry, subject: &str) {
         let latest = registry.numbers(subject, false).next_back();
         let latest = latest.and_then(|number| registry.schema_at(subject, number));
         self.metadata = self.metadata.take().or_else(|| latest?.metadata.clone());
     }
 
     /// The version of the subject that has this schema, in normalized form or as it was given.
-    pub(super) fn find(
-        &self,
-        registry: &Registry,
-        subject: &str,
-        with_deleted: bool,
-    ) -> Option<i32> {
+    pub fn find(&self, registry: &Registry, subject: &str, with_deleted: bool) -> Option<i32> {
         let find =
             |normalizes| registry.find(subject, self.in_form(normalizes).fingerprint, with_deleted);
         find(self.normalizes).or_else(|| self.normalizes.then(|| find(false))?)
     }
 
     /// `guid` is that of an import.
-    pub(super) fn schema(&self, guid: Option<Uuid>) -> Arc<Schema> {
+    pub fn schema(&self, guid: Option<Uuid>) -> Arc<Schema> {
         let schema = self.in_form(self.normalizes);
         Arc::new(Schema {
             guid: guid.unwrap_or(schema.guid),
@@ -216,13 +216,12 @@ impl Candidate {
     }
 
     /// The reason why the subject's level refuses this schema. `only` replaces the versions that the level would choose.
-    pub(super) fn incompatibility(
+    pub fn incompatibility(
         &self,
         registry: &Registry,
         subject: &str,
         only: Option<i32>,
-        limits: Limits,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>, Refused> {
         let (config, began) = (registry.config(subject), Instant::now());
         let level = config.compatibility.unwrap_or_default();
         let chosen = registry
@@ -231,12 +230,12 @@ impl Candidate {
             .filter(|number| only.is_none_or(|only| only == *number));
         for number in chosen.take(level.versions_compared()) {
             if began.elapsed() > REQUEST_TIMEOUT {
-                return Err(Failure::timed_out());
+                return Err(Refused::timed_out());
             }
             let earlier = registry
                 .schema_at(subject, number)
                 .ok_or(Refusal::UnknownVersion(number))?;
-            let earlier = parse_stored(registry, subject, earlier, limits)?;
+            let earlier = parse_stored(registry, subject, earlier)?;
             if let Err(found) =
                 self.parsed
                     .may_follow(&earlier, level, config.policy.unwrap_or_default())
@@ -250,5 +249,16 @@ impl Candidate {
             }
         }
         Ok(None)
+    }
+}
+
+/// Whether a field asks for nothing. Clients send the fields that they know, also when these are empty.
+pub fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => true,
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(members) => members.values().all(is_blank),
+        Value::Bool(true) | Value::Number(_) => false,
     }
 }

@@ -6,14 +6,16 @@ use machine::metadata::registry::{Place, Reference, Refusal, Registry, Schema};
 use model::schema::Format;
 use schema::{Import, Rules, Source};
 
-use super::{Failure, Limits};
+use crate::registration::Refused;
 
 /// References in a row.
 const DEPTH_MAX: usize = 32;
 const IMPORTS_MAX: usize = 1_000;
+/// Bytes of all texts that one schema refers to.
+const BYTES_MAX: usize = 4 << 20;
 
 /// The texts that one schema needs, each after those that it needs itself.
-pub(super) struct Imports<'a> {
+pub(crate) struct Imports<'a> {
     registry: &'a Registry,
     format: Format,
     found: Vec<Import<'a>>,
@@ -22,20 +24,18 @@ pub(super) struct Imports<'a> {
 }
 
 impl<'a> Imports<'a> {
-    pub(super) fn of(
+    pub(crate) fn of(
         registry: &'a Registry,
         subject: &str,
         format: Format,
         references: &'a [Reference],
-        limits: Limits,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Refused> {
         let mut imports = Self {
             registry,
             format,
             found: Vec::new(),
             seen: BTreeSet::new(),
-            // A lower limit must not make stored schemas unreadable.
-            bytes_left: 4 * limits.schema_bytes_max.max(1 << 20),
+            bytes_left: BYTES_MAX,
         };
         imports.add(subject, references, 1)?;
         // The last text of a name counts, and that must be the schema's own reference.
@@ -61,7 +61,7 @@ impl<'a> Imports<'a> {
         referrer: &str,
         references: &'a [Reference],
         depth: usize,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Refused> {
         for reference in references {
             let (subject, number) = reference.place(referrer);
             if !self
@@ -74,15 +74,15 @@ impl<'a> Imports<'a> {
             let schema =
                 schema.ok_or_else(|| Refusal::UnknownReference(subject.to_string(), number))?;
             if schema.format != self.format {
-                return Err(Failure::invalid_schema(format!(
+                return Err(Refused::invalid_schema(format!(
                     "the reference '{}' is a schema of another type",
                     reference.name
                 )));
             }
             let bytes_left = self.bytes_left.checked_sub(schema.text.len());
             self.bytes_left = bytes_left.filter(|_| depth <= DEPTH_MAX && self.seen.len() <= IMPORTS_MAX).ok_or_else(|| {
-                Failure::invalid_schema(format!(
-                    "its references are more than {DEPTH_MAX} deep, more than {IMPORTS_MAX} in all, or larger than four times millrace.registry.schema.bytes.max"
+                Refused::invalid_schema(format!(
+                    "its references are more than {DEPTH_MAX} deep, more than {IMPORTS_MAX} in all, or larger than {BYTES_MAX} bytes"
                 ))
             })?;
             self.add(&subject, &schema.references, depth + 1)?;
@@ -94,24 +94,23 @@ impl<'a> Imports<'a> {
         Ok(())
     }
 
-    pub(super) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Failure> {
+    pub(crate) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Refused> {
         let source = Source {
             format: self.format,
             text,
             imports: &self.found,
             rules,
         };
-        schema::Schema::parse(source).map_err(Failure::invalid_schema)
+        schema::Schema::parse(source).map_err(Refused::invalid_schema)
     }
 }
 
 /// `subject` is one that has the schema.
-pub(super) fn parse_stored(
+pub fn parse_stored(
     registry: &Registry,
     subject: &str,
     schema: &Schema,
-    limits: Limits,
-) -> Result<schema::Schema, Failure> {
-    Imports::of(registry, subject, schema.format, &schema.references, limits)?
+) -> Result<schema::Schema, Refused> {
+    Imports::of(registry, subject, schema.format, &schema.references)?
         .parse(&schema.text, Rules::Accepted)
 }

@@ -1,0 +1,133 @@
+//! Finds schemas in the registry, and keeps those that checks have parsed.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use machine::metadata::registry::{Registry, Stored, name};
+use model::schema::Format;
+use parking_lot::RwLock;
+use uuid::Uuid;
+
+use crate::fault::{Fault, INVALID_PAYLOAD, UNKNOWN_ID, WRONG_SUBJECT};
+use crate::frame::{Frame, SchemaId};
+
+/// Bytes of schema text that are kept in parsed form. Beyond that the cache starts empty.
+const TEXT_BYTES_MAX: usize = 8 << 20;
+const ENTRY_BYTES: usize = 1 << 10;
+
+#[derive(Default)]
+pub(crate) struct Schemas(RwLock<Cache>);
+
+#[derive(Default)]
+struct Cache {
+    /// By fingerprint and context. A version that is referred to never changes.
+    parsed: HashMap<(Uuid, String), Arc<Parsed>>,
+    text_bytes: usize,
+}
+
+pub(crate) struct Parsed {
+    pub(crate) format: Format,
+    pub(crate) schema: schema::Schema,
+}
+
+impl Schemas {
+    pub(crate) fn get(&self, registry: &Registry, stored: &Stored) -> Result<Arc<Parsed>, Fault> {
+        let subject = stored.places.get_min().map_or("", |(subject, _)| subject);
+        let key = (stored.schema.fingerprint, name::context(subject).to_owned());
+        if let Some(parsed) = self.0.read().parsed.get(&key) {
+            return Ok(parsed.clone());
+        }
+        let schema = crate::parse_stored(registry, subject, &stored.schema).map_err(|refused| {
+            Fault::new(
+                INVALID_PAYLOAD,
+                format!("the schema cannot be used: {}", refused.message),
+            )
+        })?;
+        let parsed = Arc::new(Parsed {
+            format: stored.schema.format,
+            schema,
+        });
+        let mut cache = self.0.write();
+        if cache.text_bytes > TEXT_BYTES_MAX {
+            *cache = Cache::default();
+        }
+        cache.text_bytes +=
+            ENTRY_BYTES * (1 + stored.schema.references.len()) + stored.schema.text.len();
+        cache.parsed.insert(key, parsed.clone());
+        Ok(parsed)
+    }
+}
+
+impl Parsed {
+    pub(crate) fn check(&self, payload: &[u8], path: &[usize]) -> Result<(), Fault> {
+        self.schema
+            .check(payload, path)
+            .map_err(|found| Fault::new(INVALID_PAYLOAD, found.to_string()))
+    }
+
+    /// The message indexes and the payload of a frame.
+    pub(crate) fn open<'a>(&self, frame: Frame<'a>) -> Result<(Vec<usize>, &'a [u8]), Fault> {
+        match self.format {
+            Format::Protobuf => frame.protobuf(),
+            Format::Avro | Format::Json => Ok((Vec::new(), frame.payload())),
+        }
+    }
+}
+
+/// The schemas with this id in the context of `subject`. An import may have given one GUID several ids.
+pub(crate) fn with_id<'a>(
+    registry: &'a Registry,
+    subject: &str,
+    id: SchemaId,
+) -> Result<Vec<&'a Stored>, Fault> {
+    let context = name::context(subject);
+    let found: Vec<&Stored> = match id {
+        SchemaId::Number(number) => registry.stored(context, number).into_iter().collect(),
+        SchemaId::Guid(guid) => {
+            let numbers = registry
+                .with_guid(guid)
+                .filter(|(own, _)| &***own == context);
+            numbers
+                .filter_map(|(_, number)| registry.stored(context, number))
+                .collect()
+        }
+    };
+    if found.is_empty() {
+        return Err(Fault::new(
+            UNKNOWN_ID,
+            format!("the registry has no schema {id}"),
+        ));
+    }
+    Ok(found)
+}
+
+/// The schema with this id, and its newest version in `subject`. A soft-deleted version counts.
+pub(crate) fn in_subject<'a>(
+    registry: &'a Registry,
+    subject: &str,
+    id: SchemaId,
+) -> Result<(&'a Stored, i32), Fault> {
+    let places = (Arc::from(subject), i32::MIN)..=(Arc::from(subject), i32::MAX);
+    let version =
+        |stored: &'a Stored| Some((stored, stored.places.range(places.clone()).next_back()?.1));
+    let found = with_id(registry, subject, id)?
+        .into_iter()
+        .find_map(version);
+    found.ok_or_else(|| {
+        Fault::new(
+            WRONG_SUBJECT,
+            format!("schema {id} is no version of the subject '{subject}'; register it there"),
+        )
+    })
+}
+
+pub(crate) fn at_version<'a>(
+    registry: &'a Registry,
+    subject: &str,
+    version: i32,
+) -> Option<&'a Stored> {
+    registry.stored(
+        name::context(subject),
+        registry.version(subject, version)?.id,
+    )
+}

@@ -1,0 +1,216 @@
+//! `/v1/contracts`: event contracts with their consumers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::{self, ContractSpec, ErrorCode, Outcome, Put};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use machine::metadata::command::Command;
+use machine::metadata::contract::{Consumer, Contract, Group};
+use machine::metadata::image::Image;
+use machine::metadata::registry::name;
+
+use super::Api;
+use super::error::{Body, Failure};
+
+/// Between two looks whether a shard has a ledger's terms.
+const LEDGER_POLL: Duration = Duration::from_millis(20);
+
+pub(super) async fn list(State(api): State<Api>) -> Json<Vec<admin::Contract>> {
+    let image = api.image();
+    Json(
+        image
+            .contracts
+            .by_name
+            .values()
+            .map(|contract| shown(&image, contract))
+            .collect(),
+    )
+}
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+) -> Result<Json<admin::Contract>, Failure> {
+    let image = api.image();
+    let contract = image
+        .contracts
+        .by_name
+        .get(&name)
+        .ok_or_else(|| Failure::not_found("contract", &name))?;
+    Ok(Json(shown(&image, contract)))
+}
+
+/// Answers when the ledgers go by the contract.
+pub(super) async fn put(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    Body(spec): Body<ContractSpec>,
+) -> Result<(Extension<Outcome>, Json<Put<admin::Contract>>), Failure> {
+    let (contract, image) = (Arc::new(stored(&name, spec)?), api.image());
+    let outcome = match image.contracts.by_name.get(&name) {
+        None => Outcome::Created,
+        Some(known) if *known == contract => Outcome::Unchanged,
+        Some(_) => Outcome::Altered,
+    };
+    if outcome != Outcome::Unchanged {
+        let judged = contract.clone();
+        let checked = tokio::task::spawn_blocking(move || check(&image, &judged)).await;
+        checked.map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))??;
+        api.submit(command(&contract)).await?;
+    }
+    let in_force = async {
+        for consumer in &contract.consumers {
+            while let Some(ledger) = api.parts.queues.ledger(&consumer.id())
+                && ledger.status().await.is_err()
+            {
+                tokio::time::sleep(LEDGER_POLL).await;
+            }
+        }
+        Ok(())
+    };
+    super::ledger::in_time(in_force).await?;
+    Ok((
+        Extension(outcome),
+        Json(Put {
+            outcome,
+            object: shown(&api.image(), &contract),
+        }),
+    ))
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+) -> Result<StatusCode, Failure> {
+    if !api.image().contracts.by_name.contains_key(&name) {
+        return Err(Failure::not_found("contract", &name));
+    }
+    api.submit(Command::SetContract {
+        name,
+        contract: None,
+    })
+    .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub(super) fn command(contract: &Contract) -> Command {
+    Command::SetContract {
+        name: contract.name.clone(),
+        contract: Some(Box::new(contract.clone())),
+    }
+}
+
+/// Answers `NotFound` for a subject or a topic that may still come.
+pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
+    if let Some(subject) = &contract.subject
+        && !image
+            .registry
+            .subjects
+            .contains_key(&*name::qualified("", subject))
+    {
+        return Err(Failure::not_found("subject", subject));
+    }
+    let new = contract
+        .consumers
+        .iter()
+        .filter(|consumer| image.contracts.consumer(&consumer.id()).is_none());
+    if let Some(group) = new
+        .filter_map(|consumer| consumer.group.as_ref())
+        .find(|group| !image.topic_names.contains_key(&*group.from))
+    {
+        return Err(Failure::not_found("topic", &group.from));
+    }
+    broker_contract::check_reads(&image.registry, contract)
+        .map_err(|reason| Failure::invalid("consumers", reason))
+}
+
+pub(super) fn stored(name: &str, spec: ContractSpec) -> Result<Contract, Failure> {
+    let consumer = |one: admin::ConsumerSpec| Consumer {
+        name: one.name,
+        result_version: one.result_version,
+        accepts: one.accepts,
+        reads: one.reads,
+        queue: one.queue,
+        group: one.group.map(|group| Group {
+            id: group.id,
+            from: group.from,
+            inbox: group.inbox,
+        }),
+        external: one.external,
+        refuse_renamed: one.refuse_renamed,
+        keep_ms: one.keep_ms,
+        receipts_max: one.receipts_max,
+    };
+    let contract = Contract {
+        name: name.to_owned(),
+        vhost: spec.vhost,
+        topics: spec.topics,
+        exchanges: spec.exchanges,
+        queues: spec.queues,
+        observe: spec.observe,
+        source_prefixes: spec.source_prefixes,
+        types: spec.types,
+        optional: spec.optional,
+        subject: spec.subject,
+        consumers: spec.consumers.into_iter().map(consumer).collect(),
+    };
+    contract
+        .check()
+        .map_err(|invalid| Failure::invalid(invalid.field, invalid.reason))?;
+    Ok(contract)
+}
+
+fn shown(image: &Image, contract: &Contract) -> admin::Contract {
+    let (newest_version, behind) = broker_contract::behind(&image.registry, contract);
+    let consumer = |one: Consumer| admin::ConsumerSpec {
+        name: one.name,
+        result_version: one.result_version,
+        accepts: one.accepts,
+        reads: one.reads,
+        queue: one.queue,
+        group: one.group.map(|group| admin::ConsumerGroupSpec {
+            id: group.id,
+            from: group.from,
+            inbox: group.inbox,
+        }),
+        external: one.external,
+        refuse_renamed: one.refuse_renamed,
+        keep_ms: one.keep_ms,
+        receipts_max: one.receipts_max,
+    };
+    let Contract {
+        name,
+        vhost,
+        topics,
+        exchanges,
+        queues,
+        observe,
+        source_prefixes,
+        types,
+        optional,
+        subject,
+        consumers,
+    } = contract.clone();
+    let consumers = consumers.into_iter().map(consumer).collect();
+    let spec = ContractSpec {
+        vhost,
+        topics,
+        exchanges,
+        queues,
+        observe,
+        source_prefixes,
+        types,
+        optional,
+        subject,
+        consumers,
+    };
+    admin::Contract {
+        name,
+        spec,
+        newest_version,
+        behind,
+    }
+}

@@ -1,0 +1,126 @@
+//! `/v1/schemas/{subject}`: a subject of the registry with all its declared versions.
+
+use std::sync::Arc;
+
+use api::admin::{ErrorCode, Outcome, Put, RegisteredVersion, SchemaSpec, SchemaSubject};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
+use broker_contract::registration::{Declared, Limits, Refused};
+use machine::metadata::command::{Command, Reply};
+use machine::metadata::registry::{Refusal, Registry, Request, name};
+
+use super::Api;
+use super::error::{Body, Failure};
+
+pub(super) async fn compare(
+    State(api): State<Api>,
+    Path(subject): Path<String>,
+    Body(spec): Body<SchemaSpec>,
+) -> Result<(Extension<Outcome>, Json<SchemaSubject>), Failure> {
+    let declared = declared(&api, &subject, &spec)?;
+    Ok((
+        Extension(Outcome::Unchanged),
+        Json(compute(&api, &declared, standing).await?),
+    ))
+}
+
+/// The versions before a refused one stay registered.
+pub(super) async fn put(
+    State(api): State<Api>,
+    Path(subject): Path<String>,
+    Body(spec): Body<SchemaSpec>,
+) -> Result<(Extension<Outcome>, Json<Put<SchemaSubject>>), Failure> {
+    let declared = declared(&api, &subject, &spec)?;
+    let before = compute(&api, &declared, standing).await?;
+    if let Some(request) = declared.configuration(&api.image().registry) {
+        submit(&api, request).await?;
+    }
+    for index in 0..declared.versions.len() {
+        if let Some(request) = compute(&api, &declared, move |declared, registry| {
+            declared.registration(registry, index)
+        })
+        .await??
+        {
+            submit(&api, request).await?;
+        }
+    }
+    let object = compute(&api, &declared, standing).await?;
+    let outcome = match before.exists {
+        _ if before == object => Outcome::Unchanged,
+        false => Outcome::Created,
+        true => Outcome::Altered,
+    };
+    Ok((Extension(outcome), Json(Put { outcome, object })))
+}
+
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Path(subject): Path<String>,
+) -> Result<StatusCode, Failure> {
+    submit(
+        &api,
+        Request::Delete {
+            subject: name::qualified("", &subject),
+            version: None,
+            is_permanent: false,
+        },
+    )
+    .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn declared(api: &Api, subject: &str, spec: &SchemaSpec) -> Result<Arc<Declared>, Failure> {
+    let limits = Limits::of(|key, default| api.parts.config.setting_or(key, default));
+    Ok(Arc::new(Declared::new(subject, spec, limits)?))
+}
+
+fn standing(declared: &Declared, registry: &Registry) -> SchemaSubject {
+    let versions = declared.versions.iter().map(|offer| {
+        let version = offer.known(registry).ok()??;
+        Some(RegisteredVersion {
+            version,
+            id: registry.version(&declared.subject, version)?.id,
+        })
+    });
+    SchemaSubject {
+        exists: registry.numbers(&declared.subject, false).next().is_some(),
+        is_configured: declared.configuration(registry).is_none(),
+        versions: versions.collect(),
+    }
+}
+
+/// Parses beside the runtime's threads.
+async fn compute<T: Send + 'static>(
+    api: &Api,
+    declared: &Arc<Declared>,
+    work: impl FnOnce(&Declared, &Registry) -> T + Send + 'static,
+) -> Result<T, Failure> {
+    let (declared, image) = (declared.clone(), api.image());
+    let done = tokio::task::spawn_blocking(move || work(&declared, &image.registry)).await;
+    done.map_err(|_| Failure::invalid("versions", "the parser has failed on this schema"))
+}
+
+async fn submit(api: &Api, request: Request) -> Result<(), Failure> {
+    match api.submit(Command::Registry(request)).await? {
+        Reply::Registry(Err(refusal)) => Err(refused(refusal)),
+        _ => Ok(()),
+    }
+}
+
+pub(super) fn refused(refusal: Refusal) -> Failure {
+    Refused::from(refusal).into()
+}
+
+impl From<Refused> for Failure {
+    fn from(Refused { code, message }: Refused) -> Self {
+        let code = match code {
+            409 => ErrorCode::Conflict,
+            40400..40500 => ErrorCode::NotFound,
+            42206 => ErrorCode::InUse,
+            50000.. => ErrorCode::Unavailable,
+            _ => ErrorCode::Invalid,
+        };
+        Self::new(code, message)
+    }
+}

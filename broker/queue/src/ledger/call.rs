@@ -1,0 +1,113 @@
+//! The commands of ledgers in a shard's log, and their replies. They need level 9. A new variant goes last.
+
+use bytes::{Bytes, BytesMut};
+use machine::ledger::{Claimed, Decision, Entry, Event, Key, Token, Uncertain};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::codec::{self, Malformed};
+use crate::message::Message;
+use crate::protocol::QueueId;
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Call {
+    pub(crate) ledger: QueueId,
+    pub(crate) request: Request,
+    /// Stamped.
+    pub(crate) messages: Vec<Message>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Request {
+    Status,
+    Receipt(Key),
+    Resolve {
+        key: Key,
+        happened: bool,
+        remark: String,
+    },
+    /// Of the one message.
+    Claim {
+        token: Token,
+        lease_ms: i64,
+    },
+    Confirm {
+        key: Key,
+        token: Token,
+        result: Option<String>,
+    },
+    Release {
+        key: Key,
+        token: Token,
+    },
+    /// Offers the messages in order, and stops at an uncertain key or a full queue. Nothing is set aside.
+    Replay {
+        is_dry_run: bool,
+    },
+    JournalWritten {
+        end: u64,
+    },
+    InboxWritten {
+        partition: u32,
+        end: u64,
+    },
+    /// The group has committed these records of its inbox.
+    Committed {
+        partition: u32,
+        from: u64,
+        to: u64,
+        events: Vec<Event>,
+    },
+}
+
+/// An empty reply says that the shard lacks the ledger.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Answer {
+    Done(bool),
+    Status(Status),
+    Entry(Option<Entry>),
+    Claimed(Claimed),
+    Decisions(Vec<Decision>),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Status {
+    pub(crate) revision: u64,
+    pub(crate) receipts: u64,
+    pub(crate) pending: u64,
+    pub(crate) uncertain: u64,
+    pub(crate) refused: u64,
+    pub(crate) counts: [u64; 5],
+    pub(crate) complete_since_ms: Option<i64>,
+    pub(crate) first_uncertain: Vec<Uncertain>,
+}
+
+impl Call {
+    pub(crate) fn put(&self, out: &mut BytesMut) {
+        codec::put_uint(out, self.ledger);
+        codec::put_bytes(out, &encode(&self.request));
+        codec::put_uint(out, self.messages.len() as u64);
+        for message in &self.messages {
+            codec::message::put_message(out, message);
+        }
+    }
+
+    pub(crate) fn parse(input: &mut Bytes) -> Result<Self, Malformed> {
+        Ok(Self {
+            ledger: codec::uint(input)?,
+            request: decode(&codec::bytes(input)?)?,
+            messages: (0..codec::count(input)?)
+                .map(|_| codec::message::message(input))
+                .collect::<Result<_, _>>()?,
+        })
+    }
+}
+
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    // Only a sequence of unknown length fails, and these types have none.
+    postcard::to_extend(value, Vec::with_capacity(128)).unwrap_or_default()
+}
+
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {
+    postcard::from_bytes(bytes).map_err(|_| Malformed)
+}

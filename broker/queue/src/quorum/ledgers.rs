@@ -1,0 +1,307 @@
+//! The ledgers of a shard. A ledger lives with its `.refused` queue, and the queue that its consumer reads is in the same
+//! shard. So an acknowledgement and its receipt are one entry, and so are a refusal and the kept input.
+
+pub(crate) mod courier;
+mod receipts;
+mod requests;
+mod stores;
+#[cfg(test)]
+mod tests;
+pub(crate) mod tree;
+
+use std::collections::BTreeMap;
+
+use machine::ledger::{Decision, Delivery, Event, Ledger, Note, Outcome, Stamp, Terms};
+use machine::queue::{Effect, Reason};
+
+use self::receipts::Access;
+pub(super) use self::stores::{Captured, Stores};
+use super::{Shard, State};
+use crate::ledger::{call, stamping};
+use crate::pack::Packed;
+use crate::protocol::QueueId;
+
+const LEVEL: i16 = 9;
+
+/// By the id of the `.refused` queue.
+pub(super) type Ledgers = BTreeMap<QueueId, Ledger>;
+
+impl State {
+    /// Finds the ledger of each queue that a consumer reads. One that is in force comes before a suspended one.
+    pub(super) fn bind_ledgers(&mut self) {
+        let mut by_name = BTreeMap::new();
+        for is_in_force in [false, true] {
+            for (id, ledger) in self
+                .ledgers
+                .iter()
+                .filter(|(_, ledger)| ledger.terms.is_in_force == is_in_force)
+            {
+                if let (Delivery::Queue(name), Some(holder)) =
+                    (&ledger.terms.delivery, self.queues.get(id))
+                {
+                    by_name.insert(
+                        (holder.queue.vhost.clone(), name.as_str()),
+                        (*id, is_in_force && ledger.terms.is_external),
+                    );
+                }
+            }
+        }
+        self.ledger_of.clear();
+        for (id, hosted) in &mut self.queues {
+            let found = by_name
+                .get(&(hosted.queue.vhost.clone(), &*hosted.queue.name))
+                .copied();
+            hosted
+                .machine
+                .deliver_once(found.is_some_and(|(_, is_external)| is_external));
+            self.ledger_of
+                .extend(found.map(|(ledger, _)| (*id, ledger)));
+        }
+    }
+
+    /// The ledger that judges what is published to a queue.
+    pub(super) fn ledger_in_force(&self, queue: QueueId) -> Option<QueueId> {
+        let id = *self.ledger_of.get(&queue)?;
+        self.ledgers.get(&id)?.terms.is_in_force.then_some(id)
+    }
+}
+
+impl Shard {
+    /// A queue was declared, or has other arguments.
+    pub(super) fn follow_terms(&mut self, id: QueueId, now_ms: i64) {
+        let hosted = self
+            .state
+            .queues
+            .get(&id)
+            .filter(|_| self.state.level >= LEVEL);
+        if let Some(terms) = hosted.and_then(|hosted| Terms::of(&hosted.queue)) {
+            let ledger = self
+                .state
+                .ledgers
+                .entry(id)
+                .or_insert_with(|| Ledger::new(terms.clone(), now_ms));
+            ledger.configure(terms);
+            if !ledger.terms.is_in_force {
+                self.outlook
+                    .fed
+                    .send_if_modified(|fed| fed.queues.remove(&id).is_some());
+            }
+        }
+        if !self.state.ledgers.is_empty() {
+            self.state.bind_ledgers();
+        }
+    }
+
+    /// The queue `id` was deleted.
+    pub(super) fn forget_ledger(&mut self, id: QueueId) {
+        self.state.ledger_of.remove(&id);
+        if let Some(ledger) = self.state.ledgers.remove(&id) {
+            ledger
+                .inbox
+                .positions()
+                .for_each(|position| self.release(position));
+            self.couriers.remove(&id);
+            self.state.bind_ledgers();
+        }
+    }
+
+    pub(super) fn advance_ledgers(&mut self, now_ms: i64) {
+        let is_due = |ledger: &Ledger| {
+            ledger
+                .next_deadline_ms()
+                .is_some_and(|at_ms| at_ms <= now_ms)
+        };
+        let due: Vec<QueueId> = self
+            .state
+            .ledgers
+            .iter()
+            .filter(|(_, ledger)| is_due(ledger))
+            .map(|(id, _)| *id)
+            .collect();
+        for id in due {
+            self.with_ledger(id, |ledger, store| ledger.advance(store, now_ms));
+        }
+    }
+
+    /// Whether the ledger has dealt with a message for `queue`. False asks the sender to try again.
+    pub(super) fn enqueue_judged(
+        &mut self,
+        id: QueueId,
+        queue: QueueId,
+        message: &Packed,
+        now_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) -> bool {
+        let (event, decision) = match stamp_for(id, message) {
+            Some(stamp) => {
+                let decision = self.offer(id, queue, &stamp, message, now_ms, effects);
+                (stamp.event, decision)
+            }
+            // Its broker did not know the contract yet. A refusal would lose a publish without a confirm.
+            None => (Event::default(), Decision::Rejected("unjudged".to_owned())),
+        };
+        self.decline(id, &event, &decision, message, now_ms);
+        decision != Decision::Full
+    }
+
+    /// Hands an admitted event to `queue`, or to the inbox if that is the ledger's own queue.
+    fn offer(
+        &mut self,
+        id: QueueId,
+        queue: QueueId,
+        stamp: &Stamp,
+        message: &Packed,
+        now_ms: i64,
+        effects: &mut Vec<Effect>,
+    ) -> Decision {
+        let decision = self
+            .with_ledger(id, |ledger, store| ledger.decide(store, stamp))
+            .unwrap_or(Decision::Full);
+        if decision != Decision::Admitted {
+            return decision;
+        }
+        let position = self.state.next;
+        if queue == id {
+            self.state.next += 1;
+            self.state.bodies.insert(position, message);
+        } else if !self.enqueue_unjudged(queue, message, now_ms, effects) {
+            return Decision::Full;
+        }
+        self.with_ledger(id, |ledger, store| {
+            ledger.admit(store, &stamp.event, position);
+            if queue == id {
+                let partition = stamp.record.as_ref().map_or(0, |record| record.partition);
+                ledger.inbox.add(
+                    partition,
+                    position,
+                    u32::try_from(message.encoded().len()).unwrap_or(u32::MAX),
+                );
+            }
+        });
+        decision
+    }
+
+    fn decline(
+        &mut self,
+        id: QueueId,
+        event: &Event,
+        decision: &Decision,
+        message: &Packed,
+        now_ms: i64,
+    ) {
+        let declined = self
+            .state
+            .ledgers
+            .get_mut(&id)
+            .and_then(|ledger| ledger.decline(event, decision, now_ms));
+        self.touched.insert(id);
+        if let Some((outcome, reason)) =
+            declined.filter(|(outcome, _)| *outcome != Outcome::Suppressed)
+        {
+            self.set_aside(id, message, outcome, reason.as_deref(), now_ms);
+        }
+    }
+
+    /// The `.refused` queue has no limit, so it takes everything.
+    fn set_aside(
+        &mut self,
+        id: QueueId,
+        message: &Packed,
+        outcome: Outcome,
+        reason: Option<&str>,
+        now_ms: i64,
+    ) {
+        let kept = Packed::from(&stamping::set_aside(
+            message.unpack(),
+            outcome,
+            reason,
+            now_ms,
+        ));
+        let mut effects = Vec::new();
+        self.enqueue_unjudged(id, &kept, now_ms, &mut effects);
+        self.carry_effects(id, effects, now_ms);
+    }
+
+    /// Tells the ledger of a message that leaves its consumer's queue. True if the message was set aside in place of dying.
+    pub(super) fn tell_ledger(&mut self, effect: &Effect, now_ms: i64) -> bool {
+        match effect {
+            Effect::Settled { position, .. } => {
+                if let Some((_, stamp)) = self.stamped(*position) {
+                    self.with_ledger(stamp.ledger, |ledger, store| {
+                        ledger.record(store, &stamp.event, now_ms)
+                    });
+                }
+            }
+            Effect::Died { position, reason } => {
+                if *reason == Reason::DeliveryLimit && self.doubt(*position, now_ms) {
+                    return true;
+                }
+                self.free_key(*position, reason.as_str(), now_ms);
+            }
+            Effect::Purged { positions } => {
+                let mut positions = positions.clone();
+                positions.sort_unstable();
+                positions
+                    .into_iter()
+                    .for_each(|position| self.free_key(position, "purged", now_ms));
+            }
+            _ => {}
+        }
+        false
+    }
+
+    pub(super) fn free_key(&mut self, position: u64, reason: &str, now_ms: i64) {
+        if let Some((_, stamp)) = self.stamped(position) {
+            self.with_ledger(stamp.ledger, |ledger, store| {
+                if ledger.free(store, &stamp.event, position) {
+                    ledger.journal.add(
+                        Note::new(Outcome::Rejected, &stamp.event, now_ms).because(Some(reason)),
+                    );
+                }
+            });
+        }
+    }
+
+    fn doubt(&mut self, position: u64, now_ms: i64) -> bool {
+        let Some((message, stamp)) = self.stamped(position) else {
+            return false;
+        };
+        let doubt = |ledger: &mut Ledger, store: &mut Access<'_>| {
+            ledger.terms.is_external && ledger.doubt(store, &stamp.event, position, now_ms)
+        };
+        let is_uncertain = self.with_ledger(stamp.ledger, doubt) == Some(true);
+        if is_uncertain {
+            self.set_aside(
+                stamp.ledger,
+                &message,
+                Outcome::Uncertain,
+                Some("delivery-ended-without-ack"),
+                now_ms,
+            );
+            self.release(position);
+        }
+        is_uncertain
+    }
+
+    fn stamped(&mut self, position: u64) -> Option<(Packed, Stamp)> {
+        let message = self.body(position)?;
+        let stamp = call::decode(&message.stamp()?).ok()?;
+        Some((message, stamp))
+    }
+
+    fn with_ledger<T>(
+        &mut self,
+        id: QueueId,
+        work: impl FnOnce(&mut Ledger, &mut Access<'_>) -> T,
+    ) -> Option<T> {
+        let ledger = self.state.ledgers.get_mut(&id)?;
+        self.touched.insert(id);
+        Some(work(ledger, &mut self.stores.of(id).access(&mut self.lost)))
+    }
+}
+
+pub(super) fn stamp_for(ledger: QueueId, message: &Packed) -> Option<Stamp> {
+    call::decode(&message.stamp()?)
+        .ok()
+        .filter(|stamp: &Stamp| stamp.ledger == ledger)
+}

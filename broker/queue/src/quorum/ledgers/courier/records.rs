@@ -1,0 +1,84 @@
+//! The records of a journal and of an inbox.
+
+use machine::ledger::{Note, Stamp, Terms};
+use model::batch::Builder;
+use serde::Serialize;
+use serde_json::value::RawValue;
+
+use crate::ledger::call;
+use crate::pack::Packed;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Line<'a> {
+    key: &'a str,
+    outcome: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'a str>,
+    source: &'a str,
+    id: &'a str,
+    input_schema_version: Option<i32>,
+    result_version: u32,
+    place: &'a str,
+    time_ms: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    result: Option<&'a RawValue>,
+}
+
+pub(super) fn push_note(builder: &mut Builder, terms: &Terms, note: &Note) {
+    let event = &note.event;
+    let key = format!("{}:{}:{}", terms.consumer, event.source, event.id);
+    let line = Line {
+        key: &key,
+        outcome: note.outcome.as_str(),
+        reason: note.reason.as_deref(),
+        source: &event.source,
+        id: &event.id,
+        input_schema_version: Some(event.version).filter(|version| *version != 0),
+        result_version: terms.result_version,
+        place: &event.place,
+        time_ms: note.at_ms,
+        result: note
+            .result
+            .as_deref()
+            .and_then(|json| serde_json::from_str(json).ok()),
+    };
+    builder.push(
+        note.at_ms,
+        Some(key.as_bytes()),
+        Some(&serde_json::to_vec(&line).unwrap_or_default()),
+    );
+}
+
+pub(super) fn push_gap(builder: &mut Builder) {
+    builder.push(
+        broker_runtime::clock::wall_ms(),
+        None,
+        Some(br#"{"outcome":"lost"}"#),
+    );
+}
+
+/// The record as its topic has it.
+pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
+    let (_, body) = message.split();
+    let stamp: Option<Stamp> = message.stamp().and_then(|stamp| call::decode(&stamp).ok());
+    let Some(record) = stamp.and_then(|stamp| stamp.record) else {
+        // A client has put it into the `.refused` queue, and a replay has admitted it.
+        builder.push(broker_runtime::clock::wall_ms(), None, Some(body));
+        return;
+    };
+    // A record that is held back would not get its offset now. Its time has come in the source topic already.
+    let headers = record
+        .headers
+        .iter()
+        .filter(|(name, _)| name != model::batch::DELIVER_AT.as_bytes());
+    let headers: Vec<_> = headers
+        .map(|(name, value)| (&name[..], value.as_deref()))
+        .collect();
+    builder.push_with_headers(
+        record.timestamp,
+        record.key.as_deref(),
+        Some(body).filter(|_| !record.is_null),
+        &headers,
+    );
+}

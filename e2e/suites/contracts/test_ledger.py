@@ -1,0 +1,314 @@
+"""Event contracts, and the ledgers of consumers that read a queue, read an inbox, or use HTTP."""
+
+import collections
+import json
+import subprocess
+import sys
+import threading
+import unittest
+
+import cluster
+import pika
+from cloudevents.core.bindings import kafka as binding
+from cloudevents.core.formats.json import JSONFormat
+from cloudevents.core.v1.event import CloudEvent
+from cluster import SOURCE, Refused, admin, await_ledger, envelope, ledger, millrace, produce, producer, quorum_queue, read, topic
+
+RECORDED, SUPPRESSED, UPDATE = "effect-recorded", "duplicate-or-replay-suppressed", "contract-update-required"
+FORMS = ["plain", "structured", "binary"]
+
+
+def setUpModule():
+    versions = [{"title": f"v{version}", "type": "object", "required": ["orderId", "status"]} for version in (1, 2, 3)]
+    cluster.register("orders", "JSON", *map(json.dumps, versions))
+
+
+def contract(name, consumers, **fields):
+    spec = {"source_prefixes": ["training://orders/"], "types": ["order.status.changed"], "subject": "orders"}
+    return admin("PUT", f"contracts/{name}", spec | {"consumers": [{"accepts": [1, 2]} | one for one in consumers]} | fields)
+
+
+def record(event_id, version=1, form="plain", **changes):
+    """The CloudEvents forms come from the official SDK."""
+    plain = envelope(event_id, version, **changes)
+    if form == "plain":
+        return {"key": b"order-104", "value": json.dumps(plain).encode(), "headers": {}}
+    event = CloudEvent({name: plain[name] for name in ("id", "source", "type", "subject")} | {"datacontenttype": "application/json"}, plain["data"])
+    message = (binding.to_binary if form == "binary" else binding.to_structured)(event, JSONFormat())
+    return {"key": b"order-104", "value": message.value, "headers": message.headers}
+
+
+def publish(channel, queue, sent):
+    headers = {name.replace("ce_", "ce-"): value.decode() for name, value in sent["headers"].items()}
+    channel.basic_publish("", queue, sent["value"], pika.BasicProperties(content_type=headers.pop("content-type", None), headers=headers))
+
+
+def take(channel, queue):
+    method, properties, body = cluster.until(f"a message of {queue}", lambda: (got := channel.basic_get(queue))[0] and got)
+    return method.delivery_tag, properties.headers or {}, body
+
+
+def journal(consumer, count):
+    return [json.loads(line.value()) for line in read("ledger." + consumer.replace("@", "."), count)]
+
+
+def replay(consumer, *words):
+    done = millrace("ledger", "replay", consumer, *(words or ["--refused"]), "-o", "json")
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)["outcomes"]
+
+
+def call(consumer, verb, **body):
+    return cluster.http("POST", f"{cluster.REGISTRY}/ledger/v1/{consumer}/{verb}", body)
+
+
+class Envelopes(unittest.TestCase):
+    def test_the_first_fault_counts(self):
+        name, client = topic("envelopes"), producer()
+        contract("envelopes", [], topics=[name])
+        twice = json.dumps(envelope("a"))[:-1] + ', "id": "b"}'
+        cases = [
+            ({"value": b"[]"}, "malformed-envelope"),
+            ({"value": twice.encode()}, "malformed-envelope"),
+            (record("x" * 1025), "malformed-envelope"),
+            (record("", source="elsewhere"), "missing-id"),
+            (record("a", source=None), "missing-source"),
+            (record("a", type=7), "missing-type"),
+            (record("a", subject=""), "missing-subject"),
+            (record("a", contractVersion=None), "missing-contractVersion"),
+            (record("a", occurredAt=None), "missing-occurredAt"),
+            (record("a", source="training://billing/", type="other"), "source-outside-envelopes-boundary"),
+            (record("a", type="other", data={}), "unknown-type"),
+            (record("a", data={"schemaVersion": "1"}), "missing-schema-version"),
+            (record("a", 9), "unknown-schema-version"),
+            (record("a", data={"schemaVersion": 1}), "invalid-payload"),
+        ]
+        for text, (_, reason) in zip(cluster.refusals(name, [sent for sent, _ in cases]), cases, strict=True):
+            self.assertIn(f"{reason}:", text or "accepted")
+        self.assertEqual(produce(client, name, [record("a", 3, form) for form in FORMS]), [None] * 3)
+
+    def test_a_field_that_no_accepted_version_has_is_refused(self):
+        with self.assertRaisesRegex(Refused, "reads 'state', and none of the versions"):
+            contract("reads", [{"name": "reader", "reads": ["orderId", "state"]}])
+
+
+class ThreeOutcomes(unittest.TestCase):
+    """An event, a copy in another form, and a newer version. Then the version is accepted and replayed twice."""
+
+    def events(self, form):
+        return [record("evt-104", 1, form), record("evt-104", 1, FORMS[FORMS.index(form) - 1]), record("evt-105", 3, form)]
+
+    def assert_three_outcomes(self, consumer, sent):
+        await_ledger(consumer, receipts=1, pending=0, refused=1)
+        lines = sorted((line["outcome"], line["id"], line["inputSchemaVersion"], line["resultVersion"]) for line in journal(consumer, 3))
+        self.assertEqual(lines, [(UPDATE, "evt-105", 3, 1), (SUPPRESSED, "evt-104", 1, 1), (RECORDED, "evt-104", 1, 1)])
+        channel = cluster.channel()
+        _, headers, body = take(channel, f"{consumer}.refused")
+        channel.close()
+        self.assertEqual((headers["millrace-outcome"], json.loads(body)), (UPDATE, json.loads(sent[2]["value"])))
+        shown = json.loads(millrace("ledger", "show", consumer, "--source", SOURCE, "--id", "evt-104", "-o", "json").stdout)
+        self.assertEqual((shown["key"], shown["state"]), (f"{consumer}:{SOURCE}:evt-104", RECORDED))
+
+    def assert_replayed_once(self, name, entry):
+        consumer = f"{name}@1"
+        self.assertEqual(replay(consumer), {UPDATE: 1})
+        contract(name, [entry | {"accepts": [1, 2, 3]}])
+        self.assertEqual(replay(consumer, "--refused", "--dry-run"), {"admitted": 1})
+        await_ledger(consumer, pending=0, refused=1)
+        self.assertEqual([replay(consumer), replay(consumer)], [{"admitted": 1}, {}])
+
+    def test_by_queue(self):
+        for form in FORMS:
+            name, channel, sent = quorum_queue(f"queue-{form}"), cluster.channel(1), self.events(form)
+            entry = {"name": name, "queue": name}
+            self.assertEqual(contract(name, [entry])["object"]["behind"], [f"{name}@1"])
+            for one in sent:
+                publish(channel, name, one)
+            channel.basic_ack(take(channel, name)[0])
+            self.assert_three_outcomes(f"{name}@1", sent)
+            self.assert_replayed_once(name, entry)
+            tag, headers, body = take(channel, name)
+            self.assertEqual((body, "millrace-outcome" in headers), (sent[2]["value"], False))
+            channel.basic_ack(tag)
+            await_ledger(f"{name}@1", receipts=2, pending=0, refused=0)
+            contract(name, [entry | {"result_version": 2}])
+            publish(channel, name, sent[0])
+            channel.basic_ack(take(channel, name)[0])
+            await_ledger(f"{name}@2", receipts=1)
+
+    def test_by_inbox(self):
+        for form in FORMS:
+            name, sent = f"inbox-{form}", self.events(form)
+            entry = {"name": name, "group": {"id": name, "from": topic(f"from-{form}"), "inbox": name}}
+            contract(name, [entry])
+            produce(producer(), f"from-{form}", sent)
+            read(name, 1)
+            await_ledger(f"{name}@1", receipts=0, pending=1)
+            cluster.commit(name, name, [1])
+            self.assert_three_outcomes(f"{name}@1", sent)
+            self.assert_replayed_once(name, entry)
+            parts = [[(one.key(), one.value(), one.headers(), one.timestamp()) for one in read(*place)] for place in [(name, 2), (f"from-{form}", 3)]]
+            self.assertEqual(parts[0], parts[1][::2])
+            cluster.commit(name, name, [2])
+            await_ledger(f"{name}@1", receipts=2, pending=0)
+            self.assertEqual(replay(f"{name}@1", "--from", "1h"), {SUPPRESSED: 3})
+            self.assertTrue(produce(producer(), name, sent[:1])[0], "no client writes to an inbox")
+
+    def test_by_http(self):
+        for form in FORMS[:2]:
+            name, sent = f"http-{form}", [record("evt-104", 1, form), record("evt-104", 1, form), record("evt-105", 3, form)]
+            consumer, events = f"{name}@1", [json.loads(one["value"]) for one in sent]
+            contract(name, [{"name": name}])
+            self.assertEqual([call(consumer, "claim", event=events[0], token=token)[0] for token in "aab"], [201, 201, 409])
+            confirmed = [call(consumer, "confirm", source=SOURCE, id="evt-104", token=token, result={"row": 7}) for token in "aab"]
+            self.assertEqual([(status, body["outcome"]) for status, body in confirmed], [(200, RECORDED)] * 2 + [(409, "claim-lost")])
+            status, body = call(consumer, "claim", event=events[1], token="c")
+            self.assertEqual((status, body["outcome"], body["receipt"]["inputSchemaVersion"]), (200, SUPPRESSED, 1))
+            self.assertEqual(call(consumer, "claim", event=events[2], token="d")[0], 422)
+            self.assert_three_outcomes(consumer, sent)
+            self.assertEqual(journal(consumer, 3)[0]["result"], {"row": 7})
+            contract(name, [{"name": name, "accepts": [3]}])
+            self.assertEqual(call(consumer, "claim", event=events[2], token="d")[0], 201)
+            self.assertEqual(call(consumer, "release", source=SOURCE, id="evt-105", token="d")[0], 204)
+            self.assertEqual(cluster.http("GET", f"{cluster.REGISTRY}/ledger/v1/{consumer}/receipt?source={SOURCE}&id=evt-105")[0], 404)
+
+
+class Rules(unittest.TestCase):
+    def consumer(self, name, **entry):
+        """The contract comes before the queue."""
+        contract(name, [{"name": name, "queue": name} | entry])
+        return f"{name}@1", cluster.channel(2), quorum_queue(name)
+
+    def test_refusals_keep_input_and_reason(self):
+        consumer, channel, queue = self.consumer("strict", refuse_renamed=True)
+        for sent in [record("a"), record("a", subject="order-9"), record("b"), {"value": b"noise", "headers": {}}]:
+            publish(channel, queue, sent)
+        kept = [take(channel, f"{consumer}.refused")[1]["millrace-reason"] for _ in range(3)]
+        self.assertEqual(kept, ["identity-conflict", "replay-under-new-id", "malformed-envelope"])
+        with self.assertRaisesRegex(Refused, "422.*replay-changes-identity"):
+            admin("POST", f"ledgers/{consumer}/replay", {"new_id": "c"})
+
+    def test_a_rejected_or_purged_event_may_come_again(self):
+        consumer, channel, queue = self.consumer("again")
+        publish(channel, queue, record("a"))
+        channel.basic_reject(take(channel, queue)[0], requeue=False)
+        publish(channel, queue, record("a"))
+        self.assertEqual(channel.queue_purge(queue).method.message_count, 1)
+        publish(channel, queue, record("a"))
+        channel.basic_nack(take(channel, queue)[0])
+        channel.basic_ack(take(channel, queue)[0])
+        self.assertEqual([line.get("reason", line["outcome"]) for line in journal(consumer, 3)], ["rejected", "purged", RECORDED])
+
+    def test_what_would_undermine_a_ledger_is_refused(self):
+        consumer, _, queue = self.consumer("guarded")
+        contract("early", [{"name": "early", "queue": "early"}])
+        attempts = [
+            (lambda channel: channel.basic_get(queue, auto_ack=True), "no-ack=false"),
+            (lambda channel: channel.basic_consume(queue, print, auto_ack=True), "no-ack=false"),
+            (lambda channel: channel.queue_delete(f"{consumer}.refused"), "holds the ledger"),
+            (lambda channel: channel.queue_declare("early", durable=True), "needs a quorum queue"),
+            (lambda channel: channel.queue_declare("forged", durable=True, arguments={"x-millrace-ledger": "{}"}), "only a contract"),
+        ]
+        for attempt, text in attempts:
+            with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, f"406.*{text}"):
+                attempt(cluster.channel())
+        with self.assertRaisesRegex(Refused, "raise resultVersion"):
+            self.consumer("guarded", external=True)
+        with self.assertRaisesRegex(Refused, "belongs to the cluster"):
+            admin("DELETE", "topics/ledger.guarded.1")
+        exported = millrace("export")
+        self.assertEqual((exported.returncode, "name: guarded" in exported.stdout, ".refused" in exported.stdout + exported.stderr), (0, True, False))
+
+    def test_receipts_outlive_the_contract_and_go_with_the_refused_queue(self):
+        consumer, channel, queue = self.consumer("lasting")
+        publish(channel, queue, record("a"))
+        channel.basic_ack(take(channel, queue)[0])
+        await_ledger(consumer, receipts=1)
+        admin("DELETE", "contracts/lasting")
+        self.consumer("lasting")
+        self.assertEqual(ledger(consumer)["receipts"], 1)
+        admin("DELETE", "contracts/lasting")
+        channel.queue_delete(f"{consumer}.refused")
+        self.assertNotIn("ledger.lasting.1", [one["name"] for one in admin("GET", "topics")])
+        self.consumer("lasting")
+        self.assertEqual(ledger(consumer)["receipts"], 0)
+
+    def test_a_full_ledger_forgets_its_oldest_receipt_and_refuses_a_replay_from_before(self):
+        name = topic("bounded")
+        contract(name, [{"name": name, "queue": quorum_queue(name, source_topic=name), "receipts_max": 2}])
+        produce(producer(), name, map(record, "abc"))
+        channel = cluster.channel()
+        for _ in range(3):
+            channel.basic_ack(take(channel, name)[0])
+        journal("bounded@1", 3)
+        known = [millrace("ledger", "show", "bounded@1", "--source", SOURCE, "--id", one).returncode == 0 for one in "abc"]
+        self.assertEqual(known, [False, True, True])
+        self.assertIn("effects could be repeated", millrace("ledger", "replay", "bounded@1", "--from", "1h").stderr)
+        self.assertRegex(cluster.metrics(), r'millrace_ledger_horizon_seconds{consumer="bounded@1"} \d{1,3}\n')
+
+
+class External(unittest.TestCase):
+    def test_a_consumer_that_dies_before_its_ack_leaves_the_effect_uncertain(self):
+        queue, channel = quorum_queue("mail"), cluster.channel()
+        contract("mail", [{"name": "mail", "queue": queue, "external": True}])
+        for event_id in "ab":
+            publish(channel, queue, record(event_id))
+        program = "import cluster, os; c = cluster.channel(1); [print(c.basic_get('mail')[1].headers, flush=True) for _ in 'ab']; os.kill(os.getpid(), 9)"
+        seen = subprocess.run([sys.executable, "-B", "-c", program], capture_output=True, text=True, check=False).stdout
+        status = await_ledger("mail@1", uncertain=2, pending=0, refused=2)
+        self.assertEqual(sorted(effect["id"] for effect in status["uncertain_effects"]), ["a", "b"])
+        publish(channel, queue, record("a"))
+        stopped = millrace("ledger", "replay", "mail@1", "--refused")
+        self.assertEqual(stopped.returncode, 1)
+        self.assertIn("stopped before the event 'a'", stopped.stderr)
+        self.assertIsNone(channel.basic_get(queue)[0])
+        for event_id, answer in [("a", "--happened"), ("b", "--not-happened")]:
+            self.assertEqual(millrace("ledger", "resolve", "mail@1", "--source", SOURCE, "--id", event_id, answer, "--note", "asked").returncode, 0)
+        self.assertEqual(replay("mail@1"), {SUPPRESSED: 1, "admitted": 1})
+        tag, headers, body = take(channel, queue)
+        self.assertEqual(json.loads(body)["id"], "b")
+        self.assertIn(headers["millrace-intent"], seen.splitlines()[1])
+        channel.basic_ack(tag)
+        await_ledger("mail@1", receipts=2, uncertain=0, refused=0)
+        self.assertRegex(millrace("ledger", "list").stdout, r"mail@1 +1,2 +2 +0 +0 +0")
+
+    def test_a_lease_that_runs_out_frees_the_key_or_makes_it_uncertain(self):
+        contract("leases", [{"name": "inner"}, {"name": "outer", "external": True}])
+        for consumer, event_id in [("inner@1", "a"), ("outer@1", "a"), ("outer@1", "b")]:
+            self.assertEqual(call(consumer, "claim", event=envelope(event_id), token="t", leaseSeconds=1)[0], 201)
+        await_ledger("inner@1", pending=0, uncertain=0)
+        await_ledger("outer@1", pending=0, uncertain=2)
+        self.assertEqual(call("inner@1", "claim", event=envelope("a"), token="u")[0], 201)
+        self.assertEqual(call("outer@1", "claim", event=envelope("a"), token="u"), (409, {"outcome": "uncertain"}))
+        self.assertEqual([call(one, "confirm", source=SOURCE, id="a", token="t")[0] for one in ["inner@1", "outer@1"]], [409, 200])
+        self.assertEqual(call("outer@1", "resolve", source=SOURCE, id="b", happened=False)[0], 200)
+        self.assertEqual(call("outer@1", "claim", event=envelope("b"), token="u")[0], 201)
+
+
+class Faults(unittest.TestCase):
+    def test_each_event_is_in_the_inbox_once_while_every_broker_is_killed(self):
+        count, name = 100_000, topic("many", partitions=3)
+        contract(name, [{"name": name, "group": {"id": name, "from": name, "inbox": "many.inbox"}}])
+        client, failures = producer(linger_ms=5, queue_buffering_max_messages=0), []
+
+        def send(part):
+            numbers = [number for number in range(part, count, 4) for _ in range(2 if number % 40 < 4 else 1)]
+            failures.extend(filter(None, produce(client, name, (record(str(number)) | {"key": str(number)} for number in numbers))))
+
+        for part in range(4):
+            sending = threading.Thread(target=send, args=[part])
+            before = cluster.until("the ledger", lambda: ledger("many@1"))["pending"]
+            sending.start()
+            if part < 3:
+                cluster.until("events under way", lambda before=before: ledger("many@1")["pending"] > before + 1000)
+                cluster.kill(part)
+            sending.join()
+        self.assertEqual(failures, [])
+        inbox = read("many.inbox", count, 3)
+        self.assertEqual(sorted(int(one.key()) for one in inbox), list(range(count)))
+        ends = collections.Counter(one.partition() for one in inbox)
+        cluster.commit(name, "many.inbox", [ends[partition] for partition in range(3)])
+        await_ledger("many@1", receipts=count, pending=0)
+        lines = journal("many@1", count + count // 10)
+        self.assertEqual(sorted(int(line["id"]) for line in lines if line["outcome"] == RECORDED), list(range(count)))
+        cluster.await_equal_members()

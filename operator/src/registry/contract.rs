@@ -1,0 +1,114 @@
+//! `EventContract` resources.
+
+use api::admin::{self, ErrorCode, Outcome, OwnedKind};
+use api::client::Admin;
+use crds::condition::Summary;
+use crds::event_contract::{EventContract, EventContractStatus};
+
+use crate::declared::{
+    Applied, Cause, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+};
+use crate::desk::Note;
+use crate::error::{Doing, Error, found};
+use crate::plan::{self, Facts, Refusal};
+
+pub(crate) struct Seen {
+    contract: Option<admin::Contract>,
+    waiting: Option<Cause>,
+}
+
+impl Declared for EventContract {
+    type Seen = Seen;
+    const OWNED: OwnedKind = OwnedKind::Contract;
+    const NOUN: &'static str = "contract";
+
+    managed_by_its_fields!(default adoption: Adopt);
+
+    fn identity(&self) -> (&str, &str) {
+        ("", self.broker_name())
+    }
+
+    async fn look(&self, brokers: &Admin) -> Result<Seen, Error> {
+        let contract =
+            found(brokers.contract(self.broker_name()).await).doing("describe the contract")?;
+        Ok(Seen {
+            contract,
+            waiting: None,
+        })
+    }
+
+    async fn prepare(
+        &self,
+        _: &mut Seen,
+        around: Surroundings<'_>,
+    ) -> Result<Option<Summary>, Error> {
+        super::needs_level(around.brokers, "an EventContract").await
+    }
+
+    fn gap(&self, seen: &Seen, _: &Facts) -> Gap {
+        let changes = seen.contract.as_ref().map(|have| {
+            plan::contract::changes(&have.spec, &plan::contract::declaration(&self.spec))
+        });
+        Gap {
+            is_absent: changes.is_none(),
+            changes: changes.unwrap_or_default(),
+            ..Gap::default()
+        }
+    }
+
+    async fn apply(&self, brokers: &Admin, seen: &mut Seen, _: &Facts) -> Result<Applied, Error> {
+        let (mut applied, spec) = (Applied::default(), plan::contract::declaration(&self.spec));
+        let is_applied = self.history().applied_generation == self.metadata.generation;
+        if is_applied && seen.contract.as_ref().is_some_and(|have| have.spec == spec) {
+            return Ok(applied);
+        }
+        match brokers.put_contract(self.broker_name(), &spec).await {
+            Ok(put) => {
+                let altered =
+                    || Note::normal("Altered", "the contract was changed to match the resource");
+                applied
+                    .notes
+                    .extend((put.outcome == Outcome::Altered).then(altered));
+                seen.contract = Some(put.object);
+            }
+            Err(error) if error.is_not_found() => {
+                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error)), true)
+            }
+            Err(error) if error.code() == Some(ErrorCode::InUse) => {
+                applied.refusals.push(Refusal {
+                    field: "consumers",
+                    reason: "Conflict",
+                    message: error.to_string(),
+                });
+            }
+            Err(error) => applied
+                .refusals
+                .push(Refusal::by_brokers("consumers", error).doing("set the contract")?),
+        }
+        applied.is_still_absent = seen.contract.is_none();
+        Ok(applied)
+    }
+
+    fn report(&self, seen: &Seen, _: bool) -> Report<EventContractStatus> {
+        let mut status = self.status.clone().unwrap_or_default();
+        status.newest_version = seen
+            .contract
+            .as_ref()
+            .and_then(|contract| contract.newest_version);
+        status.behind = seen
+            .contract
+            .iter()
+            .flat_map(|contract| contract.behind.clone())
+            .collect();
+        super::report(
+            status,
+            Self::NOUN,
+            seen.contract.as_ref().map(plan::contract::summary),
+            seen.waiting.as_ref(),
+        )
+    }
+
+    async fn remove(&self, brokers: &Admin, _: OnlyIf) -> Result<Removal, Error> {
+        Removal::of(brokers.delete_contract(self.broker_name()).await)
+    }
+}
