@@ -8,8 +8,6 @@ const name = { AVRO: "base.Money", JSON: "money.json", PROTOBUF: "money.proto" }
 const schemaFile = (stem) => fs.readFileSync(`schemas/${stem}.${ending}`, "utf8");
 // This client writes and reads only the first message of a file.
 const flatOrder = 'syntax = "proto3"; package shop; import "money.proto"; message Order { string id = 1; base.Money total = 2; }';
-// This client writes and reads only the first message of a file.
-const flatOrder = 'syntax = "proto3"; package shop; import "money.proto"; message Order { string id = 1; base.Money total = 2; }';
 const registry = new SchemaRegistry({ host: process.env.REGISTRY });
 
 async function write() {

@@ -1,6 +1,8 @@
 //! Members of a shard with a ledger, in a seeded run of snapshots, crashes and lost disks.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod inbox;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -80,13 +82,17 @@ impl Member {
 
 impl Group {
     fn new(receipts_max: u64) -> Self {
+        Self::of(Delivery::Queue("q".to_owned()), receipts_max)
+    }
+
+    fn of(delivery: Delivery, receipts_max: u64) -> Self {
         let terms = Terms {
             queue_id: LEDGER,
             revision: 1,
             is_in_force: true,
             consumer: "c@1".to_owned(),
             result_version: 1,
-            delivery: Delivery::Queue("q".to_owned()),
+            delivery,
             is_external: false,
             refuses_renamed: false,
             accepts: vec![1],
@@ -150,26 +156,9 @@ impl Group {
 
     /// Whether each event was admitted.
     fn offer(&mut self, numbers: &[u128]) -> Vec<bool> {
-        let message = |number: &u128| {
-            let event = Event {
-                key: broker_contract::key("s", &number.to_string()),
-                version: 1,
-                ..Event::default()
-            };
-            let stamp = Stamp {
-                ledger: LEDGER,
-                event,
-                verdict: Verdict::Valid,
-                record: None,
-            };
-            Message {
-                stamp: Some(call::encode(&stamp).into()),
-                ..Message::default()
-            }
-        };
         let Answer::Decisions(decisions) = self.ask(
             Request::Replay { is_dry_run: false },
-            numbers.iter().map(message).collect(),
+            numbers.iter().copied().map(message).collect(),
         ) else {
             panic!("a replay is answered with decisions");
         };
@@ -240,6 +229,13 @@ impl Group {
             .collect();
         assert_eq!(digests.len(), 1);
     }
+}
+
+fn message(number: u128) -> Message {
+    let id = number.to_string();
+    let event = Event { key: broker_contract::key("s", &id), id, version: 1, ..Event::default() };
+    let stamp = Stamp { ledger: LEDGER, event, verdict: Verdict::Valid, record: None };
+    Message { stamp: Some(call::encode(&stamp).into()), ..Message::default() }
 }
 
 fn dice(seed: u64) -> impl FnMut() -> u64 {

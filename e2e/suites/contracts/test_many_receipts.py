@@ -1,6 +1,6 @@
 """A large ledger keeps every receipt through a crash, a lost disk and a new shard member.
 
-`run many_receipts` runs it, with BROKERS=4. RECEIPTS sets the size; 10 million need 20 GB of disk.
+`run test_many_receipts` runs it, with BROKERS=4. RECEIPTS sets the size; 10 million need 20 GB of disk.
 """
 
 import json
