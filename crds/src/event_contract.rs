@@ -154,7 +154,7 @@ pub struct Consumer {
     /// The schema versions that the consumer understands.
     #[schemars(length(min = 1, max = 100), inner(range(min = 1)))]
     pub accepts: Vec<i32>,
-    /// The fields of the data that the consumer reads. An accepted version must have each.
+    /// The fields of the data that the consumer reads. Each must be in at least one accepted version.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 255)))]
     pub reads: Vec<String>,

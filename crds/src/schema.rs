@@ -182,6 +182,9 @@ pub struct SchemaStatus {
     /// The number and the id of each registered entry of spec.versions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<Registered>,
+    /// A hash of the texts that were last registered from ConfigMaps. Another text counts as an edit of the spec.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub config_maps_hash: String,
     /// The highest of those numbers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latest_version: Option<i32>,

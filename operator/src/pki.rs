@@ -241,6 +241,6 @@ fn end(now: i64, validity: Duration) -> i64 {
     now.saturating_add_unsigned(validity.as_secs())
 }
 
-fn sha256_hex(bytes: &[u8]) -> String {
+pub(crate) fn sha256_hex(bytes: &[u8]) -> String {
     format!("{:x}", Sha256::digest(bytes))
 }

@@ -15,6 +15,7 @@ use crate::frame::{self, Frame};
 
 const ATTRIBUTE_BYTES_MAX: usize = 1 << 10;
 const MEMBERS_MAX: usize = 256;
+const VERSIONS: [&str; 4] = ["contractVersion", "contractversion", "schemaversion", "specversion"];
 const STRUCTURED: &[u8] = b"application/cloudevents";
 /// Kafka's binding, the two of AMQP 1.0, and that of HTTP, which SDKs use over AMQP 0-9-1.
 const PREFIXES: [&str; 4] = ["ce_", "cloudEvents_", "cloudEvents:", "ce-"];
@@ -195,7 +196,7 @@ impl<'a> Members<'a> {
             Some(b'"') => serde_json::from_str(json)
                 .map(|Text(text)| text)
                 .map_err(|error| malformed(format!("{name}: {error}")))?,
-            Some(b'0'..=b'9') if name.ends_with("ersion") => json.into(),
+            Some(b'0'..=b'9') if VERSIONS.contains(&name) => json.into(),
             _ => Cow::default(),
         };
         bounded(name, text)

@@ -171,8 +171,15 @@ pub fn behind(registry: &Registry, contract: &Contract) -> (Option<i32>, Vec<Str
     (newest, consumers.map(|consumer| consumer.id()).collect())
 }
 
+/// A field in `reads` that no registered version has.
+pub struct UnknownField {
+    pub message: String,
+    /// The consumer accepts a version that is not registered yet.
+    pub may_come: bool,
+}
+
 /// Names the first field that a consumer reads and that none of its accepted versions has.
-pub fn check_reads(registry: &Registry, contract: &Contract) -> Result<(), String> {
+pub fn check_reads(registry: &Registry, contract: &Contract) -> Result<(), UnknownField> {
     let subject = name::qualified("", contract.subject.as_deref().unwrap_or_default());
     for consumer in contract
         .consumers
@@ -186,15 +193,17 @@ pub fn check_reads(registry: &Registry, contract: &Contract) -> Result<(), Strin
             .filter_map(|version| registry.schema_at(&subject, *version))
         {
             let schema = crate::parse_stored(registry, &subject, stored)
-                .map_err(|refused| refused.message)?;
+                .map_err(|refused| UnknownField { message: refused.message, may_come: false })?;
             missing.retain(|field| !schema.has_field(field));
         }
         if let Some(field) = missing.first() {
-            return Err(format!(
+            let may_come = consumer.accepts.iter().any(|version| registry.schema_at(&subject, *version).is_none());
+            let message = format!(
                 "{} reads '{field}', and none of the versions {:?} of '{subject}' has that field",
                 consumer.id(),
                 consumer.accepts
-            ));
+            );
+            return Err(UnknownField { message, may_come });
         }
     }
     Ok(())

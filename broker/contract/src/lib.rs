@@ -35,7 +35,7 @@ use prometheus_client::registry::Registry;
 pub use fault::Fault;
 pub use gate::{Gate, Inspection};
 pub use imports::parse_stored;
-pub use judge::{behind, check_reads};
+pub use judge::{UnknownField, behind, check_reads};
 pub use parts::Parts;
 pub use stamper::{Stamper, intent, key, token};
 

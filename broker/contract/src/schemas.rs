@@ -3,10 +3,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use machine::metadata::registry::{Registry, Stored, name};
+use machine::metadata::registry::{Registry, Schema, Stored, name};
 use model::schema::Format;
 use parking_lot::RwLock;
-use uuid::Uuid;
 
 use crate::fault::{Fault, INVALID_PAYLOAD, UNKNOWN_ID, WRONG_SUBJECT};
 use crate::frame::{Frame, SchemaId};
@@ -20,8 +19,8 @@ pub(crate) struct Schemas(RwLock<Cache>);
 
 #[derive(Default)]
 struct Cache {
-    /// By fingerprint and context. A version that is referred to never changes.
-    parsed: HashMap<(Uuid, String), Arc<Parsed>>,
+    /// By the address of the registry's schema, which the entry keeps alive. Equal texts may refer to different versions.
+    parsed: HashMap<usize, (Arc<Schema>, Arc<Parsed>)>,
     text_bytes: usize,
 }
 
@@ -33,8 +32,8 @@ pub(crate) struct Parsed {
 impl Schemas {
     pub(crate) fn get(&self, registry: &Registry, stored: &Stored) -> Result<Arc<Parsed>, Fault> {
         let subject = stored.places.get_min().map_or("", |(subject, _)| subject);
-        let key = (stored.schema.fingerprint, name::context(subject).to_owned());
-        if let Some(parsed) = self.0.read().parsed.get(&key) {
+        let key = Arc::as_ptr(&stored.schema).addr();
+        if let Some((_, parsed)) = self.0.read().parsed.get(&key) {
             return Ok(parsed.clone());
         }
         let schema = crate::parse_stored(registry, subject, &stored.schema).map_err(|refused| {
@@ -53,7 +52,7 @@ impl Schemas {
         }
         cache.text_bytes +=
             ENTRY_BYTES * (1 + stored.schema.references.len()) + stored.schema.text.len();
-        cache.parsed.insert(key, parsed.clone());
+        cache.parsed.insert(key, (stored.schema.clone(), parsed.clone()));
         Ok(parsed)
     }
 }

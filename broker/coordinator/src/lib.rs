@@ -180,6 +180,14 @@ impl Coordinators {
         remote::every_group(&self.0.mesh, &self.0.metadata).await
     }
 
+    /// The committed offsets of a group in a topic, by partition. Empty while its coordinator does not answer.
+    pub async fn committed(&self, group: &str, topic: &str) -> Vec<(i32, i64)> {
+        let Ok(coordinator) = self.0.groups.coordinator(group) else {
+            return Vec::new();
+        };
+        remote::committed(&self.0.mesh, coordinator, group, topic).await.unwrap_or_default()
+    }
+
     /// Deletes a group without members and its offsets, whichever broker coordinates it.
     pub async fn delete(&self, group: &str) -> Result<(), DeleteError> {
         let image = self.0.metadata.image();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use api::admin::Group;
-use broker_coordinator_machine::{Command, Error, Reply};
+use broker_coordinator_machine::{Command, Error, Reply, State};
 use broker_metadata as metadata;
 use broker_peer::{self as peer, Handler, Mesh, Service};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -19,6 +19,8 @@ const POSITIONS: u8 = 1;
 const GROUPS: u8 = 2;
 /// Delete a group: its name follows.
 const DELETE: u8 = 3;
+/// The committed offsets of a group in a topic. The request and the answer are JSON.
+const COMMITTED: u8 = 4;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
 const DELETED: u8 = 0;
@@ -66,6 +68,10 @@ impl Handler for Server {
                     let answer = delete_here(&coordinators, &request).await;
                     Bytes::copy_from_slice(&answer)
                 })
+            }
+            Ok(COMMITTED) => {
+                let coordinators = self.coordinators.clone();
+                Box::pin(async move { committed_here(&coordinators, &request).await.unwrap_or_default() })
             }
             _ => Box::pin(std::future::ready(Bytes::new())),
         }
@@ -151,4 +157,21 @@ pub(super) async fn delete(
         Ok([HAS_MEMBERS]) => Err(DeleteError::HasMembers),
         _ => Err(Unavailable::NotAvailable.into()),
     }
+}
+
+async fn committed_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
+    let (group, topic): (String, String) = serde_json::from_slice(request).ok()?;
+    let id = group.clone();
+    let look = move |state: &State| {
+        let offsets = state.offsets(&id).filter(|(name, ..)| ***name == *topic);
+        offsets.map(|(_, partition, committed)| (partition, committed.offset)).collect::<Vec<_>>()
+    };
+    serde_json::to_vec(&coordinators.query(&group, look).await.ok()?).ok().map(Bytes::from)
+}
+
+pub(super) async fn committed(mesh: &Mesh, coordinator: BrokerId, group: &str, topic: &str) -> Option<Vec<(i32, i64)>> {
+    let mut request = vec![COMMITTED];
+    serde_json::to_writer(&mut request, &(group, topic)).ok()?;
+    let answer = mesh.call(coordinator, Service::Coordinator, request.into()).await;
+    serde_json::from_slice(&answer.ok()?).ok()
 }

@@ -182,13 +182,18 @@ impl Ledger {
 
     /// The consumer has acknowledged the event.
     pub fn record(&mut self, store: &mut impl Store, event: &Event, now_ms: i64) {
-        match self.entry(store, &event.key).map(|entry| entry.state) {
-            Some(State::Pending { .. }) => self.pending -= 1,
+        let mut note = Note::new(Outcome::Recorded, event, now_ms);
+        match self.entry(store, &event.key) {
+            Some(Entry { identity, version, state: State::Pending { .. } }) => {
+                self.pending -= 1;
+                // A record of an inbox is stamped again at its commit, and the contract may have changed since.
+                (note.event.identity, note.event.version) = (identity, version);
+            }
             // The message came while the ledger was not in force.
             None => {}
-            Some(State::Uncertain | State::Recorded { .. }) => return,
+            Some(_) => return,
         }
-        self.write_receipt(store, Note::new(Outcome::Recorded, event, now_ms), 0);
+        self.write_receipt(store, note, 0);
     }
 
     /// The event has left without an effect, so a later copy is admitted. False if `holder` does not hold the key.
@@ -202,7 +207,7 @@ impl Ledger {
     }
 
     /// An external delivery or claim has ended without an answer. False if `holder` does not hold the key.
-    pub fn doubt(
+    pub fn mark_uncertain(
         &mut self,
         store: &mut impl Store,
         event: &Event,

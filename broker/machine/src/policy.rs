@@ -100,7 +100,7 @@ impl Matcher {
             held.user = None;
         }
         // No limit or expiry may drop the refused events of a ledger.
-        if queue.arguments.contains_key(crate::ledger::Terms::ARGUMENT) {
+        if crate::ledger::Terms::of(queue).is_some() {
             held = Held::default();
         }
         held

@@ -158,6 +158,7 @@ struct Walk<'a> {
     by_keys: bool,
     /// Made when they are asked for.
     policies: Option<Matcher>,
+    has_checking_policy: Option<bool>,
     visited: BTreeSet<&'a str>,
     reached: BTreeSet<u64>,
     routed: Routed,
@@ -172,6 +173,7 @@ impl<'a> Walk<'a> {
             vhost,
             publish,
             headers: None,
+            has_checking_policy: None,
             by_keys: true,
             policies: None,
             visited: BTreeSet::new(),
@@ -357,6 +359,7 @@ impl<'a> Walk<'a> {
         checks::Finder {
             vhost: self.vhost,
             policies: &mut self.policies,
+            is_asked: &mut self.has_checking_policy,
         }
     }
 

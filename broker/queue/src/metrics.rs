@@ -151,7 +151,7 @@ impl Metrics {
     pub(crate) fn follow_ledger(
         &self,
         id: u64,
-        views: tokio::sync::watch::Receiver<Arc<crate::quorum::ledgers::courier::View>>,
+        views: tokio::sync::watch::Receiver<Arc<crate::quorum::ledgers::writer::View>>,
     ) {
         self.ledgers.0.lock().insert(id, views);
     }

@@ -53,7 +53,7 @@ use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
 use self::command::Command;
 use self::keeper::Outlook;
-use self::ledgers::courier::Couriers;
+use self::ledgers::writer::Writers;
 use self::ledgers::{Ledgers, Stores};
 use self::letters::Letters;
 use self::retainer::Retainer;
@@ -101,7 +101,7 @@ pub(crate) struct Shard {
     ahead: Ahead,
     stores: Arc<Stores>,
     /// On the leader, one for each ledger.
-    couriers: Couriers,
+    ledger_writers: Writers,
     /// What its log did not give back: nothing more may be answered.
     lost: Option<io::Error>,
 }
@@ -174,7 +174,7 @@ impl Shard {
         Self {
             id,
             stores: Arc::new(Stores::new(&dir, links.ledgers().resources.clone())),
-            couriers: Couriers::new(),
+            ledger_writers: Writers::new(),
             log: Arc::new(BodyLog::new(dir)),
             ahead: Ahead::default(),
             lost: None,
@@ -252,7 +252,7 @@ impl Shard {
         self.count_memory();
         if self.leading {
             if !self.state.ledgers.is_empty() {
-                self.tell_couriers(&touched);
+                self.tell_ledger_writers(&touched);
             }
             for id in touched {
                 if let Some(hosted) = self.state.queues.get(&id) {
@@ -342,9 +342,9 @@ impl StateMachine for Shard {
                 self.metrics.forget(&hosted.labels);
             }
         }
-        self.couriers.clear();
+        self.ledger_writers.clear();
         if leading {
-            self.tell_couriers(&self.state.ledgers.keys().copied().collect());
+            self.tell_ledger_writers(&self.state.ledgers.keys().copied().collect());
         }
         self.outlook.set_leading(leading);
         self.retainer = None;
@@ -373,7 +373,7 @@ impl StateMachine for Shard {
         }
         self.state = state;
         self.stores.close();
-        self.couriers.clear();
+        self.ledger_writers.clear();
         self.ahead.clear();
         self.retainer = None;
         match bodies {

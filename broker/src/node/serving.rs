@@ -232,15 +232,6 @@ impl Serving {
 fn group_offsets(coordinators: Coordinators) -> queue::ledger::GroupOffsets {
     Box::new(move |id, topic| {
         let coordinators = coordinators.clone();
-        Box::pin(async move {
-            let groups = coordinators.groups().await.into_iter();
-            let partitions = groups
-                .filter(|group| group.summary.id == id)
-                .flat_map(|group| group.partitions);
-            partitions
-                .filter(|one| one.topic == topic)
-                .map(|one| (one.partition, one.committed))
-                .collect()
-        })
+        Box::pin(async move { coordinators.committed(&id, &topic).await })
     })
 }

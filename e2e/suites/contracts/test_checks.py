@@ -63,6 +63,11 @@ class Kafka(unittest.TestCase):
         name = topic("named", {"millrace.schema.check": "id", "confluent.value.subject.name.strategy": strategy})
         self.assertEqual(reasons(name, [{"value": framed(one, VALID)} for one in [own, other]]), [None, "wrong-subject"])
 
+    def test_a_missing_older_version_does_not_become_the_latest(self):
+        register("ordered", "AVRO", '"long"')
+        with self.assertRaisesRegex(cluster.Refused, r"versions\[0\]: the subject lacks it and has versions\[1\]"):
+            register("ordered", "AVRO", '"int"', '"long"')
+
     def test_observe_only_counts(self):
         register("watched-value", "JSON", OBJECT)
         name = topic("watched", {"millrace.schema.check": "payload", "millrace.schema.mode": "observe"})

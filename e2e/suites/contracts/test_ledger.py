@@ -2,10 +2,12 @@
 
 import collections
 import json
+import os
 import subprocess
 import sys
 import threading
 import unittest
+import urllib.request
 
 import cluster
 import pika
@@ -90,6 +92,8 @@ class Envelopes(unittest.TestCase):
     def test_a_field_that_no_accepted_version_has_is_refused(self):
         with self.assertRaisesRegex(Refused, "reads 'state', and none of the versions"):
             contract("reads", [{"name": "reader", "reads": ["orderId", "state"]}])
+        with self.assertRaisesRegex(Refused, "404.*reads 'state'", msg="the version may be registered next"):
+            contract("reads", [{"name": "reader", "reads": ["state"], "accepts": [3, 4]}])
 
 
 class ThreeOutcomes(unittest.TestCase):
@@ -216,6 +220,9 @@ class Rules(unittest.TestCase):
             self.consumer("guarded", external=True)
         with self.assertRaisesRegex(Refused, "belongs to the cluster"):
             admin("DELETE", "topics/ledger.guarded.1")
+        request = urllib.request.Request(os.environ["MANAGEMENT"] + "/api/definitions", headers={"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q="})
+        queues = [one["name"] for one in json.load(urllib.request.urlopen(request))["queues"]]
+        self.assertEqual([name for name in queues if name.startswith("guarded")], ["guarded"])
         exported = millrace("export")
         self.assertEqual((exported.returncode, "name: guarded" in exported.stdout, ".refused" in exported.stdout + exported.stderr), (0, True, False))
 

@@ -1,7 +1,7 @@
 //! A `Schema` resource in the words of the admin API.
 
 use api::admin::{SchemaReference, SchemaSpec, SchemaSubject, SchemaVersion};
-use crds::schema::{self, ConfigMapKeyRef};
+use crds::schema::{self, Compatibility, CompatibilityPolicy, ConfigMapKeyRef, SchemaType};
 
 /// `read` gets the index of a version and the entry that holds its text.
 ///
@@ -27,9 +27,9 @@ pub fn declaration<E>(
         })
     };
     Ok(SchemaSpec {
-        format: word(spec.type_),
-        compatibility: spec.compatibility.map(word),
-        policy: spec.compatibility_policy.map(word),
+        format: format_name(spec.type_).to_owned(),
+        compatibility: spec.compatibility.map(|level| level_name(level).to_owned()),
+        policy: spec.compatibility_policy.map(|policy| policy_name(policy).to_owned()),
         versions: spec
             .versions
             .iter()
@@ -63,9 +63,40 @@ pub fn summary(subject: &SchemaSubject) -> String {
         .join(", ")
 }
 
-/// `FullTransitive` is `FULL_TRANSITIVE` in the registry.
-fn word(variant: impl std::fmt::Debug) -> String {
-    format!("{variant:?}")
-        .replace("Transitive", "_Transitive")
-        .to_uppercase()
+/// Empty for a spec without ConfigMaps.
+#[must_use]
+pub fn texts_hash(spec: &schema::SchemaSpec, declared: &SchemaSpec) -> String {
+    let versions = spec.versions.iter().zip(&declared.versions);
+    let texts: Vec<&str> = versions.filter(|(version, _)| version.config_map_ref.is_some()).map(|(_, declared)| &*declared.text).collect();
+    if texts.is_empty() {
+        return String::new();
+    }
+    format!("{:.16}", crate::pki::sha256_hex(texts.join("\0").as_bytes()))
+}
+
+fn format_name(format: SchemaType) -> &'static str {
+    match format {
+        SchemaType::Avro => "AVRO",
+        SchemaType::Protobuf => "PROTOBUF",
+        SchemaType::Json => "JSON",
+    }
+}
+
+fn level_name(level: Compatibility) -> &'static str {
+    match level {
+        Compatibility::None => "NONE",
+        Compatibility::Backward => "BACKWARD",
+        Compatibility::BackwardTransitive => "BACKWARD_TRANSITIVE",
+        Compatibility::Forward => "FORWARD",
+        Compatibility::ForwardTransitive => "FORWARD_TRANSITIVE",
+        Compatibility::Full => "FULL",
+        Compatibility::FullTransitive => "FULL_TRANSITIVE",
+    }
+}
+
+fn policy_name(policy: CompatibilityPolicy) -> &'static str {
+    match policy {
+        CompatibilityPolicy::Strict => "STRICT",
+        CompatibilityPolicy::Lenient => "LENIENT",
+    }
 }

@@ -6,7 +6,7 @@ use crds::condition::Summary;
 use crds::event_contract::{EventContract, EventContractStatus};
 
 use crate::declared::{
-    Applied, Cause, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+    Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
@@ -14,7 +14,7 @@ use crate::plan::{self, Facts, Refusal};
 
 pub(crate) struct Seen {
     contract: Option<admin::Contract>,
-    waiting: Option<Cause>,
+    waiting: Option<super::Waiting>,
 }
 
 impl Declared for EventContract {
@@ -72,7 +72,7 @@ impl Declared for EventContract {
                 seen.contract = Some(put.object);
             }
             Err(error) if error.is_not_found() => {
-                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error)), true)
+                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error, &self.metadata)), true)
             }
             Err(error) if error.code() == Some(ErrorCode::InUse) => {
                 applied.refusals.push(Refusal {

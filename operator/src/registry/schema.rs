@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt};
 
 use crate::declared::{
-    Applied, Cause, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+    Applied, Cause, Declared, Gap, Health, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -22,7 +22,9 @@ pub(crate) struct Seen {
     /// With the texts of the ConfigMaps.
     spec: admin::SchemaSpec,
     subject: admin::SchemaSubject,
-    waiting: Option<Cause>,
+    /// Of the texts from ConfigMaps. `None` until the subject was compared.
+    texts_hash: Option<String>,
+    waiting: Option<super::Waiting>,
 }
 
 impl Declared for Schema {
@@ -92,6 +94,7 @@ impl Declared for Schema {
             .compare_schema(self.subject(), &seen.spec)
             .await
             .doing("describe the subject")?;
+        seen.texts_hash = Some(plan::schema::texts_hash(&self.spec, &seen.spec));
         Ok(None)
     }
 
@@ -99,6 +102,7 @@ impl Declared for Schema {
         Gap {
             is_absent: !seen.subject.exists,
             changes: plan::schema::changes(&seen.subject),
+            has_new_input: self.status.as_ref().is_none_or(|status| Some(&status.config_maps_hash) != seen.texts_hash.as_ref()),
             ..Gap::default()
         }
     }
@@ -115,7 +119,7 @@ impl Declared for Schema {
             )),
             Ok(_) => {}
             Err(error) if error.is_not_found() => {
-                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error)), true)
+                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error, &self.metadata)), true)
             }
             Err(error) if error.code() == Some(ErrorCode::Conflict) => {
                 applied.refusals.push(Refusal {
@@ -138,6 +142,14 @@ impl Declared for Schema {
 
     fn report(&self, seen: &Seen, _: bool) -> Report<SchemaStatus> {
         let mut status = self.status.clone().unwrap_or_default();
+        let Some(texts_hash) = &seen.texts_hash else {
+            let mut report = Report::absent(status, Self::NOUN);
+            report.health = Health::unknown();
+            return report;
+        };
+        if plan::schema::changes(&seen.subject).is_empty() {
+            status.config_maps_hash.clone_from(texts_hash);
+        }
         status.versions = seen
             .subject
             .versions
@@ -161,5 +173,32 @@ impl Declared for Schema {
 
     async fn remove(&self, brokers: &Admin, _: OnlyIf) -> Result<Removal, Error> {
         Removal::of(brokers.delete_schema(self.subject()).await)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn applied() -> Schema {
+        let spec = json!({"clusterRef": {"name": "main"}, "type": "Json", "versions": [{"configMapRef": {"name": "a", "key": "b"}}]});
+        let status = json!({"versions": [{"version": 1, "id": 7}], "configMapsHash": "old"});
+        serde_json::from_value(json!({"metadata": {"name": "orders"}, "spec": spec, "status": status})).unwrap()
+    }
+
+    #[test]
+    fn another_text_in_a_config_map_counts_as_an_edit() {
+        let is_edited = |hash: &str| {
+            let seen = Seen { texts_hash: Some(hash.to_owned()), ..Seen::default() };
+            applied().gap(&seen, &Facts { brokers: 3 }).has_new_input
+        };
+        assert_eq!([is_edited("old"), is_edited("new")], [false, true]);
+    }
+
+    #[test]
+    fn a_subject_that_was_not_compared_keeps_its_status() {
+        assert_eq!(Some(applied().report(&Seen::default(), false).status), applied().status);
     }
 }

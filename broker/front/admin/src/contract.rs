@@ -103,7 +103,7 @@ pub(super) fn command(contract: &Contract) -> Command {
     }
 }
 
-/// Answers `NotFound` for a subject or a topic that may still come.
+/// Answers `NotFound` for a subject, a version or a topic that may still come.
 pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
     if let Some(subject) = &contract.subject
         && !image
@@ -124,7 +124,10 @@ pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
         return Err(Failure::not_found("topic", &group.from));
     }
     broker_contract::check_reads(&image.registry, contract)
-        .map_err(|reason| Failure::invalid("consumers", reason))
+        .map_err(|unknown| match unknown.may_come {
+        true => Failure::new(ErrorCode::NotFound, unknown.message),
+        false => Failure::invalid("consumers", unknown.message),
+    })
 }
 
 pub(super) fn stored(name: &str, spec: ContractSpec) -> Result<Contract, Failure> {

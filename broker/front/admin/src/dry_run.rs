@@ -135,8 +135,9 @@ impl DryRun {
     /// Fails with `NotFound` if the contract needs a subject or a topic that was not declared here.
     pub fn contract(&mut self, name: &str, spec: ContractSpec) -> Result<(), ErrorBody> {
         let stored = contract::stored(name, spec)?;
-        contract::check(&self.image, &stored)?;
-        self.submit(contract::command(&stored))
+        let checked = contract::check(&self.image, &stored).map_err(ErrorBody::from);
+        // The cluster may have a subject that the manifests lack, so the other rules are checked first.
+        self.submit(contract::command(&stored)).and(checked)
     }
 
     fn register(&mut self, request: Option<registry::Request>) -> Result<(), ErrorBody> {

@@ -33,6 +33,11 @@ pub(super) async fn put(
 ) -> Result<(Extension<Outcome>, Json<Put<SchemaSubject>>), Failure> {
     let declared = declared(&api, &subject, &spec)?;
     let before = compute(&api, &declared, standing).await?;
+    let missing = before.versions.iter().position(Option::is_none);
+    if let Some((missing, later)) = missing.zip(before.versions.iter().rposition(Option::is_some)).filter(|(missing, later)| missing < later) {
+        let message = format!("versions[{missing}]: the subject lacks it and has versions[{later}], so it would become the latest; remove it from the list");
+        return Err(Failure::invalid("versions", message));
+    }
     if let Some(request) = declared.configuration(&api.image().registry) {
         submit(&api, request).await?;
     }

@@ -9,6 +9,8 @@ use tokio::time::Instant;
 
 use super::Front;
 
+const LEVEL: i16 = 9;
+
 /// A publish that a check refuses. No queue gets it.
 #[derive(Debug, thiserror::Error)]
 #[error("{fault} ({place})")]
@@ -29,11 +31,15 @@ pub(super) struct NeedsAck {
 }
 
 pub(super) fn check(front: &Front, routed: &Routed, message: &Message) -> Result<(), Refused> {
-    if routed.checked.is_empty() && routed.topics().next().is_none() {
+    if routed.checked.is_empty() && !routed.topics().any(|topic| has_checks(front, topic)) {
         return Ok(());
     }
     let is_stale = front.metadata.freshness(Instant::now()) != broker_metadata::Freshness::Current;
     let image = front.metadata.image();
+    // Older builds stored these arguments and ignored them.
+    if image.level.0 < LEVEL {
+        return Ok(());
+    }
     let own = routed
         .checked
         .iter()

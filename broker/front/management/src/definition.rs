@@ -11,6 +11,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
+use machine::ledger::Terms;
 use machine::metadata::bindings::Bindings;
 use machine::metadata::image::{Destination, Queue, QueueKind, Vhost};
 use machine::metadata::policy::Author;
@@ -112,7 +113,7 @@ fn typed(vhost: &Vhost, of: &Queue) -> Value {
 fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
     let is_kept = |queue: &str| {
         let queue = vhost.queues.get(queue);
-        queue.is_some_and(|queue| queue.exclusive.is_none())
+        queue.is_some_and(|queue| queue.exclusive.is_none() && Terms::of(queue).is_none())
     };
     let queues = vhost.queues.values();
     let queues = queues.filter(|queue| is_kept(&queue.name));

@@ -156,7 +156,7 @@ impl Ledger {
             && let Some(Claim { event, token, .. }) = self.claims.remove(&key)
         {
             if self.terms.is_external {
-                self.doubt(store, &event, token, now_ms);
+                self.mark_uncertain(store, &event, token, now_ms);
             } else {
                 self.free(store, &event, token);
             }

@@ -82,6 +82,8 @@ impl SchemaCheck {
 pub(super) struct Finder<'a> {
     pub(super) vhost: &'a Vhost,
     pub(super) policies: &'a mut Option<Matcher>,
+    /// Whether a policy asks for a check, once that is known.
+    pub(super) is_asked: &'a mut Option<bool>,
 }
 
 impl Finder<'_> {
@@ -117,7 +119,7 @@ impl Finder<'_> {
     /// Patterns are matched only where a policy may ask for a check.
     fn matcher(&mut self) -> Option<&Matcher> {
         let mut policies = self.vhost.policies.values();
-        let is_asked = policies.any(|policy| policy.definition.contains_key(CHECK_SETTING));
+        let is_asked = *self.is_asked.get_or_insert_with(|| policies.any(|policy| policy.definition.contains_key(CHECK_SETTING)));
         is_asked.then(|| {
             &*self
                 .policies

@@ -14,7 +14,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use tokio::sync::watch;
 
 use crate::protocol::QueueId;
-use crate::quorum::ledgers::courier::View;
+use crate::quorum::ledgers::writer::View;
 
 #[derive(Clone, Default)]
 pub(super) struct Ledgers(pub(super) Arc<Mutex<BTreeMap<QueueId, watch::Receiver<Arc<View>>>>>);

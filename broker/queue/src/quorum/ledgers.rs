@@ -1,7 +1,7 @@
 //! The ledgers of a shard. A ledger lives with its `.refused` queue, and the queue that its consumer reads is in the same
 //! shard. So an acknowledgement and its receipt are one entry, and so are a refusal and the kept input.
 
-pub(crate) mod courier;
+pub(crate) mod writer;
 mod receipts;
 mod requests;
 mod stores;
@@ -100,7 +100,7 @@ impl Shard {
                 .inbox
                 .positions()
                 .for_each(|position| self.release(position));
-            self.couriers.remove(&id);
+            self.ledger_writers.remove(&id);
             self.state.bind_ledgers();
         }
     }
@@ -138,7 +138,7 @@ impl Shard {
                 (stamp.event, decision)
             }
             // Its broker did not know the contract yet. A refusal would lose a publish without a confirm.
-            None => (Event::default(), Decision::Rejected("unjudged".to_owned())),
+            None => (Event::default(), Decision::Rejected("not-checked".to_owned())),
         };
         self.decline(id, &event, &decision, message, now_ms);
         decision != Decision::Full
@@ -233,7 +233,7 @@ impl Shard {
                 }
             }
             Effect::Died { position, reason } => {
-                if *reason == Reason::DeliveryLimit && self.doubt(*position, now_ms) {
+                if *reason == Reason::DeliveryLimit && self.mark_uncertain(*position, now_ms) {
                     return true;
                 }
                 self.free_key(*position, reason.as_str(), now_ms);
@@ -262,14 +262,14 @@ impl Shard {
         }
     }
 
-    fn doubt(&mut self, position: u64, now_ms: i64) -> bool {
+    fn mark_uncertain(&mut self, position: u64, now_ms: i64) -> bool {
         let Some((message, stamp)) = self.stamped(position) else {
             return false;
         };
-        let doubt = |ledger: &mut Ledger, store: &mut Access<'_>| {
-            ledger.terms.is_external && ledger.doubt(store, &stamp.event, position, now_ms)
+        let mark_uncertain = |ledger: &mut Ledger, store: &mut Access<'_>| {
+            ledger.terms.is_external && ledger.mark_uncertain(store, &stamp.event, position, now_ms)
         };
-        let is_uncertain = self.with_ledger(stamp.ledger, doubt) == Some(true);
+        let is_uncertain = self.with_ledger(stamp.ledger, mark_uncertain) == Some(true);
         if is_uncertain {
             self.set_aside(
                 stamp.ledger,

@@ -42,13 +42,13 @@ pub(in crate::quorum) struct Stores {
     /// Of the last snapshot that was written whole. It is durable by the time the next one is captured.
     written: Mutex<Generations>,
     /// Counts restores. Every other use of the files holds it for reading.
-    life: RwLock<u64>,
+    restores: RwLock<u64>,
 }
 
 /// The stores at one index.
 pub(in crate::quorum) struct Captured {
     stores: Arc<Stores>,
-    life: u64,
+    restores: u64,
     durable: Generations,
     own: Generations,
     deleted: Vec<QueueId>,
@@ -61,7 +61,7 @@ impl Stores {
             resources,
             by_id: Mutex::default(),
             written: Mutex::default(),
-            life: RwLock::new(0),
+            restores: RwLock::new(0),
         }
     }
 
@@ -90,7 +90,7 @@ impl Stores {
             .collect();
         Captured {
             stores: self.clone(),
-            life: *self.life.read(),
+            restores: *self.restores.read(),
             durable,
             own,
             deleted,
@@ -99,7 +99,7 @@ impl Stores {
 
     /// Ends every use of the files, before the shard's directory is replaced.
     pub(in crate::quorum) fn close(&self) {
-        *self.life.write() += 1;
+        *self.restores.write() += 1;
         self.by_id.lock().clear();
         self.written.lock().clear();
     }
@@ -140,7 +140,7 @@ impl Stores {
         to: &mut dyn Write,
         bodies: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (_life, mut input, mut sections) = (self.life.read(), Input::new(from), Vec::new());
+        let (_restores, mut input, mut sections) = (self.restores.read(), Input::new(from), Vec::new());
         for id in ledgers.keys() {
             let (base, last, changes) = read_changes(&mut input)?;
             input.uint()?;
@@ -170,8 +170,8 @@ impl Stores {
 
 impl Captured {
     pub(in crate::quorum) fn write(&self, to: &mut dyn Write) -> io::Result<()> {
-        let life = self.stores.life.read();
-        if *life != self.life {
+        let restores = self.stores.restores.read();
+        if *restores != self.restores {
             // A newer snapshot came from the leader, so this one is thrown away.
             return Ok(());
         }

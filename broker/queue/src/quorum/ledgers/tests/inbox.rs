@@ -9,7 +9,7 @@ use crate::quorum::source::{Feed, Part};
 const EVENTS: u128 = 100_000;
 const BATCH: usize = 2_000;
 
-/// What the feeder and the courier of one leader do next, by that member's state.
+/// What the feeder and the writer of one leader do next, by that member's state.
 fn proposals(leader: &mut Shard, source: &[u128], inbox: &mut Vec<Event>) -> Vec<Command> {
     let state = leader.state.ledgers[&LEDGER].inbox.clone();
     for ((_, offset), (position, _)) in &state.unwritten {

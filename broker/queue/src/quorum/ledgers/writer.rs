@@ -45,10 +45,10 @@ pub(crate) struct View {
     messages: BTreeMap<(u32, u64), Packed>,
 }
 
-/// A courier runs for as long as its sender is held.
-pub(in crate::quorum) type Couriers = BTreeMap<QueueId, watch::Sender<Arc<View>>>;
+/// A writer runs for as long as its sender is held.
+pub(in crate::quorum) type Writers = BTreeMap<QueueId, watch::Sender<Arc<View>>>;
 
-struct Courier {
+struct Writer {
     id: QueueId,
     shard: ShardId,
     links: Arc<Links>,
@@ -57,15 +57,15 @@ struct Courier {
 }
 
 impl Shard {
-    pub(in crate::quorum) fn tell_couriers(&mut self, touched: &BTreeSet<QueueId>) {
+    pub(in crate::quorum) fn tell_ledger_writers(&mut self, touched: &BTreeSet<QueueId>) {
         for id in touched {
             let Some(ledger) = self.state.ledgers.get(id).cloned() else {
                 continue;
             };
             let before = self
-                .couriers
+                .ledger_writers
                 .get(id)
-                .map(|courier| courier.borrow().clone());
+                .map(|writer| writer.borrow().clone());
             let messages = ledger
                 .inbox
                 .unwritten
@@ -82,14 +82,14 @@ impl Shard {
                 messages,
                 refused: self.refused_len(*id),
             });
-            match self.couriers.get(id) {
-                Some(courier) => drop(courier.send_replace(view)),
+            match self.ledger_writers.get(id) {
+                Some(writer) => drop(writer.send_replace(view)),
                 None => {
-                    let (courier, views) = watch::channel(view);
+                    let (writer, views) = watch::channel(view);
                     self.metrics.follow_ledger(*id, views.clone());
                     self.links
                         .spawn(run(*id, self.id, self.links.clone(), views));
-                    self.couriers.insert(*id, courier);
+                    self.ledger_writers.insert(*id, writer);
                 }
             }
         }
@@ -103,7 +103,7 @@ async fn run(id: QueueId, shard: ShardId, links: Arc<Links>, views: watch::Recei
         let Some(leaders) = links.streams().map(|streams| streams.leaders().clone()) else {
             return;
         };
-        let courier = Courier {
+        let writer = Writer {
             id,
             shard,
             links,
@@ -111,9 +111,9 @@ async fn run(id: QueueId, shard: ShardId, links: Arc<Links>, views: watch::Recei
             views,
         };
         tokio::join!(
-            courier.write_journal(),
-            courier.write_inbox(),
-            courier.follow_commits()
+            writer.write_journal(),
+            writer.write_inbox(),
+            writer.follow_commits()
         );
     };
     tokio::select! {
@@ -122,7 +122,7 @@ async fn run(id: QueueId, shard: ShardId, links: Arc<Links>, views: watch::Recei
     }
 }
 
-impl Courier {
+impl Writer {
     async fn write_journal(&self) {
         let place = TopicPartition {
             topic: journal_id(self.id),
