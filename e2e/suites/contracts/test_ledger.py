@@ -189,6 +189,10 @@ class Rules(unittest.TestCase):
             publish(channel, queue, sent)
         kept = [take(channel, f"{consumer}.refused")[1]["millrace-reason"] for _ in range(3)]
         self.assertEqual(kept, ["identity-conflict", "replay-under-new-id", "malformed-envelope"])
+        channel.close()
+        publish(cluster.channel(), queue, record("c", 3, subject="order-7"))
+        self.assertEqual(replay(consumer, "--refused", "--drop-rejected"), {"rejected": 3, UPDATE: 1})
+        await_ledger(consumer, refused=1)
         with self.assertRaisesRegex(Refused, "422.*replay-changes-identity"):
             admin("POST", f"ledgers/{consumer}/replay", {"new_id": "c"})
 
@@ -205,7 +209,7 @@ class Rules(unittest.TestCase):
 
     def test_what_would_undermine_a_ledger_is_refused(self):
         consumer, _, queue = self.consumer("guarded")
-        contract("early", [{"name": "early", "queue": "early"}])
+        self.assertEqual(contract("early", [{"name": "early", "queue": "early"}])["object"]["absent"], ["queue 'early'"])
         attempts = [
             (lambda channel: channel.basic_get(queue, auto_ack=True), "no-ack=false"),
             (lambda channel: channel.basic_consume(queue, print, auto_ack=True), "no-ack=false"),
@@ -218,7 +222,7 @@ class Rules(unittest.TestCase):
                 attempt(cluster.channel())
         with self.assertRaisesRegex(Refused, "raise resultVersion"):
             self.consumer("guarded", external=True)
-        with self.assertRaisesRegex(Refused, "belongs to the cluster"):
+        with self.assertRaisesRegex(Refused, "belongs to a ledger"):
             admin("DELETE", "topics/ledger.guarded.1")
         request = urllib.request.Request(os.environ["MANAGEMENT"] + "/api/definitions", headers={"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q="})
         queues = [one["name"] for one in json.load(urllib.request.urlopen(request))["queues"]]

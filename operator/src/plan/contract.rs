@@ -81,7 +81,10 @@ pub fn changes(have: &ContractSpec, want: &ContractSpec) -> Vec<String> {
 
 #[must_use]
 pub fn summary(contract: &Contract) -> String {
-    let consumers = format!("{} consumers", contract.spec.consumers.len());
+    let mut consumers = format!("{} consumers", contract.spec.consumers.len());
+    if !contract.absent.is_empty() {
+        consumers = format!("{consumers}; these do not exist yet: {}", contract.absent.join(", "));
+    }
     match contract
         .newest_version
         .filter(|_| !contract.behind.is_empty())

@@ -52,6 +52,9 @@ pub struct Contract {
     pub newest_version: Option<i32>,
     /// The ids of the consumers that do not accept it.
     pub behind: Vec<String>,
+    /// The objects that it names and the cluster lacks, as in `queue 'orders'`.
+    #[serde(default)]
+    pub absent: Vec<String>,
 }
 
 impl Default for ContractSpec {

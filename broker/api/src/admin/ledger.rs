@@ -58,6 +58,8 @@ pub struct LedgerReplay {
     /// Replays the consumer's topic from this time. Without it, the refused events are replayed.
     pub from_ms: Option<i64>,
     pub dry_run: bool,
+    /// Refused events that break the contract leave the queue.
+    pub drop_rejected: bool,
     /// Events that are looked at.
     pub limit: Option<u64>,
     /// Always refused: a replay keeps the identity of its events.

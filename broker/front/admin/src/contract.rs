@@ -166,6 +166,17 @@ pub(super) fn stored(name: &str, spec: ContractSpec) -> Result<Contract, Failure
     Ok(contract)
 }
 
+/// A contract may come before its objects, so these are no errors. They may be typos.
+fn absent(image: &Image, contract: &Contract) -> Vec<String> {
+    let vhost = image.vhosts.get(&*contract.vhost);
+    let read = contract.consumers.iter().flat_map(|consumer| &consumer.queue);
+    let topics = contract.topics.iter().filter(|name| !image.topic_names.contains_key(name.as_str()));
+    let exchanges = contract.exchanges.iter().filter(|name| vhost.is_none_or(|vhost| !vhost.exchanges.contains_key(name.as_str())));
+    let queues = contract.queues.iter().chain(read).filter(|name| vhost.is_none_or(|vhost| !vhost.queues.contains_key(name.as_str())));
+    let topics = topics.map(|name| format!("topic '{name}'"));
+    topics.chain(exchanges.map(|name| format!("exchange '{name}'"))).chain(queues.map(|name| format!("queue '{name}'"))).collect()
+}
+
 fn shown(image: &Image, contract: &Contract) -> admin::Contract {
     let (newest_version, behind) = broker_contract::behind(&image.registry, contract);
     let consumer = |one: Consumer| admin::ConsumerSpec {
@@ -215,5 +226,6 @@ fn shown(image: &Image, contract: &Contract) -> admin::Contract {
         spec,
         newest_version,
         behind,
+        absent: absent(image, contract),
     }
 }

@@ -53,7 +53,7 @@ pub(super) async fn receipt(
     let receipt = in_time(find(&api, &consumer)?.receipt(&event.source, &event.id)).await?;
     let message = || {
         format!(
-            "the ledger of {consumer} has no event '{}' of '{}'",
+            "the ledger of {consumer} has no receipt for the event '{}' of '{}'; a refused event is in the queue {consumer}.refused",
             event.id, event.source
         )
     };
@@ -73,7 +73,7 @@ pub(super) async fn resolve(
     Err(Failure::new(
         ErrorCode::NotFound,
         format!(
-            "the effect of the event '{}' of '{}' is not uncertain",
+            "no uncertain event has the id '{}' and the source '{}'; millrace ledger show {consumer} lists them",
             asked.id, asked.source
         ),
     ))

@@ -57,9 +57,10 @@ impl Handle {
         };
         match (asked.from_ms, complete_since_ms) {
             (None, _) => replay.refused(complete_since_ms).await?,
-            (Some(from_ms), Some(since_ms)) if from_ms <= since_ms => {
+            (Some(from_ms), Some(since_ms)) if from_ms <= since_ms && self.source().is_some() => {
+ let seconds = (crate::host::now_ms() - since_ms).max(0) / 1_000;
                 return Err(Error::Invalid(format!(
-                    "the ledger of {consumer} lacks the receipts up to {since_ms} (milliseconds since 1970), so effects could be repeated; begin later"
+                    "the ledger of {consumer} has all receipts of the last {seconds} s only, so effects could be repeated; begin later"
                 )));
             }
             (Some(from_ms), _) => replay.topic(from_ms).await?,
@@ -231,7 +232,7 @@ impl Replay<'_> {
         Ok(())
     }
 
-    /// Whether each event was admitted or suppressed, up to the one at which the replay stops.
+    /// Whether each event was admitted, suppressed or dropped, up to the one at which the replay stops.
     async fn offer(&mut self, events: Vec<(Message, Event)>) -> Result<Vec<bool>, Error> {
         let (mut events, mut taken) = (events.into_iter().peekable(), Vec::new());
         while events.peek().is_some() && self.report.stopped.is_none() {
@@ -285,7 +286,8 @@ impl Replay<'_> {
             Decision::Rejected(_) => self.count(Outcome::Rejected.as_str()),
             Decision::UpdateRequired => self.count(Outcome::UpdateRequired.as_str()),
         }
-        self.report.stopped.is_none() && matches!(decision, Decision::Admitted | Decision::Known(_))
+        let is_dropped = self.asked.drop_rejected && matches!(decision, Decision::Rejected(_));
+        self.report.stopped.is_none() && (is_dropped || matches!(decision, Decision::Admitted | Decision::Known(_)))
     }
 
     fn count(&mut self, outcome: &str) {

@@ -319,7 +319,7 @@ impl<'a> Comparison<'a> {
             for (index, other) in branches.iter().enumerate() {
                 if index != taker && !self.is_disjoint(*other, &written, depth + 1)? {
                     let detail = format!(
-                        "a value may pass the branches {taker} and {index} of the reader's oneOf; give them a required property with a const, or set compatibilityPolicy to LENIENT"
+                        "a value may pass the branches {taker} and {index} of the reader's oneOf; give them a required property with a const, or set compatibilityPolicy to LENIENT (Lenient in a manifest)"
                     );
                     return Err(Difference::new("ONE_OF_OVERLAPS", detail));
                 }

@@ -62,6 +62,9 @@ enum Verb {
         /// The events in the consumer's topic from this point on: first, or an age such as 2h
         #[arg(long, group = "events", value_parser = time_ms)]
         from: Option<i64>,
+        /// Also remove the refused events that break the contract
+        #[arg(long, conflicts_with = "from")]
+        drop_rejected: bool,
         /// Look at no more than this many events
         #[arg(long)]
         limit: Option<u64>,
@@ -117,6 +120,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             from,
             limit,
             dry_run,
+            drop_rejected,
             ..
         } => {
             let replayed = admin
@@ -126,6 +130,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                         from_ms: from,
                         dry_run,
                         limit,
+                        drop_rejected,
                         new_id: None,
                     },
                 )
@@ -180,7 +185,7 @@ fn summary(ledgers: &[Ledger]) -> Table<6> {
 }
 
 fn details(ledger: &Ledger) -> Table<2> {
-    let mut table = Table::new(["OUTCOME", "EVENTS"]);
+    let mut table = Table::new(["OUTCOME", "TOTAL SO FAR"]);
     for (outcome, count) in &ledger.outcomes {
         table.row([outcome.clone(), count.to_string()]);
     }
