@@ -5,6 +5,7 @@ use std::sync::Arc;
 use machine::metadata::contract::Contract;
 use machine::metadata::image::{Image, Topic};
 use machine::metadata::registry::{Registry, name};
+use machine::routing::Routed;
 use machine::routing::checks::{Checked, Depth};
 use model::schema::Format;
 
@@ -13,6 +14,8 @@ use crate::frame::{self, Frame, SchemaId};
 use crate::judge::Judge;
 use crate::schemas::{self, Parsed};
 use crate::{Checks, Parts, topic};
+
+const LEVEL: i16 = 9;
 
 pub struct Gate {
     kind: &'static str,
@@ -80,7 +83,15 @@ impl Gate {
         })
     }
 
-    pub fn of(image: &Image, checked: &Checked) -> Self {
+    /// Of the exchanges, the queues and the topics of streams on a route.
+    pub fn of_route<'a>(image: &'a Image, routed: &'a Routed) -> impl Iterator<Item = Self> + 'a {
+        let own = routed.checked.iter().map(|checked| Self::of(image, checked));
+        let of_topics = routed.topics().filter_map(|topic| Self::of_topic(image, image.topics.get(&topic)?));
+        // Older builds stored these arguments and ignored them.
+        own.chain(of_topics).filter(|_| image.level.0 >= LEVEL)
+    }
+
+    fn of(image: &Image, checked: &Checked) -> Self {
         let rule = checked.schema.as_ref().map(|check| Rule {
             side: Side::Value,
             depth: check.depth,

@@ -311,6 +311,11 @@ impl Machine {
         self.waiting().chain(self.consumers.positions())
     }
 
+    /// Those of [`Self::positions`] that consumers hold.
+    pub fn unacked_positions(&self) -> impl Iterator<Item = u64> + '_ {
+        self.consumers.positions()
+    }
+
     /// The least of [`Self::positions`], without a look at each message of a backlog.
     pub fn least_position(&self) -> Option<u64> {
         let others = self.held_back().chain(self.consumers.positions());

@@ -158,6 +158,14 @@ impl Leaders {
         }
     }
 
+    /// Asks the leader once to delete the records before `before`.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn trim(&self, partition: TopicPartition, before: Offset) -> Result<(), Gone> {
+        self.ask(partition, Question::Trim(before)).await.map(drop)
+    }
+
     /// The first record of that time (milliseconds since 1970) or later, or the end.
     ///
     /// # Errors

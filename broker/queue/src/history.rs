@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_contract::Gate;
 use broker_partition::leaders::Gone;
 use machine::metadata::image::{Destination, Queue, QueueKind, Vhost};
 use machine::routing::{self, recent_history};
@@ -11,6 +12,7 @@ use model::{Offset, TopicId, TopicPartition};
 use tokio::time::timeout;
 
 use super::dead_letter::copies;
+use super::ledger::with_parts;
 use super::message::Message;
 use super::{Event, Queues, stream};
 
@@ -77,7 +79,10 @@ impl Queues {
                 let message = stream::published(record);
                 let targets = match to {
                     Destination::Queue(name) => {
-                        vhost.queues.get(name).cloned().into_iter().collect()
+                        // The default exchange finds the queue's checks.
+                        let routed = message.routed("", &[name.to_string()], vhost, &mut routes, self.links.broker());
+                        let passes = routed.is_none_or(|routed| self.passes(&routed, &message));
+                        vhost.queues.get(name).filter(|_| passes).cloned().into_iter().collect()
                     }
                     Destination::Exchange(name) => self.targets(vhost, name, &message, &mut routes),
                 };
@@ -97,6 +102,13 @@ impl Queues {
         Ok(())
     }
 
+    /// The message was published before the binding, so it has not met the checks behind it.
+    fn passes(&self, routed: &routing::Routed, message: &Message) -> bool {
+        let image = self.links.image();
+        let mut gates = Gate::of_route(&image, routed);
+        gates.all(|gate| with_parts(message, |parts| gate.inspect(self.checks(), &image, false).check(parts).is_ok()))
+    }
+
     /// Whom an exchange gives a message.
     fn targets(
         &self,
@@ -110,7 +122,7 @@ impl Queues {
         let blind = message.blind_copies.iter().flat_map(|keys| keys.iter());
         keys.extend(blind.map(ToString::to_string));
         let routed = message.routed(exchange, &keys, vhost, routes, self.links.broker());
-        let Some(routed) = routed else {
+        let Some(routed) = routed.filter(|routed| self.passes(routed, message)) else {
             return Vec::new();
         };
         routed

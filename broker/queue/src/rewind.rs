@@ -22,6 +22,8 @@ pub enum RewindError {
         "the queue retains nothing and is fed from no topic; declare a quorum queue with the argument x-retain or x-source-topic"
     )]
     NotFed,
+    #[error("the queue has a ledger; use millrace ledger replay, which does not repeat effects")]
+    HasLedger,
     #[error("the topic that the queue is fed from does not exist")]
     NoTopic,
     #[error("the queue is deleted, or its shard took the command from nobody")]
@@ -47,6 +49,9 @@ impl Queues {
             return Err(RewindError::NotFed);
         };
         let image = self.links.image();
+        if broker_contract::Stamper::of_queue(self.checks(), &image, queue).is_some() {
+            return Err(RewindError::HasLedger);
+        }
         let retains = retention::topic_of(&image, queue).is_some();
         if !retains && !feeder::is_fed(queue) {
             return Err(RewindError::NotFed);

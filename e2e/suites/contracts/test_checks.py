@@ -127,6 +127,18 @@ class Amqp(unittest.TestCase):
         with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "unframed.*exchange 'ruled'"):
             channel.basic_publish("ruled", "", b"anything")
 
+    def test_the_history_of_an_exchange_passes_the_check_of_a_new_queue(self):
+        register("objects", "JSON", OBJECT)
+        channel = cluster.channel()
+        channel.exchange_declare("recent", "x-recent-history", durable=True)
+        channel.queue_declare("first", durable=True)
+        channel.queue_bind("first", "recent")
+        for body in [b"junk", b'{"id": "a"}']:
+            channel.basic_publish("recent", "", body)
+        channel.queue_declare("newcomer", durable=True, arguments={"x-schema-check": "payload", "x-schema-subject": "objects"})
+        channel.queue_bind("newcomer", "recent")
+        self.assertEqual(next(channel.consume("newcomer", inactivity_timeout=cluster.DEADLINE_S))[2], b'{"id": "a"}')
+
     def test_a_bad_publish_to_a_stream_harms_no_other(self):
         name, channel = topic("shown"), cluster.channel()
         register("shown-value", "JSON", OBJECT)

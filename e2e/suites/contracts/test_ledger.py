@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import unittest
+import urllib.error
 import urllib.request
 
 import cluster
@@ -15,7 +16,10 @@ from cloudevents.core.bindings import kafka as binding
 from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
 from cluster import SOURCE, Refused, admin, await_ledger, envelope, ledger, millrace, produce, producer, quorum_queue, read, topic
+from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
+SET = AlterConfigOpType.SET
 RECORDED, SUPPRESSED, UPDATE = "effect-recorded", "duplicate-or-replay-suppressed", "contract-update-required"
 FORMS = ["plain", "structured", "binary"]
 
@@ -58,6 +62,12 @@ def replay(consumer, *words):
     done = millrace("ledger", "replay", consumer, *(words or ["--refused"]), "-o", "json")
     assert done.returncode == 0, done.stderr
     return json.loads(done.stdout)["outcomes"]
+
+
+def management(path, body=None):
+    headers = {"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q=", "Content-Type": "application/json"}
+    request = urllib.request.Request(f"{os.environ['MANAGEMENT']}/api/{path}", body and json.dumps(body).encode(), headers)
+    return json.load(urllib.request.urlopen(request))
 
 
 def call(consumer, verb, **body):
@@ -224,8 +234,14 @@ class Rules(unittest.TestCase):
             self.consumer("guarded", external=True)
         with self.assertRaisesRegex(Refused, "belongs to a ledger"):
             admin("DELETE", "topics/ledger.guarded.1")
-        request = urllib.request.Request(os.environ["MANAGEMENT"] + "/api/definitions", headers={"Authorization": "Basic Z3Vlc3Q6Z3Vlc3Q="})
-        queues = [one["name"] for one in json.load(urllib.request.urlopen(request))["queues"]]
+        self.assertIn("millrace ledger replay", millrace("queue", "rewind", queue, "--from", "first").stderr)
+        with self.assertRaisesRegex(urllib.error.HTTPError, "400"):
+            management(f"queues/%2F/{queue}/get", {"count": 1, "ackmode": "ack_requeue_true", "encoding": "auto"})
+        journal_topic = ConfigResource("topic", "ledger.guarded.1", incremental_configs=[ConfigEntry("cleanup.policy", "compact", incremental_operation=SET)])
+        client = AdminClient({"bootstrap.servers": cluster.KAFKA})
+        with self.assertRaisesRegex(KafkaException, "belongs to a ledger"):
+            client.incremental_alter_configs([journal_topic])[journal_topic].result()
+        queues = [one["name"] for one in management("definitions")["queues"]]
         self.assertEqual([name for name in queues if name.startswith("guarded")], ["guarded"])
         exported = millrace("export")
         self.assertEqual((exported.returncode, "name: guarded" in exported.stdout, ".refused" in exported.stdout + exported.stderr), (0, True, False))
@@ -258,7 +274,53 @@ class Rules(unittest.TestCase):
         self.assertRegex(cluster.metrics(), r'millrace_ledger_horizon_seconds{consumer="bounded@1"} \d{1,3}\n')
 
 
+class Inboxes(unittest.TestCase):
+    def test_old_events_stay_until_they_have_receipts_and_a_new_group_starts_at_the_first(self):
+        name = topic("old", {"retention.ms": "-1"})
+        entry = {"name": name, "group": {"id": name, "from": name, "inbox": "old.inbox"}}
+        contract(name, [entry])
+        produce(producer(), name, [record(one) | {"timestamp": 1_000} for one in "abc"])
+        read("old.inbox", 3)
+        self.assertEqual(admin("GET", "topics/old.inbox")["configs"]["retention.ms"], "-1")
+        contract(name, [entry], types=["another"])
+        with Consumer({"bootstrap.servers": cluster.KAFKA, "group.id": name, "enable.auto.commit": False, "group.protocol": "consumer"}) as consumer:
+            consumer.subscribe(["old.inbox"])
+            first = consumer.poll(cluster.DEADLINE_S)
+            self.assertEqual(first.offset(), 0)
+            consumer.commit(first, asynchronous=False)
+            cluster.until("the trim", lambda: consumer.get_watermark_offsets(TopicPartition("old.inbox", 0)) == (1, 3))
+        await_ledger("old@1", receipts=1, pending=2)
+        self.assertEqual(journal("old@1", 1)[0]["inputSchemaVersion"], 1, "the receipt is of the event as it was admitted")
+
+
 class External(unittest.TestCase):
+    def test_a_new_ledger_loses_no_earlier_message_and_records_its_ack(self):
+        queue, channel = quorum_queue("later"), cluster.channel()
+        publish(channel, queue, record("before-any"))
+        contract(queue, [{"name": queue, "queue": queue}])
+        for event_id in ["unanswered", "acked"]:
+            publish(channel, queue, record(event_id))
+        contract(queue, [{"name": queue, "queue": queue, "result_version": 2, "external": True}])
+        channel.basic_ack([take(channel, queue)[0] for _ in range(3)][2])
+        channel.close()
+        status = await_ledger("later@2", receipts=1, uncertain=1, pending=0, refused=2)
+        self.assertEqual([effect["id"] for effect in status["uncertain_effects"]], ["unanswered"])
+
+    def test_a_deleted_queue_leaves_its_deliveries_uncertain(self):
+        queue, channel = quorum_queue("deleted"), cluster.channel()
+        contract(queue, [{"name": queue, "queue": queue, "external": True}])
+        for event_id in "ab":
+            publish(channel, queue, record(event_id))
+        take(channel, queue)
+        cluster.channel().queue_delete(queue)
+        await_ledger("deleted@1", uncertain=1, pending=0, refused=1)
+
+    def test_a_renewal_with_other_content_leaks_no_key(self):
+        contract("renewed", [{"name": "renewed", "refuse_renamed": True}])
+        self.assertEqual([call("renewed@1", "claim", event=envelope("a", occurredAt=time), token="t")[0] for time in "12"], [201, 201])
+        call("renewed@1", "release", source=SOURCE, id="a", token="t")
+        self.assertEqual(call("renewed@1", "claim", event=envelope("a", occurredAt="1"), token="u")[0], 201)
+
     def test_a_consumer_that_dies_before_its_ack_leaves_the_effect_uncertain(self):
         queue, channel = quorum_queue("mail"), cluster.channel()
         contract("mail", [{"name": "mail", "queue": queue, "external": True}])

@@ -147,7 +147,7 @@ pub(super) async fn rewind(
     let rewound = api.parts.queues.rewind(&queue, start(rewind.from));
     match tokio::time::timeout(REWIND_TIMEOUT, rewound).await {
         Ok(Ok(())) => Ok(StatusCode::NO_CONTENT),
-        Ok(Err(error @ RewindError::NotFed)) => {
+        Ok(Err(error @ (RewindError::NotFed | RewindError::HasLedger))) => {
             Err(Failure::new(ErrorCode::Invalid, error.to_string()))
         }
         Ok(Err(error)) => Err(Failure::new(ErrorCode::NotFound, error.to_string())),

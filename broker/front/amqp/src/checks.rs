@@ -9,8 +9,6 @@ use tokio::time::Instant;
 
 use super::Front;
 
-const LEVEL: i16 = 9;
-
 /// A publish that a check refuses. No queue gets it.
 #[derive(Debug, thiserror::Error)]
 #[error("{fault} ({place})")]
@@ -23,7 +21,7 @@ pub(super) struct Refused {
 
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "queue '{queue}' has the ledger of {consumer}, which records acknowledgements; consume with no-ack=false"
+    "queue '{queue}' has the ledger of {consumer}, which records acknowledgements; consume with no-ack=false, or look with millrace queue browse"
 )]
 pub(super) struct NeedsAck {
     queue: String,
@@ -36,18 +34,7 @@ pub(super) fn check(front: &Front, routed: &Routed, message: &Message) -> Result
     }
     let is_stale = front.metadata.freshness(Instant::now()) != broker_metadata::Freshness::Current;
     let image = front.metadata.image();
-    // Older builds stored these arguments and ignored them.
-    if image.level.0 < LEVEL {
-        return Ok(());
-    }
-    let own = routed
-        .checked
-        .iter()
-        .map(|checked| Gate::of(&image, checked));
-    let of_topics = routed
-        .topics()
-        .filter_map(|topic| Gate::of_topic(&image, image.topics.get(&topic)?));
-    let mut gates = own.chain(of_topics).peekable();
+    let mut gates = Gate::of_route(&image, routed).peekable();
     if gates.peek().is_none() {
         return Ok(());
     }

@@ -224,6 +224,8 @@ impl Direct {
         let queue = self.queue(queue)?;
         let may_read = self.client.may_read_topic(&queue);
         may_read.map_err(|denied| Error::from(denied).exception())?;
+        let has_no_ledger = crate::checks::check_acknowledges(&self.client.front, &queue, true);
+        has_no_ledger.map_err(|refused| Error::from(refused).exception())?;
         let channel = self.session.open_channel();
         let (mut got, mut receipts, mut bytes) = (Vec::new(), Vec::new(), 0);
         while got.len() < count && bytes < GET_BYTES_MAX {

@@ -70,8 +70,10 @@ impl Ledger {
         now_ms: i64,
     ) -> Claimed {
         let event = &stamp.event;
+        // A renewal keeps the first event, whose keys the ledger holds.
+        let first = self.claims.by_key.get(&event.key).map_or(event, |held| &held.event);
         let claim = Claim {
-            event: event.clone(),
+            event: first.clone(),
             token,
             until_ms: now_ms + lease_ms.clamp(1, LEASE_MS_MAX),
         };

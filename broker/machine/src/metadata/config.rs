@@ -42,6 +42,7 @@ pub(super) fn alter(
     changes: Vec<(String, Option<String>)>,
     now_ms: i64,
 ) -> Result<Reply, Refusal> {
+    super::contract::protect_configs(image, &resource, &changes)?;
     check_zone_rules(image, &resource, &changes)?;
     let before_ms = delay_ms(image, &resource);
     let reply = set(image, resource.clone(), changes)?;

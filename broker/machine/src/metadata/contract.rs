@@ -15,8 +15,8 @@ use super::command::{Refusal, Reply};
 use super::image::Image;
 use super::topology;
 
-pub(super) use ledgers::{check_deletion, protect, shard_for, topics_of};
-pub use ledgers::{inbox_id, is_topic, journal_id};
+pub(super) use ledgers::{check_deletion, protect, protect_configs, shard_for, topics_of};
+pub use ledgers::{inbox_id, is_inbox, is_topic, journal_id};
 pub use spec::{Consumer, Contract, Group, Invalid};
 
 const CONTRACTS_MAX: usize = 1_000;

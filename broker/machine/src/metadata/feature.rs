@@ -134,7 +134,7 @@ fn asks_for_checks(command: &Command) -> bool {
         Command::DeclareQueue { arguments, .. }
         | Command::DeclareStream { arguments, .. }
         | Command::DeclareExchange { arguments, .. } => arguments.contains_key(checks::CHECK),
-        Command::SetPolicy { policy, .. } => policy.definition.keys().any(|key| key.starts_with("schema-")),
+        Command::SetPolicy { policy, .. } => policy.definition.keys().any(|key| key.starts_with(checks::SETTINGS)),
         command => sets_config(command, |key| checks::is_topic_key(key)),
     }
 }

@@ -11,8 +11,8 @@ pub const CHECK: &str = "x-schema-check";
 pub const MODE: &str = "x-schema-mode";
 pub const SUBJECT: &str = "x-schema-subject";
 pub const ARGUMENTS: [&str; 3] = [CHECK, MODE, SUBJECT];
-/// [`CHECK`] in a policy.
-pub const CHECK_SETTING: &str = "schema-check";
+/// The start of their names in a policy.
+pub const SETTINGS: &str = "schema-";
 /// The header that holds the version of a record's key.
 pub const KEY_VERSION_HEADER: &str = "millrace.key.version.header";
 
@@ -119,7 +119,7 @@ impl Finder<'_> {
     /// Patterns are matched only where a policy may ask for a check.
     fn matcher(&mut self) -> Option<&Matcher> {
         let mut policies = self.vhost.policies.values();
-        let is_asked = *self.is_asked.get_or_insert_with(|| policies.any(|policy| policy.definition.contains_key(CHECK_SETTING)));
+        let is_asked = *self.is_asked.get_or_insert_with(|| policies.any(|policy| policy.definition.keys().any(|key| key.starts_with(SETTINGS))));
         is_asked.then(|| {
             &*self
                 .policies

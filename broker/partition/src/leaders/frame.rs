@@ -18,6 +18,8 @@ pub(super) enum Question {
     Ends,
     /// Milliseconds since 1970.
     Time(i64),
+    /// Deletes the records before the offset. Of level 9.
+    Trim(Offset),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,6 +64,7 @@ const APPEND: u8 = 1;
 const READ: u8 = 2;
 const ENDS: u8 = 3;
 const TIME: u8 = 4;
+const TRIM: u8 = 5;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -89,6 +92,10 @@ impl Question {
                 out.put_u32(u32::try_from(*bytes_max).unwrap_or(u32::MAX));
             }
             Self::Ends => out.put_u8(ENDS),
+            Self::Trim(before) => {
+                out.put_u8(TRIM);
+                out.put_i64(before.0);
+            }
             Self::Time(timestamp) => {
                 out.put_u8(TIME);
                 out.put_i64(*timestamp);
@@ -106,6 +113,7 @@ impl Question {
                 bytes_max: usize::try_from(input.try_get_u32()?).unwrap_or(usize::MAX),
             },
             ENDS => Self::Ends,
+            TRIM => Self::Trim(Offset(input.try_get_i64()?)),
             TIME => Self::Time(input.try_get_i64()?),
             _ => return Err(Malformed),
         };

@@ -8,12 +8,15 @@ use bytes::Bytes;
 use machine::ledger::{Event, Outcome, SourceRecord, Stamp};
 use machine::metadata::image::{Queue, QueueKind};
 use model::batch::Record;
+use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::call;
 use crate::links::Links;
 use crate::message::Message;
 use crate::pack::{Pack, Packer};
 
+/// The check of a larger body hands its thread's other tasks to another thread.
+const INLINE_BYTES_MAX: usize = 64 << 10;
 const INTENT: &str = "millrace-intent";
 const OUTCOME: &str = "millrace-outcome";
 const REASON: &str = "millrace-reason";
@@ -32,7 +35,7 @@ pub fn with_parts<T>(message: &Message, check: impl FnOnce(&Parts<'_>) -> T) -> 
         };
         Some((name.as_str().as_bytes(), value))
     });
-    check(&Parts {
+    let parts = Parts {
         key: Some(message.routing_key.as_bytes()).filter(|key| !key.is_empty()),
         value: Some(&message.body),
         content_type: properties
@@ -40,7 +43,12 @@ pub fn with_parts<T>(message: &Message, check: impl FnOnce(&Parts<'_>) -> T) -> 
             .as_ref()
             .map(|text| text.as_str().as_bytes()),
         headers: headers.collect(),
-    })
+    };
+    let has_other_threads = || Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if message.body.len() > INLINE_BYTES_MAX && has_other_threads() {
+        return tokio::task::block_in_place(|| check(&parts));
+    }
+    check(&parts)
 }
 
 /// The same pack for a queue without a ledger.

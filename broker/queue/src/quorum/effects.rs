@@ -16,7 +16,7 @@ impl Shard {
         let mut retains = None;
         let has_ledger = self.state.ledger_of.contains_key(&id);
         for effect in effects {
-            if has_ledger && self.tell_ledger(&effect, now_ms) {
+            if has_ledger && self.tell_ledger(id, &effect, now_ms) {
                 continue;
             }
             match effect {

@@ -223,17 +223,20 @@ impl Shard {
     }
 
     /// Tells the ledger of a message that leaves its consumer's queue. True if the message was set aside in place of dying.
-    pub(super) fn tell_ledger(&mut self, effect: &Effect, now_ms: i64) -> bool {
+    pub(super) fn tell_ledger(&mut self, queue: QueueId, effect: &Effect, now_ms: i64) -> bool {
         match effect {
             Effect::Settled { position, .. } => {
                 if let Some((_, stamp)) = self.stamped(*position) {
-                    self.with_ledger(stamp.ledger, |ledger, store| {
-                        ledger.record(store, &stamp.event, now_ms)
-                    });
+                    // An earlier result version may have admitted the event.
+                    let later = self.state.ledger_in_force(queue).filter(|id| *id != stamp.ledger);
+                    for id in std::iter::once(stamp.ledger).chain(later) {
+                        self.with_ledger(id, |ledger, store| ledger.record(store, &stamp.event, now_ms));
+                    }
                 }
             }
             Effect::Died { position, reason } => {
-                if *reason == Reason::DeliveryLimit && self.mark_uncertain(*position, now_ms) {
+                if *reason == Reason::DeliveryLimit && self.keep_unanswered(queue, *position, now_ms) {
+                    self.release(*position);
                     return true;
                 }
                 self.free_key(*position, reason.as_str(), now_ms);
@@ -262,25 +265,31 @@ impl Shard {
         }
     }
 
-    fn mark_uncertain(&mut self, position: u64, now_ms: i64) -> bool {
-        let Some((message, stamp)) = self.stamped(position) else {
+    /// A delivery has ended without an answer. True if the queue's consumer is external: its ledger then keeps the message.
+    pub(super) fn keep_unanswered(&mut self, queue: QueueId, position: u64, now_ms: i64) -> bool {
+        let is_external = |id: &QueueId| self.state.ledgers.get(id).is_some_and(|ledger| ledger.terms.is_external);
+        let Some(id) = self.state.ledger_in_force(queue).filter(is_external) else {
             return false;
         };
-        let mark_uncertain = |ledger: &mut Ledger, store: &mut Access<'_>| {
-            ledger.terms.is_external && ledger.mark_uncertain(store, &stamp.event, position, now_ms)
+        let Some((message, stamp)) = self.stamped(position) else {
+            // The message is older than the ledger, so its key is unknown.
+            if let Some(message) = self.body(position) {
+                let decision = Decision::Rejected("delivered-without-check".to_owned());
+                self.decline(id, &Event::default(), &decision, &message, now_ms);
+            }
+            return true;
         };
-        let is_uncertain = self.with_ledger(stamp.ledger, mark_uncertain) == Some(true);
-        if is_uncertain {
-            self.set_aside(
-                stamp.ledger,
-                &message,
-                Outcome::Uncertain,
-                Some("delivery-ended-without-ack"),
-                now_ms,
-            );
-            self.release(position);
+        if stamp.ledger != id {
+            self.free_key(position, "result-version-replaced", now_ms);
         }
-        is_uncertain
+        self.with_ledger(id, |ledger, store| {
+            if ledger.entry(store, &stamp.event.key).is_none() {
+                ledger.admit(store, &stamp.event, position);
+            }
+            ledger.mark_uncertain(store, &stamp.event, position, now_ms);
+        });
+        self.set_aside(id, &message, Outcome::Uncertain, Some("delivery-ended-without-ack"), now_ms);
+        true
     }
 
     fn stamped(&mut self, position: u64) -> Option<(Packed, Stamp)> {

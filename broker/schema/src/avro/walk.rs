@@ -108,6 +108,11 @@ impl Walk<'_> {
                 key.and_then(|()| self.value(of, depth))
                     .map_err(|found| found.at(&index.to_string()))?;
                 index += 1;
+                // Items without bytes are all alike, but a consumer would still build each.
+                if self.input.0.len() == before {
+                    self.steps.spend(usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX))?;
+                    break;
+                }
             }
             if size.is_some_and(|size| size != (before - self.input.0.len()) as u64) {
                 return Err(Mismatch::new("a block has another size than it states"));

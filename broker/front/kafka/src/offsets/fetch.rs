@@ -12,6 +12,7 @@ use kafka_wire::messages::offset_fetch::{
     OffsetFetchResponseTopics, Request, Response,
 };
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::metadata::contract;
 use machine::metadata::image::{Image, Topic};
 use model::TopicId;
 use uuid::Uuid;
@@ -187,7 +188,12 @@ impl Lookup<'_> {
             return position(partition, None, ErrorCode::UnstableOffsetCommit);
         }
         let committed = current(self.state, self.group, topic, partition);
-        position(partition, committed, ErrorCode::None)
+        let mut found = position(partition, committed, ErrorCode::None);
+        // A commit gives receipts to all earlier records of an inbox, so no group may start at its end.
+        if committed.is_none() && contract::is_inbox(topic.id) {
+            found.committed_offset = 0;
+        }
+        found
     }
 }
 

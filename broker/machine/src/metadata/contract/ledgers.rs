@@ -11,6 +11,7 @@ use super::super::topology::{self, SHARD_REPLICAS_MAX, locator};
 use super::super::{config, topic};
 use super::Consumer;
 use crate::ledger::{Delivery, Terms};
+use crate::placement::zones;
 use crate::value::{Table, Value};
 
 /// First halves of the ids of these topics. No random id has them: their version is 8.
@@ -28,6 +29,26 @@ pub fn inbox_id(queue_id: u64) -> TopicId {
 /// Whether the topic is a journal or an inbox.
 pub fn is_topic(id: TopicId) -> bool {
     matches!(id.0.as_u64_pair().0, JOURNAL_IDS | INBOX_IDS)
+}
+
+pub fn is_inbox(id: TopicId) -> bool {
+    id.0.as_u64_pair().0 == INBOX_IDS
+}
+
+/// The configs of a journal or an inbox are the ledger's, except those that place and throttle replicas.
+pub(in crate::metadata) fn protect_configs(image: &Image, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<(), Refusal> {
+    let ConfigResource::Topic(name) = resource else {
+        return Ok(());
+    };
+    if !image.topic_names.get(name).is_some_and(|id| is_topic(*id)) {
+        return Ok(());
+    }
+    let present = |key: &str| image.configs.get(resource).and_then(|configs| configs.get(key)).map(|value| &**value);
+    let is_free = |key: &str| key.ends_with(".replicas") || key.starts_with(zones::PREFIX);
+    match changes.iter().find(|(key, value)| !is_free(key) && present(key) != value.as_deref()) {
+        None => Ok(()),
+        Some((key, _)) => Err(Refusal::InvalidTopicName(format!("Topic '{name}' belongs to a ledger, which sets its {key}."))),
+    }
 }
 
 pub(in crate::metadata) fn topics_of(image: &Image, queue: &Queue) -> Vec<TopicId> {
@@ -253,6 +274,7 @@ fn create_topics(image: &mut Image, consumer: &Consumer, terms: &Terms) -> Resul
         ("message.timestamp.before.max.ms", "9223372036854775807"),
         ("message.timestamp.after.max.ms", "9223372036854775807"),
         ("retention.bytes", "-1"),
+        ("retention.ms", "-1"),
         ("segment.bytes", "268435456"),
         ("unclean.leader.election.enable", "false"),
     ];
@@ -270,7 +292,7 @@ fn create_topics(image: &mut Image, consumer: &Consumer, terms: &Terms) -> Resul
     Ok(())
 }
 
-/// The journal is kept as long as the receipts. The inbox keeps the cluster's default.
+/// The journal is kept as long as the receipts. The ledger itself trims the inbox, because retention could take unread events.
 fn set_retention(image: &mut Image, holder: &Queue, keep_ms: i64) -> Result<(), Refusal> {
     let journal = image
         .topics

@@ -17,7 +17,7 @@ use machine::metadata::contract::{inbox_id, journal_id};
 use model::batch::Builder;
 use model::{Offset, ShardId, TopicPartition};
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::ledger::call::{Call, Request};
 use crate::ledger::{ask, with_parts};
@@ -35,6 +35,7 @@ const BATCH_BYTES: usize = 512 << 10;
 const JOURNAL_PAUSE: Duration = Duration::from_millis(50);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
+const TRIM_INTERVAL: Duration = Duration::from_secs(60);
 const STALLED_PAUSE: Duration = Duration::from_secs(30);
 
 /// A ledger as of the last entry that touched it.
@@ -231,6 +232,7 @@ impl Writer {
     }
 
     async fn follow_commits(&self) {
+        let mut trimmed: Option<Instant> = None;
         while let Some(view) = self
             .next(|view| view.ledger.inbox.committed != view.ledger.inbox.ends)
             .await
@@ -245,7 +247,23 @@ impl Writer {
             for (partition, committed) in offsets(group.clone(), inbox.clone()).await {
                 while self.record(partition, committed).await.is_some() {}
             }
+            let now = self.views.borrow().clone();
+            if now.ledger.inbox.committed != view.ledger.inbox.committed && trimmed.is_none_or(|at| at.elapsed() >= TRIM_INTERVAL) {
+                trimmed = Some(Instant::now());
+                self.trim(&now.ledger).await;
+            }
         }
+    }
+
+    /// Deletes the records of the inbox that have their receipts and are older than `keep`.
+    async fn trim(&self, ledger: &Ledger) -> Option<()> {
+        let oldest_ms = crate::host::now_ms().saturating_sub(ledger.terms.keep_ms).max(0);
+        for (partition, committed) in (0..).zip(ledger.inbox.committed.clone()) {
+            let place = TopicPartition { topic: inbox_id(self.id), partition };
+            let first_kept = self.leaders.offset_for_time(place, oldest_ms).await.ok()?;
+            self.leaders.trim(place, first_kept.min(Offset(committed.cast_signed()))).await.ok()?;
+        }
+        Some(())
     }
 
     /// Gives receipts for the next records below `committed`. `None` when there are none, or the shard has not moved on.
