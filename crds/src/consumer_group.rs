@@ -10,9 +10,13 @@ use serde::{Deserialize, Serialize};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::DeletionPolicy;
 use crate::duration::{Duration, at_least};
+use crate::group_offsets::{Reset, ResetStatus, StartFrom};
 
 /// Condition that compares the lag with `spec.slo`.
 pub const LAG_WITHIN_SLO: &str = "LagWithinSLO";
+
+/// Condition that compares the age of unread records with their topics' retention.
+pub const RETENTION_SAFE: &str = "RetentionSafe";
 
 /// A consumer group that is watched.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -89,6 +93,15 @@ pub struct ConsumerGroupSpec {
     /// How far behind the group may be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slo: Option<Slo>,
+    /// Where the group starts on a partition without a commit. Absent: its clients decide by auto.offset.reset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start_from: Option<StartFrom>,
+    /// The members get no partitions while this is true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paused: Option<bool>,
+    /// Moves the committed offsets, once for each requestId.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reset: Option<Reset>,
     /// What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
     /// both wait until the group has no members.
     #[serde(default = "retain")]
@@ -103,8 +116,8 @@ fn retain() -> DeletionPolicy {
 
 /// How far behind a group may be.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[x_kube(validation = Rule::new("has(self.maxLagTime) || has(self.maxLagRecords)")
-    .message("slo needs maxLagTime or maxLagRecords"))]
+#[x_kube(validation = Rule::new("has(self.maxLagTime) || has(self.maxLagRecords) || has(self.maxRetentionUsedPercent) || has(self.maxStallTime)")
+    .message("slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent or maxStallTime"))]
 #[serde(rename_all = "camelCase")]
 pub struct Slo {
     /// Greatest age of the oldest record not committed yet.
@@ -116,6 +129,14 @@ pub struct Slo {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub max_lag_records: Option<i64>,
+    /// Greatest share of a topic's retention that an unread record may use. Absent: 50.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 99))]
+    pub max_retention_used_percent: Option<i32>,
+    /// Longest time for which a partition may have lag and no new commit. Absent: 10m.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = Rule::new(at_least("1s")).message("slo.maxStallTime must be at least 1s and below 292 years, like 90s or 1h30m"))]
+    pub max_stall_time: Option<Duration>,
 }
 
 /// What the operator last saw.
@@ -138,6 +159,12 @@ pub struct ConsumerGroupStatus {
     pub members: Option<i32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<Lag>,
+    /// How close the group is to losing records of the declared topics. Absent where retention deletes nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retention: Option<Retention>,
+    /// The plan or the result of spec.reset.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reset: Option<ResetStatus>,
     /// Declared topics without any committed offset of this group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub uncommitted: Vec<String>,
@@ -151,6 +178,18 @@ pub struct Lag {
     pub records: i64,
     /// Age of the oldest record not committed yet.
     pub max_time: Duration,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Retention {
+    /// The share of its topic's retention that the oldest unread record has used.
+    pub used_percent: i32,
+    /// Until retention may delete an unread record, if the group commits nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_to_loss: Option<Duration>,
+    /// Records that were deleted before the group committed them.
+    pub lost_records: i64,
 }
 
 impl ConsumerGroup {

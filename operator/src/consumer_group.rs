@@ -1,4 +1,4 @@
-//! `ConsumerGroup` resources: lag into status, compared with its objective.
+//! `ConsumerGroup` resources: lag into status, compared with its objective; the start, the pause and resets.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,13 +9,16 @@ use crds::cluster_ref::ClusterRef;
 use crds::condition::Finding;
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus, LAG_WITHIN_SLO, Lag, Slo};
 use crds::deletion::Origin;
+use crds::group_offsets::{ResetPhase, ResetStatus};
 use crds::policy::{AdoptionPolicy, DriftPolicy};
 
 use crate::declared::{Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report};
 use crate::error::{Doing, Error, found};
-use crate::plan::Facts;
+use crate::plan::{self, Facts};
 
 mod health;
+mod offsets;
+mod retention;
 #[cfg(test)]
 mod tests;
 
@@ -30,9 +33,11 @@ pub(crate) struct Observation {
     offsets: Option<admin::Topic>,
     /// Those of `spec.topics` that exist.
     topics: Vec<admin::Topic>,
+    /// Of `spec.reset`.
+    reset: Option<ResetStatus>,
 }
 
-/// Clients make a group and change it. The resource only observes it, and may delete it.
+/// Clients make a group. The resource observes it, sets its offsets, and may delete it.
 impl Declared for ConsumerGroup {
     type Seen = Observation;
     const OWNED: OwnedKind = OwnedKind::Group;
@@ -68,7 +73,18 @@ impl Declared for ConsumerGroup {
         for name in &self.spec.topics {
             topics.extend(found(brokers.topic(name).await).doing("describe a topic")?);
         }
+        let is_asked = |status: &ResetStatus| {
+            self.spec
+                .reset
+                .as_ref()
+                .is_some_and(|reset| reset.request_id == status.request_id)
+        };
         Ok(Observation {
+            reset: self
+                .status
+                .as_ref()
+                .and_then(|status| status.reset.clone())
+                .filter(is_asked),
             group: found(brokers.group(self.id()).await).doing("describe the group")?,
             offsets: found(brokers.topic(OFFSETS_TOPIC).await).doing("describe a topic")?,
             topics,
@@ -79,12 +95,20 @@ impl Declared for ConsumerGroup {
         Gap::default()
     }
 
-    async fn apply(&self, _: &Admin, _: &mut Observation, _: &Facts) -> Result<Applied, Error> {
-        Ok(Applied::default())
+    async fn apply(
+        &self,
+        brokers: &Admin,
+        seen: &mut Observation,
+        _: &Facts,
+    ) -> Result<Applied, Error> {
+        offsets::apply(self, brokers, seen).await
     }
 
     fn report(&self, observation: &Observation, _: bool) -> Report<ConsumerGroupStatus> {
-        let before = self.status.clone().unwrap_or_default();
+        let before = ConsumerGroupStatus {
+            reset: observation.reset.clone(),
+            ..self.status.clone().unwrap_or_default()
+        };
         let health = health::of(self.id(), observation.offsets.as_ref(), &observation.topics);
         let slo = self.spec.slo.as_ref();
         // The brokers do not list a group while it has no coordinator.
@@ -109,7 +133,7 @@ impl Declared for ConsumerGroup {
                 exact
             }
         });
-        let ready = match &seen.state {
+        let mut ready = match &seen.state {
             Some(state) => {
                 let members = seen.members.unwrap_or_default();
                 Cause::new(
@@ -120,6 +144,36 @@ impl Declared for ConsumerGroup {
             // Nobody has joined yet. The declaration itself is complete.
             None => Cause::new("NoMembersYet", "no client has joined or committed yet"),
         };
+        if let Some(group) = observation
+            .group
+            .as_ref()
+            .filter(|group| group.summary.paused)
+        {
+            let is_reading = group
+                .membership
+                .iter()
+                .flat_map(|member| &member.assigned)
+                .any(|topic| !topic.partitions.is_empty());
+            ready.message += if is_reading {
+                "; it is paused, but members still hold partitions"
+            } else {
+                "; it is paused"
+            };
+        }
+        if let Some(reset) = &observation.reset {
+            ready.message = format!("{}; {}", ready.message, plan::group::summary(reset));
+        }
+        let is_waiting = observation
+            .reset
+            .as_ref()
+            .is_some_and(|reset| reset.phase == ResetPhase::Waiting);
+        let retention = observation
+            .group
+            .as_ref()
+            .and_then(|group| retention::of(&self.spec, group, before.retention.as_ref()));
+        let safety = retention
+            .as_ref()
+            .map(|retention| retention::finding(&self.spec, retention));
         let has_vanished = seen.state.is_none() && before.state.is_some();
         Report {
             status: ConsumerGroupStatus {
@@ -128,12 +182,17 @@ impl Declared for ConsumerGroup {
                 state: seen.state,
                 members: seen.members,
                 uncommitted: seen.uncommitted,
+                retention,
                 ..before
             },
             health,
-            ready: Ok(ready),
-            findings: finding.into_iter().collect(),
-            again: has_vanished.then_some(HANDOVER),
+            ready: if is_waiting {
+                Err(Cause::new("ResetWaiting", ready.message))
+            } else {
+                Ok(ready)
+            },
+            findings: finding.into_iter().chain(safety).collect(),
+            again: (has_vanished || is_waiting).then_some(HANDOVER),
         }
     }
 

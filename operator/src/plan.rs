@@ -10,6 +10,7 @@ use api::client;
 
 pub mod contract;
 pub mod exchange;
+pub mod group;
 pub mod queue;
 pub mod schema;
 pub mod topic;
@@ -40,7 +41,7 @@ pub struct Refusal {
 
 impl Refusal {
     /// `what` is a change that the brokers cannot make yet.
-    fn needs_feature_level(field: &'static str, what: &str) -> Self {
+    pub(crate) fn needs_feature_level(field: &'static str, what: &str) -> Self {
         Self {
             field,
             reason: NEEDS_LEVEL,

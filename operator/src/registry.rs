@@ -34,13 +34,26 @@ struct Waiting {
 
 /// Each attempt writes an ownership record, so the wait grows with the age of the resource.
 fn waiting_for(error: &client::Error, metadata: &ObjectMeta) -> Waiting {
-    let created = metadata.creation_timestamp.as_ref().map(|time| SystemTime::from(time.0));
-    let age = created.and_then(|created| created.elapsed().ok()).unwrap_or_default();
-    Waiting { cause: Cause::new("DependencyAbsent", error.to_string()), again: (age / 4).clamp(DEPENDENCY_INTERVAL, INTERVAL) }
+    let created = metadata
+        .creation_timestamp
+        .as_ref()
+        .map(|time| SystemTime::from(time.0));
+    let age = created
+        .and_then(|created| created.elapsed().ok())
+        .unwrap_or_default();
+    Waiting {
+        cause: Cause::new("DependencyAbsent", error.to_string()),
+        again: (age / 4).clamp(DEPENDENCY_INTERVAL, INTERVAL),
+    }
 }
 
 /// `summary` is `None` for an object that the brokers lack.
-fn report<S>(status: S, noun: &str, summary: Option<String>, waiting: Option<&Waiting>) -> Report<S> {
+fn report<S>(
+    status: S,
+    noun: &str,
+    summary: Option<String>,
+    waiting: Option<&Waiting>,
+) -> Report<S> {
     let mut report = match summary {
         Some(summary) => Report::declared(status, Health::sound("the brokers have it"), summary),
         None => Report::absent(status, noun),

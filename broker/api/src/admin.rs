@@ -37,6 +37,8 @@
 //! | `GET /v1/groups` | | `[`[`GroupSummary`]`]` of the whole cluster |
 //! | `GET /v1/groups/{id}` | | [`Group`] |
 //! | `DELETE /v1/groups/{id}` | | 204; refused while it has members |
+//! | `GET`, `PATCH /v1/groups/{id}/settings` | [`GroupSettings`] | [`GroupSettings`], also of a group that does not exist |
+//! | `POST /v1/groups/{id}/reset` | [`GroupReset`] | [`ResetPlan`] |
 //! | `GET /v1/brokers/{id}/verdict` | | [`Verdict`] |
 //! | `POST /v1/brokers/{id}/drain` | | [`Drain`]; repeat until `leaders` is 0 |
 //! | `DELETE /v1/brokers/{id}/drain` | | 204; idempotent |
@@ -83,6 +85,7 @@ mod feature;
 mod group;
 mod health;
 mod ledger;
+mod offsets;
 mod owner;
 mod rebalance;
 mod restart;
@@ -101,10 +104,11 @@ pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};
 pub use error::{ErrorBody, ErrorCode};
 pub use feature::{FeatureLevel, Features};
 pub use group::{
-    Group, GroupMember, GroupPartition, GroupSummary, MemberPartitions, OpenTransaction,
+    Group, GroupMember, GroupPartition, GroupRisk, GroupSummary, MemberPartitions, OpenTransaction,
 };
 pub use health::{Health, Named, QueueName};
 pub use ledger::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, UncertainEffect};
+pub use offsets::{GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget};
 pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 pub use rebalance::{
     BrokerLoad, Cordon, Holdings, Load, Move, Moved, NAMES_MAX, Rebalance, RebalanceCause,

@@ -412,6 +412,33 @@ impl Admin {
             .await
     }
 
+    pub async fn group_settings(&self, id: &str) -> Result<crate::admin::GroupSettings, Error> {
+        self.get(&["v1", "groups", id, "settings"]).await
+    }
+
+    pub async fn change_group_settings(
+        &self,
+        id: &str,
+        change: &crate::admin::GroupSettings,
+    ) -> Result<crate::admin::GroupSettings, Error> {
+        self.json(
+            Method::PATCH,
+            &["v1", "groups", id, "settings"],
+            &[],
+            change,
+        )
+        .await
+    }
+
+    pub async fn reset_group(
+        &self,
+        id: &str,
+        reset: &crate::admin::GroupReset,
+    ) -> Result<crate::admin::ResetPlan, Error> {
+        self.json(Method::POST, &["v1", "groups", id, "reset"], &[], reset)
+            .await
+    }
+
     // === restarts ===
 
     pub async fn verdict(&self, broker: i32) -> Result<Verdict, Error> {

@@ -15,6 +15,12 @@ pub const GROUP_LAG_SECONDS_MAX: &str = "millrace_group_lag_seconds_max";
 pub const GROUP_OVERTAKEN_RECORDS: &str = "millrace_group_overtaken_records";
 /// Counter: records that were deleted before the group committed them. Labels `group`, `topic`.
 pub const GROUP_LOST_RECORDS: &str = "millrace_group_lost_records";
+/// Gauge: the share of the topic's retention that the group's oldest unread record has used. Labels `group`, `topic`.
+pub const GROUP_RETENTION_USED: &str = "millrace_group_retention_used_ratio";
+/// Gauge, seconds until retention may delete that record. Labels `group`, `topic`.
+pub const GROUP_TIME_TO_LOSS: &str = "millrace_group_time_to_loss_seconds";
+/// Gauge, seconds for which a partition has had lag and no new commit. Labels `group`, `topic`.
+pub const GROUP_STALLED: &str = "millrace_group_stalled_seconds";
 /// Gauge: partitions that members of the group read and on which it has committed nothing: they have no
 /// lag series. Labels `group`.
 pub const GROUP_PARTITIONS_UNCOMMITTED: &str = "millrace_group_partitions_uncommitted";

@@ -15,7 +15,12 @@ use crate::frame::{self, Frame};
 
 const ATTRIBUTE_BYTES_MAX: usize = 1 << 10;
 const MEMBERS_MAX: usize = 256;
-const VERSIONS: [&str; 4] = ["contractVersion", "contractversion", "schemaversion", "specversion"];
+const VERSIONS: [&str; 4] = [
+    "contractVersion",
+    "contractversion",
+    "schemaversion",
+    "specversion",
+];
 const STRUCTURED: &[u8] = b"application/cloudevents";
 /// Kafka's binding, the two of AMQP 1.0, and that of HTTP, which SDKs use over AMQP 0-9-1.
 const PREFIXES: [&str; 4] = ["ce_", "cloudEvents_", "cloudEvents:", "ce-"];

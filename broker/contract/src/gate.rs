@@ -85,8 +85,13 @@ impl Gate {
 
     /// Of the exchanges, the queues and the topics of streams on a route.
     pub fn of_route<'a>(image: &'a Image, routed: &'a Routed) -> impl Iterator<Item = Self> + 'a {
-        let own = routed.checked.iter().map(|checked| Self::of(image, checked));
-        let of_topics = routed.topics().filter_map(|topic| Self::of_topic(image, image.topics.get(&topic)?));
+        let own = routed
+            .checked
+            .iter()
+            .map(|checked| Self::of(image, checked));
+        let of_topics = routed
+            .topics()
+            .filter_map(|topic| Self::of_topic(image, image.topics.get(&topic)?));
         // Older builds stored these arguments and ignored them.
         own.chain(of_topics).filter(|_| image.level.0 >= LEVEL)
     }

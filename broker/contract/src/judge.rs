@@ -192,12 +192,19 @@ pub fn check_reads(registry: &Registry, contract: &Contract) -> Result<(), Unkno
             .iter()
             .filter_map(|version| registry.schema_at(&subject, *version))
         {
-            let schema = crate::parse_stored(registry, &subject, stored)
-                .map_err(|refused| UnknownField { message: refused.message, may_come: false })?;
+            let schema = crate::parse_stored(registry, &subject, stored).map_err(|refused| {
+                UnknownField {
+                    message: refused.message,
+                    may_come: false,
+                }
+            })?;
             missing.retain(|field| !schema.has_field(field));
         }
         if let Some(field) = missing.first() {
-            let may_come = consumer.accepts.iter().any(|version| registry.schema_at(&subject, *version).is_none());
+            let may_come = consumer
+                .accepts
+                .iter()
+                .any(|version| registry.schema_at(&subject, *version).is_none());
             let message = format!(
                 "{} reads '{field}', and none of the versions {:?} of '{subject}' has that field",
                 consumer.id(),

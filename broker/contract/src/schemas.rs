@@ -52,7 +52,9 @@ impl Schemas {
         }
         cache.text_bytes +=
             ENTRY_BYTES * (1 + stored.schema.references.len()) + stored.schema.text.len();
-        cache.parsed.insert(key, (stored.schema.clone(), parsed.clone()));
+        cache
+            .parsed
+            .insert(key, (stored.schema.clone(), parsed.clone()));
         Ok(parsed)
     }
 }

@@ -24,6 +24,9 @@ pub enum Command {
     /// Removes offsets of topics that are gone from the cluster; answers nothing. Offsets of a new topic
     /// of the same name stay.
     ForgetTopics(Arc<[(Arc<str>, TopicId)]>),
+    Reset(Box<super::OffsetReset>),
+    /// Commits these offsets where the group has none.
+    Start(Vec<super::Goal>),
     /// Time has passed: run the deadlines that are due; answers nothing of its own.
     Elapse,
     /// Drops offsets past their retention, and the group when nothing is left; answers nothing.

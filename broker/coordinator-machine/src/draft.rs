@@ -15,6 +15,8 @@ pub(super) struct Draft<'a> {
     pub(super) now_ms: i64,
     /// The group was there before this command.
     pub(super) exists: bool,
+    pub(super) has_resets: bool,
+    pub(super) is_paused: bool,
     pub(super) group: Membership,
     /// Set if the group is a consumer group or a share group. `group` is then empty.
     pub(super) modern: Option<&'a ModernGroup>,
@@ -38,6 +40,8 @@ impl<'a> Draft<'a> {
             id,
             now_ms,
             exists: group.is_some(),
+            has_resets: false,
+            is_paused: false,
             group: group.map(|g| g.membership.clone()).unwrap_or_default(),
             modern: group.and_then(|g| g.modern.as_deref()),
             offsets: group.map(|g| g.offsets.clone()).unwrap_or_default(),
@@ -75,8 +79,11 @@ impl<'a> Draft<'a> {
             Command::Elapse => self.elapse(),
             Command::ExpireOffsets => self.expire_offsets(),
             // `State::run` handles these without a draft.
-            Command::MemberHeartbeat(_) | Command::PatternTopics(_) | Command::CreateShareGroup => {
-            }
+            Command::MemberHeartbeat(_)
+            | Command::PatternTopics(_)
+            | Command::CreateShareGroup
+            | Command::Reset(_)
+            | Command::Start(_) => {}
         }
         self.finish()
     }

@@ -69,7 +69,7 @@ impl Membership {
                     .map(|p| m.metadata(p))
                     .unwrap_or_default(),
                 // The last one stays in sight while the next is made.
-                assignment: m.assignment.clone(),
+                assignment: super::pause::shown(&m.assignment),
                 partitions: Vec::new(),
             })
             .collect();

@@ -36,10 +36,12 @@ mod member;
 mod membership;
 mod modern;
 mod offsets;
+mod pause;
 mod pending;
 mod rebalance;
 mod record;
 mod reply;
+mod reset;
 #[cfg(test)]
 mod seeded;
 mod session;
@@ -68,6 +70,9 @@ pub use offsets::Committed;
 pub use pending::{LastMarker, Transactional};
 pub use record::{Generation, OffsetKey, Record, StoredMember};
 pub use reply::{Error, Joined, JoinedMember, Left, Reply, Synced};
+pub use reset::{
+    Goal, OffsetMove, OffsetReset, ResetPhase, ResetPlan, ResetRefusal, Resets, Target,
+};
 pub use state::{Decision, State};
 
 /// `group.id`.

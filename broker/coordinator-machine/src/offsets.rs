@@ -301,6 +301,10 @@ impl Draft<'_> {
     }
 
     fn remove_group(&mut self) {
+        self.records.extend(self.has_resets.then(|| Record::Resets {
+            group: self.id.clone(),
+            value: None,
+        }));
         if let Some(modern) = self.modern {
             self.records.extend(modern.tombstones(self.id));
             return;

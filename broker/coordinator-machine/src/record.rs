@@ -26,6 +26,11 @@ pub enum Record {
         group: GroupId,
         value: Option<Generation>,
     },
+    /// `None` forgets the group's resets.
+    Resets {
+        group: GroupId,
+        value: Option<super::Resets>,
+    },
     /// A record of a consumer group or a share group.
     Modern {
         group: GroupId,

@@ -20,6 +20,8 @@ pub enum Reply {
     Marker(Result<(), Error>),
     MemberHeartbeat(Result<super::MemberStatus, Error>),
     PatternTopics,
+    Reset(Result<super::ResetPlan, super::ResetRefusal>),
+    Start,
     /// The standing of the group id after the command.
     CreateShareGroup(super::ShareGroupStatus),
 }

@@ -16,6 +16,7 @@ impl Draft<'_> {
             return Err(Error::UnknownMember);
         }
         self.hear_from(id);
+        self.follow_pause(id);
         match self.group.phase {
             Phase::PreparingRebalance { .. } => Err(Error::RebalanceInProgress),
             // Heartbeats may begin right after the join, before the assignment is out.
@@ -68,6 +69,14 @@ impl Draft<'_> {
             self.refuse_join(member.awaiting_join, Error::UnknownMember);
             self.refuse_sync(member.awaiting_sync, Error::UnknownMember);
         }
+    }
+
+    /// The members learn it at their next heartbeat or commit, and join again.
+    pub(super) fn drop_all_members(&mut self) {
+        let ids: Vec<MemberId> = self.group.members.keys().cloned().collect();
+        ids.iter().for_each(|id| self.drop_member(id));
+        self.group.pending.clear();
+        self.react_to_removal();
     }
 
     fn react_to_removal(&mut self) {

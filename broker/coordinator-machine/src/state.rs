@@ -19,6 +19,7 @@ pub struct State {
     pub(super) config: Config,
     pub(super) groups: BTreeMap<GroupId, Group>,
     pending: Pending,
+    pub(super) resets: BTreeMap<GroupId, super::Resets>,
     /// When each group has something due next, and the same by group.
     due: BTreeSet<(i64, GroupId)>,
     due_of: BTreeMap<GroupId, i64>,
@@ -58,6 +59,7 @@ impl State {
             config,
             groups: BTreeMap::new(),
             pending: Pending::default(),
+            resets: BTreeMap::new(),
             due: BTreeSet::new(),
             due_of: BTreeMap::new(),
         }
@@ -76,13 +78,15 @@ impl State {
     }
 
     pub(super) fn draft<'a>(&'a self, group: &'a GroupId, now_ms: i64) -> Draft<'a> {
-        Draft::new(
+        let mut draft = Draft::new(
             &self.config,
             group,
             self.groups.get(group),
             &self.pending,
             now_ms,
-        )
+        );
+        draft.has_resets = self.resets.contains_key(group);
+        draft
     }
 
     /// Moves on to what was decided. Records and replies stay with the caller.
@@ -90,7 +94,9 @@ impl State {
         let mut exists = self.groups.contains_key(&decision.group);
         for record in &decision.records {
             match record {
-                Record::Offset { .. } | Record::PendingOffset { .. } => self.apply(record),
+                Record::Offset { .. } | Record::PendingOffset { .. } | Record::Resets { .. } => {
+                    self.apply(record)
+                }
                 Record::Group { value, .. } => exists = value.is_some(),
                 // A decision writes such records only to remove the group.
                 Record::Modern { entry, .. } => exists &= *entry != Entry::Epoch(None),
@@ -153,6 +159,11 @@ impl State {
                 }
                 self.remove_if_unused(group);
             }
+            Record::Resets {
+                group,
+                value: Some(resets),
+            } => drop(self.resets.insert(group.clone(), resets.clone())),
+            Record::Resets { group, value: None } => drop(self.resets.remove(group)),
             Record::Modern { group, kind, entry } => {
                 if !entry.is_tombstone() {
                     self.groups.entry(group.clone()).or_default();

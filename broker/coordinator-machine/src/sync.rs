@@ -68,10 +68,14 @@ impl Draft<'_> {
     /// Members that the leader left out get an empty assignment.
     fn assign(&mut self, assignments: Vec<(MemberId, bytes::Bytes)>, deadline_ms: i64) {
         let mut assignments: BTreeMap<_, _> = assignments.into_iter().collect();
+        let withheld = self.withheld();
         let ids: Vec<_> = self.group.members.keys().cloned().collect();
         for id in &ids {
             if let Some(member) = self.group.members.get_mut(id) {
-                member.assignment = assignments.remove(id).unwrap_or_default();
+                member.assignment = withheld
+                    .clone()
+                    .or_else(|| assignments.remove(id))
+                    .unwrap_or_default();
             }
         }
         self.group.since_ms = Some(self.now_ms);
@@ -100,7 +104,7 @@ impl Draft<'_> {
                 .group
                 .members
                 .get(id)
-                .map(|m| m.assignment.clone())
+                .map(|m| super::pause::shown(&m.assignment))
                 .unwrap_or_default(),
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use broker_coordinator_machine::{Cluster, GroupId, GroupKind, Timing, TopicShape};
+use machine::metadata::group;
 use machine::metadata::image::{ConfigResource, Image};
 use model::{BrokerId, TopicId, TopicPartition};
 
@@ -126,6 +127,10 @@ impl Cluster for View<'_> {
         replicas
             .filter_map(|broker| self.image.brokers.get(broker)?.rack.as_deref())
             .collect()
+    }
+
+    fn is_paused(&self, id: &GroupId) -> bool {
+        group::is_set(&self.image, id, group::PAUSED)
     }
 
     fn timing(&self, kind: GroupKind, group: &GroupId) -> Timing {

@@ -109,7 +109,14 @@ impl Machine for Groups {
     }
 
     fn sweep(&mut self, step: &mut Step<Self>) {
-        self.decide_for_all(&Command::ExpireOffsets, step);
+        let image = step.image();
+        let expiring = self
+            .state
+            .groups()
+            .filter(|id| !machine::metadata::group::keeps_offsets(&image, id));
+        for group in expiring.cloned().collect::<Vec<_>>() {
+            self.decide(&group, step.ticket(), Command::ExpireOffsets, step);
+        }
     }
 
     fn forget(&mut self, gone: &Gone, step: &mut Step<Self>) {

@@ -9,6 +9,7 @@ mod held_back;
 mod membership;
 mod position;
 mod progress;
+mod risk;
 mod share;
 #[cfg(test)]
 mod tests;
@@ -16,14 +17,16 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Weak};
 
-use api::admin::{Group, GroupMember, GroupPartition, GroupSummary};
+use api::admin::{Group, GroupMember, GroupPartition, GroupRisk, GroupSummary};
 use broker_coordinator_machine::{Description, GroupId, State};
+use machine::metadata::group;
 use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicId, TopicPartition};
 
 use super::clock::wall_ms;
 use super::{Inner, remote};
 use progress::{Progress, is_overtaken};
+use risk::Trend;
 
 pub use held_back::NAME_PRODUCERS;
 pub(super) use position::{
@@ -56,7 +59,7 @@ struct Committed {
 }
 
 /// What is remembered of each group on each partition that it has committed on.
-type Memory = HashMap<(GroupId, TopicPartition), Progress>;
+type Memory = HashMap<(GroupId, TopicPartition), (Progress, Trend)>;
 
 /// One round of measuring.
 struct Measurement<'a> {
@@ -256,13 +259,14 @@ fn assess(
     memory: &mut Memory,
 ) -> Group {
     let now_ms = measurement.now_ms;
+    let paused = group::is_set(measurement.image, &standing.id, group::PAUSED);
     let partitions: Vec<GroupPartition> = standing
         .offsets
         .iter()
         .filter_map(|committed| {
             let ask = question(committed, measurement.image)?;
             let key = (standing.id.clone(), ask.place);
-            let mut progress = before.get(&key).copied().unwrap_or_default();
+            let (mut progress, mut trend) = before.get(&key).copied().unwrap_or_default();
             let position = measurement.position(&standing.id, ask).map(|position| {
                 progress.observe(committed.offset, position, now_ms);
                 Position {
@@ -270,8 +274,13 @@ fn assess(
                     ..position
                 }
             });
-            memory.insert(key, progress);
-            Some(partition(committed, position, progress.lost, now_ms))
+            let risk =
+                position.map(|position| trend.observe(committed.offset, position, paused, now_ms));
+            memory.insert(key, (progress, trend));
+            Some(GroupPartition {
+                risk: risk.unwrap_or_default(),
+                ..partition(committed, position, progress.lost, now_ms)
+            })
         })
         .collect();
     let description = standing.description;
@@ -290,6 +299,11 @@ fn assess(
             lag_records: partitions.iter().filter_map(|p| p.lag_records).sum(),
             lag_seconds,
             lost_records: partitions.iter().map(|p| p.lost_records).sum(),
+            risk: partitions
+                .iter()
+                .map(|p| p.risk)
+                .fold(GroupRisk::default(), GroupRisk::worst),
+            paused,
         },
         coordinator: measurement.this.0,
         protocol: description.protocol.to_string(),
@@ -326,6 +340,7 @@ fn partition(
             .map(|p| records_behind(committed.offset.saturating_add(committed.complete), p)),
         lag_seconds: position.and_then(|p| seconds_behind(committed.offset, p, now_ms)),
         lost_records,
+        risk: GroupRisk::default(),
     }
 }
 

@@ -15,6 +15,7 @@ mod config;
 mod groups;
 mod lag;
 mod metrics;
+mod offsets;
 mod partitions;
 mod record;
 mod remote;
@@ -41,6 +42,7 @@ pub use cluster::Timeouts;
 pub use config::Config;
 pub use groups::TOPIC as OFFSETS_TOPIC;
 pub use lag::{NAME_PRODUCERS, Report};
+pub use offsets::{ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
 pub use share_hook::ShareState;
 
@@ -82,6 +84,7 @@ struct Inner {
     /// The newest measure of lag, and who waits for the next.
     report: watch::Sender<Arc<Report>>,
     share_state: std::sync::OnceLock<Arc<dyn ShareState>>,
+    leaders: std::sync::OnceLock<partition::leaders::Leaders>,
 }
 
 impl Coordinators {
@@ -107,6 +110,7 @@ impl Coordinators {
             groups,
             report: watch::Sender::default(),
             share_state: std::sync::OnceLock::new(),
+            leaders: std::sync::OnceLock::new(),
         }));
         mesh.serve(
             Service::Coordinator,
@@ -185,7 +189,9 @@ impl Coordinators {
         let Ok(coordinator) = self.0.groups.coordinator(group) else {
             return Vec::new();
         };
-        remote::committed(&self.0.mesh, coordinator, group, topic).await.unwrap_or_default()
+        remote::committed(&self.0.mesh, coordinator, group, topic)
+            .await
+            .unwrap_or_default()
     }
 
     /// Deletes a group without members and its offsets, whichever broker coordinates it.

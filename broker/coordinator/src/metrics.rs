@@ -7,6 +7,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use api::admin::GroupRisk;
 use api::metric;
 use broker_partition::Role;
 use broker_runtime::telemetry::Telemetry;
@@ -154,6 +155,7 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
     let help = "Age of the first record that the group has not committed, on its worst partition";
     gauges(&mut encoder, metric::GROUP_LAG_SECONDS_MAX, help, worst)?;
     encode_losses(report, &mut encoder)?;
+    encode_risks(report, &mut encoder)?;
     let open =
         (report.groups.iter()).flat_map(|g| g.held_back_by.iter().map(|by| (&g.summary.id, by)));
     let held_back = open.map(|(group, by)| {
@@ -225,6 +227,50 @@ fn encode_losses(report: &Report, encoder: &mut DescriptorEncoder<'_>) -> std::f
     let mut family = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;
     for (labels, (_, lost)) in series() {
         ConstCounter::new(lost).encode(family.encode_family(&labels)?)?;
+    }
+    Ok(())
+}
+
+fn encode_risks(report: &Report, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
+    type Figure = fn(&GroupRisk) -> Option<f64>;
+    let mut by_topic: BTreeMap<(&str, &str), GroupRisk> = BTreeMap::new();
+    for group in &report.groups {
+        for partition in group
+            .partitions
+            .iter()
+            .filter(|partition| partition.end.is_some())
+        {
+            let worst = by_topic
+                .entry((&group.summary.id, &partition.topic))
+                .or_default();
+            *worst = worst.worst(partition.risk);
+        }
+    }
+    let families: [(&str, &str, Figure); 3] = [
+        (
+            metric::GROUP_RETENTION_USED,
+            "Share of the retention that the oldest unread record has used",
+            |risk| risk.retention_used,
+        ),
+        (
+            metric::GROUP_TIME_TO_LOSS,
+            "Time until retention may delete an unread record",
+            |risk| risk.seconds_to_loss,
+        ),
+        (
+            metric::GROUP_STALLED,
+            "Time for which a partition has had lag and no new commit",
+            |risk| Some(risk.stalled_seconds),
+        ),
+    ];
+    for (name, help, figure) in families {
+        let series = by_topic.iter().filter_map(|(&(group, topic), risk)| {
+            Some((
+                [("group", group.to_owned()), ("topic", topic.to_owned())],
+                figure(risk)?,
+            ))
+        });
+        gauges(encoder, name, help, series)?;
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 //! have yet are passed over.
 
 mod modern;
+mod resets;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,8 @@ pub(super) enum Unreadable {
     #[error("value version {0} is not known")]
     Version(i16),
     #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    #[error(transparent)]
     Malformed(#[from] DecodeError),
 }
 
@@ -42,6 +45,7 @@ pub(super) fn encode(record: &Record) -> Result<(Bytes, Option<Bytes>), EncodeEr
     match record {
         Record::Offset { key, value } => encode_offset_record(key, value.as_ref()),
         Record::PendingOffset { key, value, .. } => encode_offset_record(key, Some(value)),
+        Record::Resets { group, value } => Ok(resets::encode(group, value.as_ref())),
         Record::Modern { group, kind, entry } => modern::encode(group, *kind, entry),
         Record::Group { group, value } => {
             let wire = group_metadata_record::Key {
@@ -93,6 +97,7 @@ pub(super) fn decode(
                 value,
             }))
         }
+        resets::KIND => resets::decode(&key, value).map(Some),
         _ => modern::decode(kind, key, value),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use api::admin::Group;
+use api::admin::{Group, GroupReset, ResetPlan};
 use broker_coordinator_machine::{Command, Error, Reply, State};
 use broker_metadata as metadata;
 use broker_peer::{self as peer, Handler, Mesh, Service};
@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use model::BrokerId;
 
 use super::lag::{Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions};
-use super::{Coordinators, DeleteError, Unavailable};
+use super::{Coordinators, DeleteError, ResetError, Unavailable};
 
 /// First byte of a request.
 const POSITIONS: u8 = 1;
@@ -21,6 +21,8 @@ const GROUPS: u8 = 2;
 const DELETE: u8 = 3;
 /// The committed offsets of a group in a topic. The request and the answer are JSON.
 const COMMITTED: u8 = 4;
+/// A reset of offsets, in JSON.
+const RESET: u8 = 5;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
 const DELETED: u8 = 0;
@@ -69,9 +71,21 @@ impl Handler for Server {
                     Bytes::copy_from_slice(&answer)
                 })
             }
+            Ok(RESET) => {
+                let coordinators = self.coordinators.clone();
+                Box::pin(async move {
+                    reset_here(&coordinators, &request)
+                        .await
+                        .unwrap_or_default()
+                })
+            }
             Ok(COMMITTED) => {
                 let coordinators = self.coordinators.clone();
-                Box::pin(async move { committed_here(&coordinators, &request).await.unwrap_or_default() })
+                Box::pin(async move {
+                    committed_here(&coordinators, &request)
+                        .await
+                        .unwrap_or_default()
+                })
             }
             _ => Box::pin(std::future::ready(Bytes::new())),
         }
@@ -164,14 +178,47 @@ async fn committed_here(coordinators: &Coordinators, request: &[u8]) -> Option<B
     let id = group.clone();
     let look = move |state: &State| {
         let offsets = state.offsets(&id).filter(|(name, ..)| ***name == *topic);
-        offsets.map(|(_, partition, committed)| (partition, committed.offset)).collect::<Vec<_>>()
+        offsets
+            .map(|(_, partition, committed)| (partition, committed.offset))
+            .collect::<Vec<_>>()
     };
-    serde_json::to_vec(&coordinators.query(&group, look).await.ok()?).ok().map(Bytes::from)
+    serde_json::to_vec(&coordinators.query(&group, look).await.ok()?)
+        .ok()
+        .map(Bytes::from)
 }
 
-pub(super) async fn committed(mesh: &Mesh, coordinator: BrokerId, group: &str, topic: &str) -> Option<Vec<(i32, i64)>> {
+pub(super) async fn committed(
+    mesh: &Mesh,
+    coordinator: BrokerId,
+    group: &str,
+    topic: &str,
+) -> Option<Vec<(i32, i64)>> {
     let mut request = vec![COMMITTED];
     serde_json::to_writer(&mut request, &(group, topic)).ok()?;
-    let answer = mesh.call(coordinator, Service::Coordinator, request.into()).await;
+    let answer = mesh
+        .call(coordinator, Service::Coordinator, request.into())
+        .await;
+    serde_json::from_slice(&answer.ok()?).ok()
+}
+
+async fn reset_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
+    let (group, reset): (String, GroupReset) = serde_json::from_slice(request).ok()?;
+    serde_json::to_vec(&coordinators.reset_here(group.into(), reset).await)
+        .ok()
+        .map(Bytes::from)
+}
+
+/// `None` without an answer.
+pub(super) async fn reset(
+    mesh: &Mesh,
+    coordinator: BrokerId,
+    group: &str,
+    reset: &GroupReset,
+) -> Option<Result<ResetPlan, ResetError>> {
+    let mut request = vec![RESET];
+    serde_json::to_writer(&mut request, &(group, reset)).ok()?;
+    let answer = mesh
+        .call(coordinator, Service::Coordinator, request.into())
+        .await;
     serde_json::from_slice(&answer.ok()?).ok()
 }

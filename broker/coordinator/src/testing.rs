@@ -34,6 +34,7 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         groups,
         report: tokio::sync::watch::Sender::default(),
         share_state: std::sync::OnceLock::new(),
+        leaders: std::sync::OnceLock::new(),
     }))
 }
 

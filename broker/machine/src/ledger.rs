@@ -184,7 +184,11 @@ impl Ledger {
     pub fn record(&mut self, store: &mut impl Store, event: &Event, now_ms: i64) {
         let mut note = Note::new(Outcome::Recorded, event, now_ms);
         match self.entry(store, &event.key) {
-            Some(Entry { identity, version, state: State::Pending { .. } }) => {
+            Some(Entry {
+                identity,
+                version,
+                state: State::Pending { .. },
+            }) => {
                 self.pending -= 1;
                 // A record of an inbox is stamped again at its commit, and the contract may have changed since.
                 (note.event.identity, note.event.version) = (identity, version);

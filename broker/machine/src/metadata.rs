@@ -17,6 +17,7 @@ pub mod credential;
 mod depth;
 mod eligible;
 pub mod feature;
+pub mod group;
 pub mod growth;
 pub mod image;
 mod leading;

@@ -372,6 +372,16 @@ impl Handle {
         self.0.settings.load().topic().delivery_delay_ms
     }
 
+    /// For how long, and up to how many bytes, readable records are kept. `None` is no limit.
+    pub fn retention(&self) -> (Option<i64>, Option<u64>) {
+        let settings = self.0.settings.load();
+        let topic = settings.topic();
+        (
+            topic.retention_ms.filter(|_| topic.delete),
+            topic.retention_bytes.filter(|_| topic.delete),
+        )
+    }
+
     /// The largest epoch at or below `asked` and its end; (-1, -1) when `asked` is not known here.
     pub fn epoch_end(&self, asked: Epoch) -> (Epoch, Offset) {
         let (_, current, _) = self.leadership();

@@ -80,9 +80,21 @@ impl Queues {
                 let targets = match to {
                     Destination::Queue(name) => {
                         // The default exchange finds the queue's checks.
-                        let routed = message.routed("", &[name.to_string()], vhost, &mut routes, self.links.broker());
+                        let routed = message.routed(
+                            "",
+                            &[name.to_string()],
+                            vhost,
+                            &mut routes,
+                            self.links.broker(),
+                        );
                         let passes = routed.is_none_or(|routed| self.passes(&routed, &message));
-                        vhost.queues.get(name).filter(|_| passes).cloned().into_iter().collect()
+                        vhost
+                            .queues
+                            .get(name)
+                            .filter(|_| passes)
+                            .cloned()
+                            .into_iter()
+                            .collect()
                     }
                     Destination::Exchange(name) => self.targets(vhost, name, &message, &mut routes),
                 };
@@ -106,7 +118,13 @@ impl Queues {
     fn passes(&self, routed: &routing::Routed, message: &Message) -> bool {
         let image = self.links.image();
         let mut gates = Gate::of_route(&image, routed);
-        gates.all(|gate| with_parts(message, |parts| gate.inspect(self.checks(), &image, false).check(parts).is_ok()))
+        gates.all(|gate| {
+            with_parts(message, |parts| {
+                gate.inspect(self.checks(), &image, false)
+                    .check(parts)
+                    .is_ok()
+            })
+        })
     }
 
     /// Whom an exchange gives a message.

@@ -5,6 +5,7 @@ use broker_config::Config;
 use broker_config::effective::with_layers;
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{Reset, Rules};
+use machine::metadata::group;
 use machine::metadata::image::{ConfigResource, Image};
 
 #[derive(Clone, Debug)]
@@ -76,8 +77,9 @@ impl Defaults {
                 may_renew: !is("share.renew.acknowledge.enable", "false"),
                 has_dead_letters: dead_letter_topic.is_some(),
             },
-            reset: text("share.auto.offset.reset")
-                .and_then(Reset::parse)
+            reset: [group::START_FROM, "share.auto.offset.reset"]
+                .into_iter()
+                .find_map(|key| Reset::parse(text(key)?))
                 .unwrap_or(Reset::Latest),
             reads_committed: is("share.isolation.level", "read_committed"),
             dead_letter_topic: dead_letter_topic.map(str::to_owned),

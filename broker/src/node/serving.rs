@@ -103,6 +103,7 @@ impl Serving {
 
         let leaders = Leaders::start(metadata.clone(), partitions.roster(), mesh.clone());
         queues.start_streams(leaders.clone());
+        coordinators.reach_leaders(leaders.clone());
         queues.follow_groups(group_offsets(coordinators.clone()));
         telemetry.register_named(|registry| queues.checks().register(registry));
         let shares = broker_share::Parts {

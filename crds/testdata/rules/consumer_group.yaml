@@ -22,3 +22,10 @@ cases:
   - { name: objective of a thousand years, create: { slo: { maxLagTime: 8760000h } }, refused: below 292 years }
   - { name: deleted if unused, create: { deletionPolicy: DeleteIfUnused } }
   - { name: deleted if empty, create: { deletionPolicy: DeleteIfEmpty }, refused: use DeleteIfUnused }
+  - { name: objective for retention alone, create: { slo: { maxLagTime: null, maxRetentionUsedPercent: 30 } } }
+  - { name: all of the retention, create: { slo: { maxRetentionUsedPercent: 100 } }, refused: "99" }
+  - { name: a start, create: { startFrom: { ago: 1h } } }
+  - { name: two starts, create: { startFrom: { ago: 1h, position: Latest } }, refused: either position or ago }
+  - { name: a reset, update: { reset: { requestId: a, time: "2026-01-01T00:00:00Z" } } }
+  - { name: a reset to two targets, update: { reset: { requestId: a, position: Earliest, shiftBy: -5 } }, refused: exactly one of }
+  - { name: a reset without a target, update: { reset: { requestId: a, undo: false } }, refused: exactly one of }

@@ -13,6 +13,8 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
             lag_records: 0,
             lag_seconds: None,
             lost_records: 0,
+            risk: Default::default(),
+            paused: false,
         },
         coordinator: 0,
         protocol: "range".into(),
@@ -27,6 +29,7 @@ fn group(partitions: &[(&str, i64, Option<f64>)]) -> admin::Group {
                 start: None,
                 end: None,
                 lost_records: 0,
+                risk: Default::default(),
                 lag_records: Some(*records),
                 lag_seconds: *seconds,
             })
@@ -60,6 +63,8 @@ fn a_group_that_never_was_has_no_lag_rather_than_none_of_it() {
     let slo = Slo {
         max_lag_time: Some(Time::from_millis(1000)),
         max_lag_records: None,
+        max_retention_used_percent: None,
+        max_stall_time: None,
     };
     assert_eq!(within(&slo, None).holds, None);
 }
@@ -69,6 +74,8 @@ fn the_objective_is_judged_by_time_and_by_records() {
     let slo = Slo {
         max_lag_time: Some(Time::from_millis(60_000)),
         max_lag_records: Some(100),
+        max_retention_used_percent: None,
+        max_stall_time: None,
     };
     assert_eq!(within(&slo, Some(&lag(100, 60))).holds, Some(true));
     assert_eq!(within(&slo, Some(&lag(0, 61))).reason, "LagTime");

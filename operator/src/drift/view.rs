@@ -86,7 +86,10 @@ impl Snapshot {
     pub(super) fn set_groups(&mut self, groups: &[admin::GroupSummary]) {
         let entry = |group: &admin::GroupSummary| {
             let lag = (group.lag_records, group.lag_seconds.map(f64::to_bits));
-            (group.id.clone(), hash((&group.state, group.members, lag)))
+            (
+                group.id.clone(),
+                hash((&group.state, group.members, lag, group.paused)),
+            )
         };
         self.groups = groups.iter().map(entry).collect();
     }

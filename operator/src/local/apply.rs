@@ -31,6 +31,7 @@ use crate::plan::topic::Plan;
 use crate::plan::{self, Refusal};
 use crate::{queue, topic};
 
+mod group;
 mod registry;
 mod user;
 
@@ -113,10 +114,9 @@ pub(super) async fn apply(
             result,
         );
     }
-    for Located { resource, .. } in &manifests.groups {
-        let detail = format!("group '{}': see millrace lag", resource.id());
-        run.report
-            .row("ConsumerGroup", &resource.name_any(), "watched", &detail);
+    for group in &manifests.groups {
+        let result = run.group(&group.resource).await;
+        run.tell("ConsumerGroup", group, &group.resource.name_any(), result);
     }
     for user in &manifests.users {
         match manifests.given_password(user) {

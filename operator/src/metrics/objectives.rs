@@ -13,6 +13,9 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 use crate::parsed::Parsed;
 
+/// The alert rules have the same default for groups without an objective.
+const STALLED_SECONDS: f64 = 600.0;
+
 /// By the cluster's namespace and name, as in the brokers' series, and by group id.
 type Groups<'a> = BTreeMap<(&'a str, &'a str, &'a str), &'a ConsumerGroup>;
 
@@ -44,6 +47,28 @@ pub(super) fn encode<'a>(
         "Greatest lag in records, over all of its topics, that a ConsumerGroup allows",
         &all,
         |slo| slo.max_lag_records,
+    )?;
+    gauges(
+        encoder,
+        "millrace_group_slo_retention_used_ratio",
+        "Greatest share of a topic's retention that a ConsumerGroup lets an unread record use",
+        &all,
+        |slo| {
+            slo.max_retention_used_percent
+                .map(|percent| f64::from(percent) / 100.0)
+        },
+    )?;
+    gauges(
+        encoder,
+        "millrace_group_slo_stalled_seconds",
+        "Longest time with lag and without a commit that a ConsumerGroup allows",
+        &all,
+        |slo| {
+            Some(
+                slo.max_stall_time
+                    .map_or(STALLED_SECONDS, crds::duration::Duration::as_secs_f64),
+            )
+        },
     )
 }
 

@@ -83,7 +83,10 @@ pub fn changes(have: &ContractSpec, want: &ContractSpec) -> Vec<String> {
 pub fn summary(contract: &Contract) -> String {
     let mut consumers = format!("{} consumers", contract.spec.consumers.len());
     if !contract.absent.is_empty() {
-        consumers = format!("{consumers}; these do not exist yet: {}", contract.absent.join(", "));
+        consumers = format!(
+            "{consumers}; these do not exist yet: {}",
+            contract.absent.join(", ")
+        );
     }
     match contract
         .newest_version

@@ -29,7 +29,9 @@ pub fn declaration<E>(
     Ok(SchemaSpec {
         format: format_name(spec.type_).to_owned(),
         compatibility: spec.compatibility.map(|level| level_name(level).to_owned()),
-        policy: spec.compatibility_policy.map(|policy| policy_name(policy).to_owned()),
+        policy: spec
+            .compatibility_policy
+            .map(|policy| policy_name(policy).to_owned()),
         versions: spec
             .versions
             .iter()
@@ -67,11 +69,17 @@ pub fn summary(subject: &SchemaSubject) -> String {
 #[must_use]
 pub fn texts_hash(spec: &schema::SchemaSpec, declared: &SchemaSpec) -> String {
     let versions = spec.versions.iter().zip(&declared.versions);
-    let texts: Vec<&str> = versions.filter(|(version, _)| version.config_map_ref.is_some()).map(|(_, declared)| &*declared.text).collect();
+    let texts: Vec<&str> = versions
+        .filter(|(version, _)| version.config_map_ref.is_some())
+        .map(|(_, declared)| &*declared.text)
+        .collect();
     if texts.is_empty() {
         return String::new();
     }
-    format!("{:.16}", crate::pki::sha256_hex(texts.join("\0").as_bytes()))
+    format!(
+        "{:.16}",
+        crate::pki::sha256_hex(texts.join("\0").as_bytes())
+    )
 }
 
 fn format_name(format: SchemaType) -> &'static str {

@@ -72,7 +72,8 @@ impl Declared for EventContract {
                 seen.contract = Some(put.object);
             }
             Err(error) if error.is_not_found() => {
-                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error, &self.metadata)), true)
+                (seen.waiting, applied.is_partial) =
+                    (Some(super::waiting_for(&error, &self.metadata)), true)
             }
             Err(error) if error.code() == Some(ErrorCode::InUse) => {
                 applied.refusals.push(Refusal {

@@ -11,7 +11,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, ResourceExt};
 
 use crate::declared::{
-    Applied, Cause, Declared, Gap, Health, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+    Applied, Cause, Declared, Gap, Health, OnlyIf, Removal, Report, Surroundings,
+    managed_by_its_fields,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -102,7 +103,10 @@ impl Declared for Schema {
         Gap {
             is_absent: !seen.subject.exists,
             changes: plan::schema::changes(&seen.subject),
-            has_new_input: self.status.as_ref().is_none_or(|status| Some(&status.config_maps_hash) != seen.texts_hash.as_ref()),
+            has_new_input: self
+                .status
+                .as_ref()
+                .is_none_or(|status| Some(&status.config_maps_hash) != seen.texts_hash.as_ref()),
             ..Gap::default()
         }
     }
@@ -119,7 +123,8 @@ impl Declared for Schema {
             )),
             Ok(_) => {}
             Err(error) if error.is_not_found() => {
-                (seen.waiting, applied.is_partial) = (Some(super::waiting_for(&error, &self.metadata)), true)
+                (seen.waiting, applied.is_partial) =
+                    (Some(super::waiting_for(&error, &self.metadata)), true)
             }
             Err(error) if error.code() == Some(ErrorCode::Conflict) => {
                 applied.refusals.push(Refusal {
@@ -185,13 +190,19 @@ mod tests {
     fn applied() -> Schema {
         let spec = json!({"clusterRef": {"name": "main"}, "type": "Json", "versions": [{"configMapRef": {"name": "a", "key": "b"}}]});
         let status = json!({"versions": [{"version": 1, "id": 7}], "configMapsHash": "old"});
-        serde_json::from_value(json!({"metadata": {"name": "orders"}, "spec": spec, "status": status})).unwrap()
+        serde_json::from_value(
+            json!({"metadata": {"name": "orders"}, "spec": spec, "status": status}),
+        )
+        .unwrap()
     }
 
     #[test]
     fn another_text_in_a_config_map_counts_as_an_edit() {
         let is_edited = |hash: &str| {
-            let seen = Seen { texts_hash: Some(hash.to_owned()), ..Seen::default() };
+            let seen = Seen {
+                texts_hash: Some(hash.to_owned()),
+                ..Seen::default()
+            };
             applied().gap(&seen, &Facts { brokers: 3 }).has_new_input
         };
         assert_eq!([is_edited("old"), is_edited("new")], [false, true]);
@@ -199,6 +210,9 @@ mod tests {
 
     #[test]
     fn a_subject_that_was_not_compared_keeps_its_status() {
-        assert_eq!(Some(applied().report(&Seen::default(), false).status), applied().status);
+        assert_eq!(
+            Some(applied().report(&Seen::default(), false).status),
+            applied().status
+        );
     }
 }

@@ -26,6 +26,11 @@ pub struct GroupSummary {
     /// Sum of [`GroupPartition::lost_records`].
     #[serde(default)]
     pub lost_records: i64,
+    /// Of its worst partitions.
+    #[serde(flatten)]
+    pub risk: GroupRisk,
+    #[serde(default)]
+    pub paused: bool,
 }
 
 /// Brokers that report no type have only classic groups.
@@ -96,6 +101,40 @@ pub struct GroupPartition {
     /// Records that were deleted before the group committed them, as counted by its present coordinator.
     #[serde(default)]
     pub lost_records: i64,
+    #[serde(flatten)]
+    pub risk: GroupRisk,
+}
+
+/// How close a group is to losing its first unread record.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct GroupRisk {
+    /// The share of the topic's retention, by time or by size, that the record has used. At 1 it may be deleted.
+    pub retention_used: Option<f64>,
+    /// Until then, if the group commits nothing. Absent without lag, and where retention will not take the record.
+    pub seconds_to_loss: Option<f64>,
+    /// For how long the group has had lag and no new commit. 0 while it is paused.
+    pub stalled_seconds: f64,
+}
+
+impl GroupRisk {
+    /// The worst of each figure.
+    #[must_use]
+    pub fn worst(self, other: Self) -> Self {
+        Self {
+            retention_used: self
+                .retention_used
+                .into_iter()
+                .chain(other.retention_used)
+                .reduce(f64::max),
+            seconds_to_loss: self
+                .seconds_to_loss
+                .into_iter()
+                .chain(other.seconds_to_loss)
+                .reduce(f64::min),
+            stalled_seconds: self.stalled_seconds.max(other.stalled_seconds),
+        }
+    }
 }
 
 /// The transaction at a partition's last stable offset.

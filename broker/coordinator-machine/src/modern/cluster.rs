@@ -22,6 +22,9 @@ pub trait Cluster {
 
     /// The group's own configs, with the broker's as defaults.
     fn timing(&self, kind: GroupKind, group: &GroupId) -> Timing;
+
+    /// A change raises [`Self::version`].
+    fn is_paused(&self, group: &GroupId) -> bool;
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

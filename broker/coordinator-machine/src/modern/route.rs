@@ -6,7 +6,11 @@ use super::{
     validate,
 };
 use crate::membership::Membership;
-use crate::{Command, Decision, Error, GroupId, Join, Left, Record, Reply, State, Ticket};
+use crate::pause::WithoutTopics;
+use crate::{
+    Command, Decision, Error, GroupId, Join, Left, OffsetReset, Record, Reply, ResetPhase,
+    ResetPlan, ResetRefusal, State, Ticket,
+};
 
 /// The surroundings of one command.
 #[derive(Clone, Copy)]
@@ -28,6 +32,7 @@ struct Route<'a> {
     state: &'a mut State,
     id: &'a GroupId,
     context: Context<'a>,
+    is_paused: bool,
     outcome: Outcome,
 }
 
@@ -40,10 +45,22 @@ impl State {
         command: Command,
         context: Context<'_>,
     ) -> Outcome {
+        let hidden = WithoutTopics(context.cluster);
+        // Commits are the most frequent commands, and no pause concerns them.
+        let is_paused = !matches!(command, Command::Commit(_)) && context.cluster.is_paused(id);
+        let context = if is_paused {
+            Context {
+                cluster: &hidden,
+                ..context
+            }
+        } else {
+            context
+        };
         let mut route = Route {
             state: self,
             id,
             context,
+            is_paused,
             outcome: Outcome::default(),
         };
         if let Some(reply) = route.run(ticket, command) {
@@ -84,6 +101,14 @@ impl Route<'_> {
                 }
                 Some(Reply::CreateShareGroup(self.state.share_group(self.id)))
             }
+            (_, Command::Reset(reset)) => Some(Reply::Reset(self.reset(*reset))),
+            (_, Command::Start(goals)) => {
+                self.write(
+                    self.state
+                        .start_records(self.id, &goals, self.context.now_ms),
+                );
+                Some(Reply::Start)
+            }
             (GroupKind::Classic, command) => self.classic(ticket, command),
             (_, Command::Elapse) => self.change(|change| change.elapse()).and(None),
             (GroupKind::Share, Command::Join(_)) => {
@@ -120,11 +145,40 @@ impl Route<'_> {
     }
 
     fn classic(&mut self, ticket: Ticket, command: Command) -> Option<Reply> {
-        let decision = self
-            .state
-            .decide(self.id, ticket, command, self.context.now_ms);
+        let mut draft = self.state.draft(self.id, self.context.now_ms);
+        draft.is_paused = self.is_paused;
+        let decision = draft.run(ticket, command);
         self.accept(decision);
         None
+    }
+
+    /// A removed member can commit nothing, so no offset from before the reset follows it.
+    fn reset(&mut self, reset: OffsetReset) -> Result<ResetPlan, ResetRefusal> {
+        let plan = self.state.plan_reset(self.id, &reset)?;
+        if plan.phase != ResetPhase::Applied {
+            return Ok(plan);
+        }
+        let remove_all = |change: &mut Change<'_>| {
+            change.remove(&change.group.members.keys().cloned().collect::<Vec<_>>())
+        };
+        if plan.members > 0 && self.change(remove_all).is_none() {
+            let mut draft = self.state.draft(self.id, self.context.now_ms);
+            draft.drop_all_members();
+            let decision = draft.finish();
+            self.accept(decision);
+        }
+        self.write(self.state.reset_records(
+            self.id,
+            reset.request_id,
+            &plan.moves,
+            self.context.now_ms,
+        ));
+        Ok(plan)
+    }
+
+    fn write(&mut self, mut records: Vec<Record>) {
+        records.iter().for_each(|record| self.state.apply(record));
+        self.outcome.records.append(&mut records);
     }
 
     fn accept(&mut self, mut decision: Decision) {

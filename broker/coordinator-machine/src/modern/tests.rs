@@ -57,6 +57,10 @@ impl FakeCluster {
 }
 
 impl Cluster for FakeCluster {
+    fn is_paused(&self, _: &GroupId) -> bool {
+        false
+    }
+
     fn version(&self) -> u64 {
         self.version
     }
@@ -182,6 +186,7 @@ impl World {
                     format!("{key:?}")
                 }
                 Record::Group { .. } => "classic".to_owned(),
+                Record::Resets { .. } => "resets".to_owned(),
                 Record::Modern { kind, entry, .. } => {
                     let name: &str = match entry {
                         Entry::Epoch(_) | Entry::TargetEpoch(_) => "",

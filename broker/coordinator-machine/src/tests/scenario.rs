@@ -396,6 +396,7 @@ fn commit(spec: &str, words: &Words<'_>) -> CommitPartition {
 
 fn print_record(record: &Record) -> String {
     match record {
+        Record::Resets { .. } => format!("{record:?}"),
         Record::Offset { key, value } => {
             let value = value
                 .as_ref()
@@ -457,7 +458,11 @@ fn print_reply(reply: &Reply) -> String {
             each(&left.iter().map(|l| l.result.clone()).collect::<Vec<_>>())
         }),
         Reply::Commit(result) => one("commit", result, |r| each(r)),
-        Reply::MemberHeartbeat(_) | Reply::PatternTopics | Reply::CreateShareGroup(_) => {
+        Reply::MemberHeartbeat(_)
+        | Reply::PatternTopics
+        | Reply::CreateShareGroup(_)
+        | Reply::Reset(_)
+        | Reply::Start => {
             format!("{reply:?}")
         }
         Reply::Marker(result) => one("marker", result, |()| "ok".into()),

@@ -25,9 +25,18 @@ pub(crate) struct Position {
     /// The last stable offset. It is the asked offset if only markers and aborted records follow that.
     pub end: Offset,
     pub held_back: Option<HeldBack>,
+    pub retention: Retention,
     /// When the first record at or after the offset was written, or could be read where the topic delays
     /// delivery, in milliseconds since 1970; `None` at the end of the log and for records without a time.
     pub(crate) written_ms: Option<i64>,
+}
+
+/// `None` is no limit, or a leader of an older build.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Retention {
+    pub ms: Option<i64>,
+    /// The offsets that `retention.bytes` holds, at the log's average size of an offset.
+    pub records: Option<i64>,
 }
 
 /// The open transaction at the last stable offset.
@@ -91,8 +100,16 @@ fn position(handle: &Handle, ask: Ask, known: Option<i64>) -> Option<Position> {
     }
     let end = status.last_stable_offset;
     let undecided = status.undecided.filter(|_| end < status.readable_end);
+    let (ms, bytes) = handle.retention();
+    let offsets = u128::try_from(status.log_end.0 - status.log_start.0).unwrap_or(0);
+    let records =
+        bytes.and_then(|bytes| (u128::from(bytes) * offsets).checked_div(status.size_bytes.into()));
     let mut position = Position {
         start: Some(status.log_start),
+        retention: Retention {
+            ms,
+            records: records.and_then(|records| records.try_into().ok()),
+        },
         end,
         held_back: undecided.map(|open| HeldBack {
             producer_id: open.producer.id,
@@ -175,7 +192,8 @@ pub(super) fn written_at(run: &Bytes, offset: Offset) -> Option<i64> {
 }
 
 // Between brokers: 28 bytes a question, 17 an answer, in the order asked. The log starts follow the last answer,
-// 8 bytes each, and then the open transactions, 24 bytes each. An older build sends neither, and ignores what follows the answers to its questions.
+// 8 bytes each, then the open transactions, 24 bytes each, and the retentions, 16 bytes each.
+// An older build sends none of them, and ignores what follows the answers to its questions.
 
 pub(crate) fn put_asks(out: &mut BytesMut, asks: &[Ask]) {
     for ask in asks {
@@ -219,6 +237,11 @@ pub(crate) fn put_positions(out: &mut BytesMut, positions: &[Option<Position>]) 
         out.put_i64(held_back.map_or(-1, |by| by.first_offset.0));
         out.put_i64(held_back.map_or(0, |by| by.records));
     }
+    for position in positions {
+        let retention = position.map(|p| p.retention).unwrap_or_default();
+        out.put_i64(retention.ms.unwrap_or(-1));
+        out.put_i64(retention.records.unwrap_or(-1));
+    }
 }
 
 pub(crate) fn get_positions(mut bytes: Bytes, asked: usize) -> Vec<Option<Position>> {
@@ -236,6 +259,12 @@ pub(crate) fn get_positions(mut bytes: Bytes, asked: usize) -> Vec<Option<Positi
         let held_back = get_held_back(&mut bytes).filter(|by| by.producer_id >= 0);
         if let Some(position) = position {
             position.held_back = held_back;
+        }
+    }
+    for position in &mut positions {
+        let [ms, records] = [(); 2].map(|()| bytes.try_get_i64().ok().filter(|limit| *limit >= 0));
+        if let Some(position) = position {
+            position.retention = Retention { ms, records };
         }
     }
     positions
@@ -257,6 +286,7 @@ fn get_position(bytes: &mut Bytes) -> Option<Option<Position>> {
         start: None,
         end,
         held_back: None,
+        retention: Retention::default(),
         written_ms: (written_ms >= 0).then_some(written_ms),
     }))
 }

@@ -6,6 +6,7 @@ use model::batch;
 fn at(end: i64, written_ms: Option<i64>) -> Position {
     Position {
         held_back: None,
+        retention: position::Retention::default(),
         start: Some(Offset(2)),
         end: Offset(end),
         written_ms,
@@ -74,7 +75,18 @@ fn questions_and_answers_cross_between_brokers_unchanged() {
     put_asks(&mut out, &asks);
     out.extend_from_slice(b"piece");
     assert_eq!(get_asks(out.freeze()), asks);
-    let positions = vec![Some(at(9, Some(1))), Some(at(9, None)), None];
+    let retention = position::Retention {
+        ms: Some(0),
+        records: Some(7),
+    };
+    let positions = vec![
+        Some(Position {
+            retention,
+            ..at(9, Some(1))
+        }),
+        Some(at(9, None)),
+        None,
+    ];
     let mut out = BytesMut::new();
     put_positions(&mut out, &positions);
     assert_eq!(get_positions(out.freeze(), 3), positions);

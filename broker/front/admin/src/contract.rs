@@ -123,10 +123,11 @@ pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
     {
         return Err(Failure::not_found("topic", &group.from));
     }
-    broker_contract::check_reads(&image.registry, contract)
-        .map_err(|unknown| match unknown.may_come {
-        true => Failure::new(ErrorCode::NotFound, unknown.message),
-        false => Failure::invalid("consumers", unknown.message),
+    broker_contract::check_reads(&image.registry, contract).map_err(|unknown| {
+        match unknown.may_come {
+            true => Failure::new(ErrorCode::NotFound, unknown.message),
+            false => Failure::invalid("consumers", unknown.message),
+        }
     })
 }
 
@@ -169,12 +170,28 @@ pub(super) fn stored(name: &str, spec: ContractSpec) -> Result<Contract, Failure
 /// A contract may come before its objects, so these are no errors. They may be typos.
 fn absent(image: &Image, contract: &Contract) -> Vec<String> {
     let vhost = image.vhosts.get(&*contract.vhost);
-    let read = contract.consumers.iter().flat_map(|consumer| &consumer.queue);
-    let topics = contract.topics.iter().filter(|name| !image.topic_names.contains_key(name.as_str()));
-    let exchanges = contract.exchanges.iter().filter(|name| vhost.is_none_or(|vhost| !vhost.exchanges.contains_key(name.as_str())));
-    let queues = contract.queues.iter().chain(read).filter(|name| vhost.is_none_or(|vhost| !vhost.queues.contains_key(name.as_str())));
+    let read = contract
+        .consumers
+        .iter()
+        .flat_map(|consumer| &consumer.queue);
+    let topics = contract
+        .topics
+        .iter()
+        .filter(|name| !image.topic_names.contains_key(name.as_str()));
+    let exchanges = contract
+        .exchanges
+        .iter()
+        .filter(|name| vhost.is_none_or(|vhost| !vhost.exchanges.contains_key(name.as_str())));
+    let queues = contract
+        .queues
+        .iter()
+        .chain(read)
+        .filter(|name| vhost.is_none_or(|vhost| !vhost.queues.contains_key(name.as_str())));
     let topics = topics.map(|name| format!("topic '{name}'"));
-    topics.chain(exchanges.map(|name| format!("exchange '{name}'"))).chain(queues.map(|name| format!("queue '{name}'"))).collect()
+    topics
+        .chain(exchanges.map(|name| format!("exchange '{name}'")))
+        .chain(queues.map(|name| format!("queue '{name}'")))
+        .collect()
 }
 
 fn shown(image: &Image, contract: &Contract) -> admin::Contract {

@@ -22,6 +22,7 @@ mod gate;
 mod group;
 mod health;
 mod ledger;
+mod offsets;
 mod opening;
 mod owner;
 mod parked;
@@ -277,6 +278,11 @@ fn routes() -> Router<Api> {
         )
         .route("/v1/shards/{id}/digests", post(shard::digests))
         .route("/v1/groups", get(group::list))
+        .route(
+            "/v1/groups/{id}/settings",
+            get(offsets::settings).patch(offsets::change),
+        )
+        .route("/v1/groups/{id}/reset", post(offsets::reset))
         .route("/v1/groups/{id}", get(group::show).delete(group::delete))
         .route("/v1/brokers/{id}/verdict", get(restart::verdict))
         .route(

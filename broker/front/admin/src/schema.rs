@@ -34,8 +34,13 @@ pub(super) async fn put(
     let declared = declared(&api, &subject, &spec)?;
     let before = compute(&api, &declared, standing).await?;
     let missing = before.versions.iter().position(Option::is_none);
-    if let Some((missing, later)) = missing.zip(before.versions.iter().rposition(Option::is_some)).filter(|(missing, later)| missing < later) {
-        let message = format!("versions[{missing}]: the subject lacks it and has versions[{later}], so it would become the latest; remove it from the list");
+    if let Some((missing, later)) = missing
+        .zip(before.versions.iter().rposition(Option::is_some))
+        .filter(|(missing, later)| missing < later)
+    {
+        let message = format!(
+            "versions[{missing}]: the subject lacks it and has versions[{later}], so it would become the latest; remove it from the list"
+        );
         return Err(Failure::invalid("versions", message));
     }
     if let Some(request) = declared.configuration(&api.image().registry) {

@@ -50,7 +50,9 @@ pub(super) async fn delete(
 fn deletable<'a>(image: &'a Image, name: &str) -> Result<&'a image::Topic, Failure> {
     let topic = find(image, name).ok_or_else(|| Failure::not_found("topic", name))?;
     if machine::metadata::contract::is_topic(topic.id) {
-        let message = format!("'{name}' belongs to a ledger; it is deleted with the consumer's .refused queue");
+        let message = format!(
+            "'{name}' belongs to a ledger; it is deleted with the consumer's .refused queue"
+        );
         return Err(Failure::invalid("name", message));
     }
     if topic.internal {

@@ -87,7 +87,7 @@ pub(crate) fn check_config(name: &str, value: &str) -> Result<(), Failure> {
         ("errors.deadletterqueue.topic.name", topic) if topic.starts_with("__") => {
             "must not begin with __"
         }
-        ("share.auto.offset.reset", reset)
+        ("share.auto.offset.reset" | machine::metadata::group::START_FROM, reset)
             if !reset.is_empty() && Reset::parse(reset).is_none() =>
         {
             "must be earliest, latest, or by_duration: and a duration of the form PnDTnHnMn.nS"

@@ -71,7 +71,11 @@ impl Ledger {
     ) -> Claimed {
         let event = &stamp.event;
         // A renewal keeps the first event, whose keys the ledger holds.
-        let first = self.claims.by_key.get(&event.key).map_or(event, |held| &held.event);
+        let first = self
+            .claims
+            .by_key
+            .get(&event.key)
+            .map_or(event, |held| &held.event);
         let claim = Claim {
             event: first.clone(),
             token,

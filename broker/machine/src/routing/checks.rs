@@ -119,7 +119,14 @@ impl Finder<'_> {
     /// Patterns are matched only where a policy may ask for a check.
     fn matcher(&mut self) -> Option<&Matcher> {
         let mut policies = self.vhost.policies.values();
-        let is_asked = *self.is_asked.get_or_insert_with(|| policies.any(|policy| policy.definition.keys().any(|key| key.starts_with(SETTINGS))));
+        let is_asked = *self.is_asked.get_or_insert_with(|| {
+            policies.any(|policy| {
+                policy
+                    .definition
+                    .keys()
+                    .any(|key| key.starts_with(SETTINGS))
+            })
+        });
         is_asked.then(|| {
             &*self
                 .policies

@@ -60,7 +60,9 @@ impl Server {
                 None => Answer::Again,
             },
             // The next trim makes up for one that fails.
-            Question::Trim(before) => Answer::Found(replica.delete_records(before).await.unwrap_or_default()),
+            Question::Trim(before) => {
+                Answer::Found(replica.delete_records(before).await.unwrap_or_default())
+            }
             Question::Time(timestamp) => {
                 let found = self
                     .roster

@@ -58,7 +58,7 @@ impl Handle {
         match (asked.from_ms, complete_since_ms) {
             (None, _) => replay.refused(complete_since_ms).await?,
             (Some(from_ms), Some(since_ms)) if from_ms <= since_ms && self.source().is_some() => {
- let seconds = (crate::host::now_ms() - since_ms).max(0) / 1_000;
+                let seconds = (crate::host::now_ms() - since_ms).max(0) / 1_000;
                 return Err(Error::Invalid(format!(
                     "the ledger of {consumer} has all receipts of the last {seconds} s only, so effects could be repeated; begin later"
                 )));
@@ -287,7 +287,8 @@ impl Replay<'_> {
             Decision::UpdateRequired => self.count(Outcome::UpdateRequired.as_str()),
         }
         let is_dropped = self.asked.drop_rejected && matches!(decision, Decision::Rejected(_));
-        self.report.stopped.is_none() && (is_dropped || matches!(decision, Decision::Admitted | Decision::Known(_)))
+        self.report.stopped.is_none()
+            && (is_dropped || matches!(decision, Decision::Admitted | Decision::Known(_)))
     }
 
     fn count(&mut self, outcome: &str) {

@@ -44,7 +44,10 @@ pub fn with_parts<T>(message: &Message, check: impl FnOnce(&Parts<'_>) -> T) -> 
             .map(|text| text.as_str().as_bytes()),
         headers: headers.collect(),
     };
-    let has_other_threads = || Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
+    let has_other_threads = || {
+        Handle::try_current()
+            .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
+    };
     if message.body.len() > INLINE_BYTES_MAX && has_other_threads() {
         return tokio::task::block_in_place(|| check(&parts));
     }

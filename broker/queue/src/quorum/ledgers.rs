@@ -1,13 +1,13 @@
 //! The ledgers of a shard. A ledger lives with its `.refused` queue, and the queue that its consumer reads is in the same
 //! shard. So an acknowledgement and its receipt are one entry, and so are a refusal and the kept input.
 
-pub(crate) mod writer;
 mod receipts;
 mod requests;
 mod stores;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tree;
+pub(crate) mod writer;
 
 use std::collections::BTreeMap;
 
@@ -138,7 +138,10 @@ impl Shard {
                 (stamp.event, decision)
             }
             // Its broker did not know the contract yet. A refusal would lose a publish without a confirm.
-            None => (Event::default(), Decision::Rejected("not-checked".to_owned())),
+            None => (
+                Event::default(),
+                Decision::Rejected("not-checked".to_owned()),
+            ),
         };
         self.decline(id, &event, &decision, message, now_ms);
         decision != Decision::Full
@@ -228,14 +231,21 @@ impl Shard {
             Effect::Settled { position, .. } => {
                 if let Some((_, stamp)) = self.stamped(*position) {
                     // An earlier result version may have admitted the event.
-                    let later = self.state.ledger_in_force(queue).filter(|id| *id != stamp.ledger);
+                    let later = self
+                        .state
+                        .ledger_in_force(queue)
+                        .filter(|id| *id != stamp.ledger);
                     for id in std::iter::once(stamp.ledger).chain(later) {
-                        self.with_ledger(id, |ledger, store| ledger.record(store, &stamp.event, now_ms));
+                        self.with_ledger(id, |ledger, store| {
+                            ledger.record(store, &stamp.event, now_ms)
+                        });
                     }
                 }
             }
             Effect::Died { position, reason } => {
-                if *reason == Reason::DeliveryLimit && self.keep_unanswered(queue, *position, now_ms) {
+                if *reason == Reason::DeliveryLimit
+                    && self.keep_unanswered(queue, *position, now_ms)
+                {
                     self.release(*position);
                     return true;
                 }
@@ -267,7 +277,12 @@ impl Shard {
 
     /// A delivery has ended without an answer. True if the queue's consumer is external: its ledger then keeps the message.
     pub(super) fn keep_unanswered(&mut self, queue: QueueId, position: u64, now_ms: i64) -> bool {
-        let is_external = |id: &QueueId| self.state.ledgers.get(id).is_some_and(|ledger| ledger.terms.is_external);
+        let is_external = |id: &QueueId| {
+            self.state
+                .ledgers
+                .get(id)
+                .is_some_and(|ledger| ledger.terms.is_external)
+        };
         let Some(id) = self.state.ledger_in_force(queue).filter(is_external) else {
             return false;
         };
@@ -288,7 +303,13 @@ impl Shard {
             }
             ledger.mark_uncertain(store, &stamp.event, position, now_ms);
         });
-        self.set_aside(id, &message, Outcome::Uncertain, Some("delivery-ended-without-ack"), now_ms);
+        self.set_aside(
+            id,
+            &message,
+            Outcome::Uncertain,
+            Some("delivery-ended-without-ack"),
+            now_ms,
+        );
         true
     }
 

@@ -103,7 +103,8 @@ impl Shard {
             // Equal members may hold the positions in different orders.
             let mut positions: Vec<u64> = hosted.machine.positions().collect();
             positions.sort_unstable();
-            let delivered: std::collections::BTreeSet<u64> = hosted.machine.unacked_positions().collect();
+            let delivered: std::collections::BTreeSet<u64> =
+                hosted.machine.unacked_positions().collect();
             for position in positions {
                 if !(delivered.contains(&position) && self.keep_unanswered(id, position, now_ms)) {
                     self.free_key(position, "queue-deleted", now_ms);

@@ -110,7 +110,8 @@ impl Walk<'_> {
                 index += 1;
                 // Items without bytes are all alike, but a consumer would still build each.
                 if self.input.0.len() == before {
-                    self.steps.spend(usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX))?;
+                    self.steps
+                        .spend(usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX))?;
                     break;
                 }
             }

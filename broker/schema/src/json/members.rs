@@ -11,7 +11,8 @@ use super::rule::{Id, Properties, Rule, Types};
 use crate::Difference;
 use crate::comparison::succeeded;
 
-const USE_LENIENT: &str = "set compatibilityPolicy to LENIENT (Lenient in a manifest) to allow this";
+const USE_LENIENT: &str =
+    "set compatibilityPolicy to LENIENT (Lenient in a manifest) to allow this";
 
 impl Comparison<'_> {
     pub(super) fn required(

@@ -72,13 +72,13 @@ fn a_missing_required_field_is_named() {
 #[test]
 fn a_message_index_may_count_the_entries_of_maps_or_skip_them() {
     let text = "syntax = \"proto3\"; message M { map<int32, int32> m = 1; message A { int32 n = 1; } message B { string s = 1; } }";
-    let source = crate::Source {
+    let source = Source {
         format: Format::Protobuf,
         text,
         imports: &[],
-        rules: crate::Rules::New,
+        rules: Rules::New,
     };
-    let schema = crate::Schema::parse(source).unwrap();
+    let schema = Schema::parse(source).unwrap();
     let passes =
         |payload: &[u8]| [0, 1, 2, 3].map(|index| schema.check(payload, &[0, index]).is_ok());
     assert_eq!(passes(b"\x08\x01"), [true, true, false, false]);

@@ -1,7 +1,10 @@
 //! `millrace group` and `millrace lag`.
 
+mod seek;
+mod watch;
+
 use anyhow::Result;
-use api::admin::{Group, GroupSummary};
+use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary};
 use clap::Subcommand;
 
 use super::Target;
@@ -21,6 +24,9 @@ pub(crate) struct LagArgs {
     target: Target,
     /// One group, by partition, with `-` where it has committed nothing; left out: all groups
     group: Option<String>,
+    /// Print a line for each group every two seconds, with a plot of its lag in records
+    #[arg(short, long)]
+    watch: bool,
 }
 
 #[derive(Subcommand)]
@@ -32,6 +38,13 @@ enum Verb {
     Show { group: String },
     #[command(hide = true, alias = "put")]
     Create { group: Option<String> },
+    /// Move the committed offsets; shows the plan unless --execute is given
+    #[command(visible_alias = "reset")]
+    Seek(seek::Args),
+    /// Take all partitions from the members until the group is resumed
+    Pause { group: String },
+    /// End a pause
+    Resume { group: String },
     /// Delete a group that has no members, and its offsets
     Delete { group: String },
 }
@@ -46,6 +59,18 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             "a group exists once a consumer joins it or commits an offset; then see it with millrace group show {}",
             group.as_deref().unwrap_or("GROUP")
         ),
+        Verb::Seek(seek) => seek::run(&admin, format, seek).await,
+        Verb::Pause { group } => {
+            admin.group(&group).await?;
+            admin.change_group_settings(&group, &paused(true)).await?;
+            print(&format!(
+                "group '{group}' is paused; its members give up their partitions at their next heartbeat\n"
+            ))
+        }
+        Verb::Resume { group } => {
+            admin.change_group_settings(&group, &paused(false)).await?;
+            print(&format!("group '{group}' is resumed\n"))
+        }
         Verb::Delete { group } => {
             admin.delete_group(&group).await?;
             print(&format!("group '{group}' is deleted\n"))
@@ -53,10 +78,18 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
 }
 
+fn paused(paused: bool) -> GroupSettings {
+    GroupSettings {
+        paused: Some(paused),
+        ..GroupSettings::default()
+    }
+}
+
 pub(crate) async fn lag(args: LagArgs) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.group {
+        only if args.watch => watch::run(&admin, format, only.as_deref()).await,
         None => show(format, &admin.groups().await?, |groups| summary(groups)),
         Some(group) => {
             let group = admin.group(&group).await?;
@@ -70,7 +103,7 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
     }
 }
 
-fn summary(groups: &[GroupSummary]) -> Table<7> {
+fn summary(groups: &[GroupSummary]) -> Table<9> {
     let mut table = Table::new([
         "GROUP",
         "STATE",
@@ -79,6 +112,8 @@ fn summary(groups: &[GroupSummary]) -> Table<7> {
         "LAG SECONDS",
         "LOST",
         "TYPE",
+        "LOSS IN",
+        "PAUSED",
     ]);
     for group in groups {
         table.row([
@@ -89,6 +124,8 @@ fn summary(groups: &[GroupSummary]) -> Table<7> {
             seconds(group.lag_seconds),
             group.lost_records.to_string(),
             group.kind.clone(),
+            time_to_loss(group.risk),
+            known(group.paused.then_some("yes")),
         ]);
     }
     table
@@ -112,7 +149,7 @@ fn members(group: &Group) -> Table<4> {
     table
 }
 
-fn partitions(group: &Group) -> Table<7> {
+fn partitions(group: &Group) -> Table<8> {
     let mut table = Table::new([
         "TOPIC",
         "PARTITION",
@@ -121,6 +158,7 @@ fn partitions(group: &Group) -> Table<7> {
         "LAG",
         "LAG SECONDS",
         "LOST",
+        "LOSS IN",
     ]);
     let committed = group.partitions.iter().map(|p| {
         [
@@ -131,6 +169,7 @@ fn partitions(group: &Group) -> Table<7> {
             known(p.lag_records),
             seconds(p.lag_seconds),
             p.lost_records.to_string(),
+            time_to_loss(p.risk),
         ]
     });
     let uncommitted = group.uncommitted().into_iter().map(|(topic, partition)| {
@@ -144,6 +183,7 @@ fn partitions(group: &Group) -> Table<7> {
             unknown(),
             unknown(),
             unknown(),
+            unknown(),
         ]
     });
     committed.chain(uncommitted).for_each(|row| table.row(row));
@@ -152,6 +192,18 @@ fn partitions(group: &Group) -> Table<7> {
 
 fn seconds(value: Option<f64>) -> String {
     known(value.map(|s| format!("{s:.1}")))
+}
+
+/// In its largest unit.
+fn time_to_loss(risk: GroupRisk) -> String {
+    known(risk.seconds_to_loss.map(|seconds| {
+        let units = [(86_400.0, 'd'), (3_600.0, 'h'), (60.0, 'm')];
+        let (length, unit) = units
+            .into_iter()
+            .find(|(length, _)| seconds >= *length)
+            .unwrap_or((1.0, 's'));
+        format!("{:.1}{unit}", seconds / length)
+    }))
 }
 
 fn open_transactions(group: &Group) -> Table<7> {

@@ -198,8 +198,14 @@ async fn check(registry: &Registry, source: &Source) -> Result<()> {
             reasons.join("; ")
         );
     }
-    if !registry.get::<Vec<String>>(&["subjects"], "subjectPrefix=:*:").await?.contains(subject) {
-        crate::output::note(&format!("the subject '{subject}' has no versions, so nothing was compared"));
+    if !registry
+        .get::<Vec<String>>(&["subjects"], "subjectPrefix=:*:")
+        .await?
+        .contains(subject)
+    {
+        crate::output::note(&format!(
+            "the subject '{subject}' has no versions, so nothing was compared"
+        ));
     }
     print(&(escape::line(&format!("{file} is compatible with subject '{subject}'")) + "\n"))
 }
@@ -234,10 +240,15 @@ async fn delete(
 impl Source {
     fn body(&self) -> Result<Value> {
         let file = self.file.display();
-        let bytes = std::fs::read(&self.file).with_context(|| format!("cannot read {file}; the arguments are SUBJECT FILE"))?;
+        let bytes = std::fs::read(&self.file)
+            .with_context(|| format!("cannot read {file}; the arguments are SUBJECT FILE"))?;
         let text = String::from_utf8(bytes).with_context(|| format!("save {file} as UTF-8"))?;
         // A comment ends at a line feed, so it would swallow a file with the line ends of classic Mac OS.
-        let text = if text.contains('\n') { text } else { text.replace('\r', "\n") };
+        let text = if text.contains('\n') {
+            text
+        } else {
+            text.replace('\r', "\n")
+        };
         let kind = match self.kind.or_else(|| kind_of(&self.file)) {
             Some(Kind::Avro) => "AVRO",
             Some(Kind::Protobuf) => "PROTOBUF",

@@ -357,7 +357,14 @@ fn a_contract_is_held_against_the_schema_of_its_subject() {
 #[test]
 fn a_name_in_a_contract_that_the_manifests_lack_gets_a_warning() {
     let contract = "appliesTo: {topics: [orders]}, consumers: [{name: a, resultVersion: 1, accepts: [1], queue: projektion}]";
-    let (code, text) = piped(resource("Topic", "orders", "partitions: 1") + &resource("EventContract", "orders", contract));
+    let (code, text) = piped(
+        resource("Topic", "orders", "partitions: 1")
+            + &resource("EventContract", "orders", contract),
+    );
     assert_eq!(code, 0);
-    assert!(text.contains("spec.consumers[0].queue: no queue 'projektion'") && !text.contains("no topic"), "{text}");
+    assert!(
+        text.contains("spec.consumers[0].queue: no queue 'projektion'")
+            && !text.contains("no topic"),
+        "{text}"
+    );
 }

@@ -34,7 +34,7 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
     set.check_references();
     set.check_users();
     set.doubt_destinations();
-set.doubt_contracts();
+    set.doubt_contracts();
     problems.append(&mut set.problems);
     set.manifests
 }
@@ -218,23 +218,62 @@ impl Builder {
 impl Builder {
     /// The cluster may have the objects that a contract names and the manifests lack. A typo there would turn a check off.
     fn doubt_contracts(&mut self) {
-        let Manifests { contracts, schemas, doubtful, .. } = &mut self.manifests;
+        let Manifests {
+            contracts,
+            schemas,
+            doubtful,
+            ..
+        } = &mut self.manifests;
         for Located { resource, document } in &*contracts {
-            let (spec, targets) = (&resource.spec, resource.spec.applies_to.clone().unwrap_or_default());
+            let (spec, targets) = (
+                &resource.spec,
+                resource.spec.applies_to.clone().unwrap_or_default(),
+            );
             let mut named = Vec::new();
-            named.extend(targets.topics.iter().map(|name| ("spec.appliesTo.topics".to_owned(), format!("topic '{name}'"))));
+            named.extend(targets.topics.iter().map(|name| {
+                (
+                    "spec.appliesTo.topics".to_owned(),
+                    format!("topic '{name}'"),
+                )
+            }));
             for (kind, names) in [("exchange", &targets.exchanges), ("queue", &targets.queues)] {
-                named.extend(names.iter().map(|name| (format!("spec.appliesTo.{kind}s"), broker_object(kind, name, &spec.vhost))));
+                named.extend(names.iter().map(|name| {
+                    (
+                        format!("spec.appliesTo.{kind}s"),
+                        broker_object(kind, name, &spec.vhost),
+                    )
+                }));
             }
             for (index, consumer) in spec.consumers.iter().enumerate() {
                 let field = |name: &str| format!("spec.consumers[{index}].{name}");
-                named.extend(consumer.queue.iter().map(|name| (field("queue"), broker_object("queue", name, &spec.vhost))));
-                named.extend(consumer.group.iter().map(|group| (field("group.from"), format!("topic '{}'", group.from))));
+                named.extend(
+                    consumer
+                        .queue
+                        .iter()
+                        .map(|name| (field("queue"), broker_object("queue", name, &spec.vhost))),
+                );
+                named.extend(
+                    consumer
+                        .group
+                        .iter()
+                        .map(|group| (field("group.from"), format!("topic '{}'", group.from))),
+                );
             }
             named.retain(|(_, object)| !self.objects.contains_key(object));
-            let subject = spec.subject.iter().filter(|name| schemas.iter().all(|schema| schema.resource.subject() != *name));
-            named.extend(subject.map(|name| ("spec.subject".to_owned(), format!("subject '{name}'"))));
-            doubtful.extend(named.iter().map(|(field, object)| document.problem(field, format!("no {object} here: check the name, unless the cluster has it"))));
+            let subject = spec.subject.iter().filter(|name| {
+                schemas
+                    .iter()
+                    .all(|schema| schema.resource.subject() != *name)
+            });
+            named.extend(
+                subject.map(|name| ("spec.subject".to_owned(), format!("subject '{name}'"))),
+            );
+            doubtful.extend(named.iter().map(|(field, object)| {
+                document.problem(
+                    field,
+                    format!("no {object} here: check the name, unless the cluster has it"),
+                )
+            }));
         }
     }
 

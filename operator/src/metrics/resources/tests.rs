@@ -60,6 +60,8 @@ fn series_follow_their_resources_and_end_with_them() {
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="b"} 1.5"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="a"} 10"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="b"} 10"#,
+            r#"millrace_group_slo_stalled_seconds{cluster="main",group="g",topic="a"} 600.0"#,
+            r#"millrace_group_slo_stalled_seconds{cluster="main",group="g",topic="b"} 600.0"#,
         ]
     );
 
@@ -70,6 +72,7 @@ fn series_follow_their_resources_and_end_with_them() {
         [
             r#"millrace_resource_ready{kind="ConsumerGroup",name="g"} 1"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="b"} 10"#,
+            r#"millrace_group_slo_stalled_seconds{cluster="main",group="g",topic="b"} 600.0"#,
         ]
     );
 

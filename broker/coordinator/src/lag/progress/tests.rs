@@ -5,6 +5,7 @@ use super::*;
 fn log(start: i64, end: i64, written_ms: Option<i64>) -> Position {
     Position {
         held_back: None,
+        retention: Default::default(),
         start: Some(Offset(start)),
         end: Offset(end),
         written_ms,

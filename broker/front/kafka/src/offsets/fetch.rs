@@ -1,9 +1,10 @@
 //! `OffsetFetch`. A partition without a commit answers offset -1 and no error, so that the client
-//! applies its `auto.offset.reset`.
+//! applies its `auto.offset.reset`. A group with `millrace.group.start.from` gets its first commit here instead.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use broker_coordinator::Unavailable;
 use broker_coordinator_machine::{Committed, GroupId, State};
 use futures::future::join_all;
 use kafka_wire::messages::offset_fetch::{
@@ -97,6 +98,7 @@ async fn fetch(
 ) -> OffsetFetchResponseGroup {
     let (image, version) = (call.front.metadata.image(), call.version);
     let group_id = request.group_id.clone();
+    let started = commit_start(call, &image, &request).await;
     let look = move |state: &State| {
         let group = &shared(&request.group_id);
         let checked =
@@ -114,7 +116,10 @@ async fn fetch(
             None => lookup.all(),
         })
     };
-    let found = call.front.groups.query(&group_id, look).await;
+    let found = match started {
+        Ok(()) => call.front.groups.query(&group_id, look).await,
+        Err(why) => Err(why),
+    };
     let (topics, code) = match found.unwrap_or_else(|why| Err(error_code::coordinator(&why))) {
         Ok(topics) => (topics, ErrorCode::None),
         // Never an empty success: the client would start from its reset policy.
@@ -125,6 +130,35 @@ async fn fetch(
         topics,
         error_code: code.code(),
     }
+}
+
+async fn commit_start(
+    call: &Call,
+    image: &Image,
+    request: &OffsetFetchRequestGroup,
+) -> Result<(), Unavailable> {
+    let groups = &call.front.groups;
+    let Some(target) = groups.start_of(&request.group_id) else {
+        return Ok(());
+    };
+    let mut partitions = Vec::new();
+    for asked in request.topics.iter().flatten() {
+        if let Ok(found) = topic(image, call.version, &asked.name, asked.topic_id) {
+            let exists = |index: &&i32| {
+                usize::try_from(**index).is_ok_and(|index| index < found.partitions.len())
+            };
+            partitions.extend(
+                asked
+                    .partition_indexes
+                    .iter()
+                    .filter(exists)
+                    .map(|index| (found.clone(), *index)),
+            );
+        }
+    }
+    groups
+        .commit_start(&shared(&request.group_id), partitions, target)
+        .await
 }
 
 /// Reads the offsets of one group.

@@ -36,18 +36,33 @@ pub fn is_inbox(id: TopicId) -> bool {
 }
 
 /// The configs of a journal or an inbox are the ledger's, except those that place and throttle replicas.
-pub(in crate::metadata) fn protect_configs(image: &Image, resource: &ConfigResource, changes: &[(String, Option<String>)]) -> Result<(), Refusal> {
+pub(in crate::metadata) fn protect_configs(
+    image: &Image,
+    resource: &ConfigResource,
+    changes: &[(String, Option<String>)],
+) -> Result<(), Refusal> {
     let ConfigResource::Topic(name) = resource else {
         return Ok(());
     };
     if !image.topic_names.get(name).is_some_and(|id| is_topic(*id)) {
         return Ok(());
     }
-    let present = |key: &str| image.configs.get(resource).and_then(|configs| configs.get(key)).map(|value| &**value);
+    let present = |key: &str| {
+        image
+            .configs
+            .get(resource)
+            .and_then(|configs| configs.get(key))
+            .map(|value| &**value)
+    };
     let is_free = |key: &str| key.ends_with(".replicas") || key.starts_with(zones::PREFIX);
-    match changes.iter().find(|(key, value)| !is_free(key) && present(key) != value.as_deref()) {
+    match changes
+        .iter()
+        .find(|(key, value)| !is_free(key) && present(key) != value.as_deref())
+    {
         None => Ok(()),
-        Some((key, _)) => Err(Refusal::InvalidTopicName(format!("Topic '{name}' belongs to a ledger, which sets its {key}."))),
+        Some((key, _)) => Err(Refusal::InvalidTopicName(format!(
+            "Topic '{name}' belongs to a ledger, which sets its {key}."
+        ))),
     }
 }
 

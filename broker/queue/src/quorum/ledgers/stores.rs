@@ -140,7 +140,8 @@ impl Stores {
         to: &mut dyn Write,
         bodies: impl FnOnce(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        let (_restores, mut input, mut sections) = (self.restores.read(), Input::new(from), Vec::new());
+        let (_restores, mut input, mut sections) =
+            (self.restores.read(), Input::new(from), Vec::new());
         for id in ledgers.keys() {
             let (base, last, changes) = read_changes(&mut input)?;
             input.uint()?;

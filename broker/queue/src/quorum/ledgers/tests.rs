@@ -233,9 +233,22 @@ impl Group {
 
 fn message(number: u128) -> Message {
     let id = number.to_string();
-    let event = Event { key: broker_contract::key("s", &id), id, version: 1, ..Event::default() };
-    let stamp = Stamp { ledger: LEDGER, event, verdict: Verdict::Valid, record: None };
-    Message { stamp: Some(call::encode(&stamp).into()), ..Message::default() }
+    let event = Event {
+        key: broker_contract::key("s", &id),
+        id,
+        version: 1,
+        ..Event::default()
+    };
+    let stamp = Stamp {
+        ledger: LEDGER,
+        event,
+        verdict: Verdict::Valid,
+        record: None,
+    };
+    Message {
+        stamp: Some(call::encode(&stamp).into()),
+        ..Message::default()
+    }
 }
 
 fn dice(seed: u64) -> impl FnMut() -> u64 {

@@ -248,7 +248,9 @@ impl Writer {
                 while self.record(partition, committed).await.is_some() {}
             }
             let now = self.views.borrow().clone();
-            if now.ledger.inbox.committed != view.ledger.inbox.committed && trimmed.is_none_or(|at| at.elapsed() >= TRIM_INTERVAL) {
+            if now.ledger.inbox.committed != view.ledger.inbox.committed
+                && trimmed.is_none_or(|at| at.elapsed() >= TRIM_INTERVAL)
+            {
                 trimmed = Some(Instant::now());
                 self.trim(&now.ledger).await;
             }
@@ -257,11 +259,19 @@ impl Writer {
 
     /// Deletes the records of the inbox that have their receipts and are older than `keep`.
     async fn trim(&self, ledger: &Ledger) -> Option<()> {
-        let oldest_ms = crate::host::now_ms().saturating_sub(ledger.terms.keep_ms).max(0);
+        let oldest_ms = crate::host::now_ms()
+            .saturating_sub(ledger.terms.keep_ms)
+            .max(0);
         for (partition, committed) in (0..).zip(ledger.inbox.committed.clone()) {
-            let place = TopicPartition { topic: inbox_id(self.id), partition };
+            let place = TopicPartition {
+                topic: inbox_id(self.id),
+                partition,
+            };
             let first_kept = self.leaders.offset_for_time(place, oldest_ms).await.ok()?;
-            self.leaders.trim(place, first_kept.min(Offset(committed.cast_signed()))).await.ok()?;
+            self.leaders
+                .trim(place, first_kept.min(Offset(committed.cast_signed())))
+                .await
+                .ok()?;
         }
         Some(())
     }

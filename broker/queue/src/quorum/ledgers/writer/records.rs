@@ -65,10 +65,23 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
     let Some(record) = stamp.and_then(|stamp| stamp.record) else {
         // A client has put it into the `.refused` queue, and a replay has admitted it.
         return crate::ledger::with_parts(&message.unpack(), |parts| {
-            let content_type = parts.content_type.map(|value| (&b"content-type"[..], Some(value)));
-            let headers = parts.headers.iter().filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes());
-            let headers: Vec<_> = headers.map(|(name, value)| (*name, Some(&**value))).chain(content_type).collect();
-            builder.push_with_headers(broker_runtime::clock::wall_ms(), None, parts.value, &headers);
+            let content_type = parts
+                .content_type
+                .map(|value| (&b"content-type"[..], Some(value)));
+            let headers = parts
+                .headers
+                .iter()
+                .filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes());
+            let headers: Vec<_> = headers
+                .map(|(name, value)| (*name, Some(&**value)))
+                .chain(content_type)
+                .collect();
+            builder.push_with_headers(
+                broker_runtime::clock::wall_ms(),
+                None,
+                parts.value,
+                &headers,
+            );
         });
     };
     // A record that is held back would not get its offset now. Its time has come in the source topic already.

@@ -1,0 +1,238 @@
+//! Finds the offsets for a reset, or for the start of a group, at the partitions' leaders.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::{self, ErrorCode, GroupReset, ResetTarget};
+use broker_coordinator_machine::{
+    Command, Goal, GroupId, OffsetReset, Reply, ResetPhase, ResetPlan, State, Target, share,
+};
+use broker_partition::leaders::Leaders;
+use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use machine::metadata::group;
+use machine::metadata::image::Topic;
+use model::TopicPartition;
+
+use super::clock::wall_ms;
+use super::{Coordinators, Unavailable, remote};
+
+/// All moves of a reset are one record.
+const PARTITIONS_MAX: usize = 10_000;
+const ASKED_AT_ONCE: usize = 64;
+const LEADERS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A code of the admin API, and its message.
+pub type ResetError = (ErrorCode, String);
+
+/// Whether `millrace.group.start.from` may have this value.
+pub fn is_start_from(text: &str) -> bool {
+    share::Reset::parse(text).is_some()
+}
+
+impl Coordinators {
+    /// Without it, no offset is reset and no group gets a start offset.
+    pub fn reach_leaders(&self, leaders: Leaders) {
+        self.0.leaders.get_or_init(|| leaders);
+    }
+
+    /// Plans or applies a reset, whichever broker coordinates the group.
+    pub async fn reset(
+        &self,
+        group: &str,
+        reset: &GroupReset,
+    ) -> Result<admin::ResetPlan, ResetError> {
+        let coordinator = self.find(group).await.map_err(unavailable)?;
+        let answer = remote::reset(&self.0.mesh, coordinator, group, reset).await;
+        answer.unwrap_or_else(|| Err(unavailable(Unavailable::NotAvailable)))
+    }
+
+    /// Where `millrace.group.start.from` lets the group begin. `None` leaves that to its clients.
+    pub fn start_of(&self, id: &str) -> Option<ResetTarget> {
+        Some(
+            match share::Reset::parse(group::config(
+                &self.0.metadata.image(),
+                id,
+                group::START_FROM,
+            )?)? {
+                share::Reset::Earliest => ResetTarget::Earliest,
+                share::Reset::Latest => ResetTarget::Latest,
+                share::Reset::ByDuration(ms) => {
+                    ResetTarget::TimeMs(wall_ms().saturating_sub(ms).max(0))
+                }
+            },
+        )
+    }
+
+    /// Commits `target` on those of the partitions that have no commit. This broker coordinates the group.
+    pub async fn commit_start(
+        &self,
+        group: &GroupId,
+        mut partitions: Vec<(Arc<Topic>, i32)>,
+        target: ResetTarget,
+    ) -> Result<(), Unavailable> {
+        let id = group.clone();
+        let look = move |state: &State| {
+            partitions.retain(|(topic, partition)| {
+                state.committed(&id, &topic.name, *partition).is_none()
+            });
+            partitions
+        };
+        let uncommitted = self.query(group, look).await?;
+        if !uncommitted.is_empty() {
+            let goals = self
+                .goals(uncommitted, target)
+                .await
+                .ok_or(Unavailable::Loading)?;
+            self.submit(group, Command::Start(goals)).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn reset_here(
+        &self,
+        group: GroupId,
+        asked: GroupReset,
+    ) -> Result<admin::ResetPlan, ResetError> {
+        let goals = match asked.to {
+            ResetTarget::Undo => None,
+            target => {
+                let goals = self
+                    .goals(self.partitions(&group, asked.topics).await?, target)
+                    .await;
+                Some(goals.ok_or_else(|| {
+                    (
+                        ErrorCode::Unavailable,
+                        "a partition has no leader; try again".to_owned(),
+                    )
+                })?)
+            }
+        };
+        let reset = OffsetReset {
+            request_id: asked.request_id.into(),
+            goals,
+            is_dry_run: asked.dry_run,
+            fences: asked.fence,
+        };
+        match self
+            .submit(&group, Command::Reset(reset.into()))
+            .await
+            .map_err(unavailable)?
+        {
+            Reply::Reset(plan) => plan
+                .map(shown)
+                .map_err(|refusal| (ErrorCode::Invalid, refusal.to_string())),
+            _ => Err(unavailable(Unavailable::NotAvailable)),
+        }
+    }
+
+    /// Of the named topics, or else of those with a commit.
+    async fn partitions(
+        &self,
+        group: &GroupId,
+        mut names: Vec<String>,
+    ) -> Result<Vec<(Arc<Topic>, i32)>, ResetError> {
+        if names.is_empty() {
+            let id = group.clone();
+            let look = move |state: &State| {
+                state
+                    .offsets(&id)
+                    .map(|(topic, ..)| topic.to_string())
+                    .collect()
+            };
+            names = self.query(group, look).await.map_err(unavailable)?;
+        }
+        names.sort_unstable();
+        names.dedup();
+        let (image, mut partitions) = (self.0.metadata.image(), Vec::new());
+        for name in names {
+            let topic = image
+                .topic_names
+                .get(name.as_str())
+                .and_then(|id| image.topics.get(id));
+            let topic = topic.ok_or_else(|| (ErrorCode::NotFound, format!("no topic '{name}'")))?;
+            partitions.extend(
+                (0..)
+                    .zip(&topic.partitions)
+                    .map(|(partition, _)| (topic.clone(), partition)),
+            );
+            if partitions.len() > PARTITIONS_MAX {
+                return Err((
+                    ErrorCode::Invalid,
+                    format!("a reset has at most {PARTITIONS_MAX} partitions; name fewer topics"),
+                ));
+            }
+        }
+        Ok(partitions)
+    }
+
+    /// `None` if a leader does not answer in time.
+    async fn goals(
+        &self,
+        partitions: Vec<(Arc<Topic>, i32)>,
+        target: ResetTarget,
+    ) -> Option<Vec<Goal>> {
+        let leaders = self.0.leaders.get()?;
+        let asked: Vec<_> = partitions
+            .into_iter()
+            .map(|(topic, partition)| goal(leaders.clone(), topic, partition, target))
+            .collect();
+        let all = stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect();
+        tokio::time::timeout(LEADERS_TIMEOUT, all).await.ok()?.ok()
+    }
+}
+
+async fn goal(
+    leaders: Leaders,
+    topic: Arc<Topic>,
+    partition: i32,
+    target: ResetTarget,
+) -> Result<Goal, broker_partition::leaders::Gone> {
+    let place = TopicPartition {
+        topic: topic.id,
+        partition,
+    };
+    let ends = leaders.ends(place).await?;
+    let target = match target {
+        ResetTarget::Earliest => Target::Offset(ends.start.0),
+        ResetTarget::Latest => Target::Offset(ends.end.0),
+        ResetTarget::TimeMs(time_ms) => {
+            Target::Offset(leaders.offset_for_time(place, time_ms.max(0)).await?.0)
+        }
+        ResetTarget::Shift(records) => Target::Shift(records),
+        ResetTarget::Undo => Target::Shift(0),
+    };
+    Ok(Goal {
+        topic: topic.name.clone(),
+        topic_id: topic.id,
+        partition,
+        bounds: (ends.start.0, ends.end.0),
+        target,
+    })
+}
+
+fn shown(plan: ResetPlan) -> admin::ResetPlan {
+    let partitions = plan.moves.iter().map(|one| admin::ResetPartition {
+        topic: one.topic.to_string(),
+        partition: one.partition,
+        from: one.from,
+        to: one.to,
+    });
+    let phase = match plan.phase {
+        ResetPhase::Planned => admin::ResetPhase::Planned,
+        ResetPhase::Waiting => admin::ResetPhase::Waiting,
+        ResetPhase::Applied => admin::ResetPhase::Applied,
+        ResetPhase::AppliedBefore => admin::ResetPhase::AppliedBefore,
+    };
+    admin::ResetPlan {
+        phase,
+        members: plan.members,
+        partitions: partitions.collect(),
+    }
+}
+
+fn unavailable(why: Unavailable) -> ResetError {
+    (
+        ErrorCode::Unavailable,
+        format!("{why}; repeat the reset with the same request id"),
+    )
+}

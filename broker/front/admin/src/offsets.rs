@@ -1,0 +1,113 @@
+//! `/v1/groups/{id}/settings` and `/v1/groups/{id}/reset`.
+
+use api::admin::{ErrorCode, GroupReset, GroupSettings, ResetPlan};
+use axum::Json;
+use axum::extract::{Path, State};
+use broker_coordinator::is_start_from;
+use machine::metadata::command::Command;
+use machine::metadata::group::{self, KEEPS_OFFSETS, PAUSED, START_FROM};
+use machine::metadata::image::{ConfigResource, Image};
+
+use super::Api;
+use super::error::{Body, Failure};
+
+const LEVEL: i16 = 9;
+/// Every offset of a reset is stored with it.
+const GROUP_BYTES_MAX: usize = 512;
+const REQUEST_ID_BYTES_MAX: usize = 63;
+
+pub(super) async fn settings(
+    State(api): State<Api>,
+    Path(id): Path<String>,
+) -> Json<GroupSettings> {
+    Json(shown(&api.image(), &id))
+}
+
+pub(super) async fn change(
+    State(api): State<Api>,
+    Path(id): Path<String>,
+    Body(change): Body<GroupSettings>,
+) -> Result<Json<GroupSettings>, Failure> {
+    check_group(&id)?;
+    if change
+        .start_from
+        .as_deref()
+        .is_some_and(|text| !text.is_empty() && !is_start_from(text))
+    {
+        return Err(Failure::invalid(
+            "start_from",
+            "write earliest, latest, or a duration such as by_duration:PT1H",
+        ));
+    }
+    let flag = |is_set: bool| {
+        if is_set {
+            "true".to_owned()
+        } else {
+            String::new()
+        }
+    };
+    let given = [
+        (START_FROM, change.start_from),
+        (PAUSED, change.paused.map(flag)),
+        (KEEPS_OFFSETS, change.keeps_offsets.map(flag)),
+    ];
+    let changes = given.into_iter().filter_map(|(key, value)| {
+        Some((
+            key.to_owned(),
+            Some(value?).filter(|value| !value.is_empty()),
+        ))
+    });
+    api.submit(Command::AlterConfigs {
+        resource: ConfigResource::Group(id.as_str().into()),
+        changes: changes.collect(),
+    })
+    .await?;
+    Ok(Json(shown(&api.image(), &id)))
+}
+
+pub(super) async fn reset(
+    State(api): State<Api>,
+    Path(id): Path<String>,
+    Body(reset): Body<GroupReset>,
+) -> Result<Json<ResetPlan>, Failure> {
+    check_group(&id)?;
+    if !(1..=REQUEST_ID_BYTES_MAX).contains(&reset.request_id.len()) {
+        return Err(Failure::invalid(
+            "request_id",
+            format!("a request id has 1 to {REQUEST_ID_BYTES_MAX} bytes"),
+        ));
+    }
+    if api.image().level.0 < LEVEL {
+        return Err(Failure::new(
+            ErrorCode::Conflict,
+            format!(
+                "a reset needs feature level {LEVEL} of millrace.version; upgrade the brokers, then raise the level"
+            ),
+        ));
+    }
+    let plan = api.parts.coordinators.reset(&id, &reset).await;
+    plan.map(Json)
+        .map_err(|(code, message)| Failure::new(code, message))
+}
+
+fn check_group(id: &str) -> Result<(), Failure> {
+    if id.len() > GROUP_BYTES_MAX {
+        return Err(Failure::invalid(
+            "id",
+            format!("the group id has more than {GROUP_BYTES_MAX} bytes"),
+        ));
+    }
+    Ok(())
+}
+
+fn shown(image: &Image, id: &str) -> GroupSettings {
+    GroupSettings {
+        start_from: Some(
+            group::config(image, id, START_FROM)
+                .unwrap_or_default()
+                .to_owned(),
+        ),
+        paused: Some(group::is_set(image, id, PAUSED)),
+        keeps_offsets: Some(group::keeps_offsets(image, id)),
+    }
+}
