@@ -184,8 +184,8 @@ spec:
                       type: string
                     reads:
                       description: >-
-                        The fields of the data that the consumer reads. An accepted version must have
-                        each.
+                        The fields of the data that the consumer reads. Each must be in at least one
+                        accepted version.
                       items:
                         maxLength: 255
                         minLength: 1

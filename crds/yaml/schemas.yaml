@@ -265,6 +265,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              configMapsHash:
+                description: >-
+                  A hash of the texts that were last registered from ConfigMaps. Another text
+                  counts as an edit of the spec.
+                type: string
               latestVersion:
                 description: The highest of those numbers.
                 format: int32

@@ -9,6 +9,7 @@ spec:
     transaction.state.log.num.partitions: 1
     group.initial.rebalance.delay.ms: 0
     millrace.lag.interval.ms: 200
+    log.retention.check.interval.ms: 500
     millrace.wal.file.bytes: 4194304
     # On a busy machine, a change of leader would alter the expected counts.
     millrace.peer.suspect.ms: 30000

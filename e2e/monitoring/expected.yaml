@@ -87,6 +87,7 @@ millrace-group:
     Lag in records: { chosen: { group: audit }, values: { orders: 11, orders.dlq: 2 } }
     Records into the group's topics: { values: { orders: 60 }, sum: 60 }
     Lost records: { values: { orders: 4 } }
+    Time to loss: { chosen: { group: audit }, values: { orders: [604200, 604800] } }
     Firing alerts: { values: { MillraceGroupOvertaken: 1 } }
     Lag in records, top 20 partitions: { values: { orders 0: 12, orders 1: 18 } }
     Overtaken records: { values: { orders: 4 } }

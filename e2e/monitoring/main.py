@@ -48,8 +48,9 @@ def main() -> None:
         workload.running(),
     ):
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
-        # After the dashboards, whose figures do not count this group and these ledgers.
+        # After the dashboards, whose figures do not count these groups and ledgers.
         workload.hold_share_dead_letter()
+        workload.lose_a_record()
         workload.fill_ledgers()
         servers.await_none(lambda: list(queries.problems(contracts, expected[CONTRACTS])))
         servers.await_none(lambda: [*queries.absent(read), *servers.failing_rules()])

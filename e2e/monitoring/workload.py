@@ -79,6 +79,27 @@ def hold_share_dead_letter() -> None:
     await_data('millrace_share_waiting_dead_letters{group="shipping"} > 0')
 
 
+def lose_a_record() -> None:
+    """The alert on retention fires while the record is there, and the one on losses when it is gone."""
+    def keep(hours: int) -> None:
+        spec = {"partitions": 1, "configs": {"retention.ms": str(hours * 3_600_000)}}
+        url = f"http://127.0.0.1:{ADMIN_PORTS[0]}/v1/topics/aging"
+        urllib.request.urlopen(urllib.request.Request(url, json.dumps(spec).encode(), {"content-type": "application/json"}, method="PUT")).close()
+
+    keep(10)
+    producer = confluent_kafka.Producer({**KAFKA})
+    producer.produce("aging", b"six hours old", timestamp=int(time.time() - 6 * 3600) * 1000)
+    assert producer.flush(DEADLINE_S) == 0
+    with consumer("late") as late:
+        late.commit(offsets=[TopicPartition("aging", 0, 0)], asynchronous=False)
+    await_data('ALERTS{alertname="MillraceRetentionAtRisk",alertstate="firing",group="late"}')
+    await_data('14000 < millrace_group_time_to_loss_seconds{group="late"} <= 14400 and millrace_group_lost_records_total == 0')
+    overtaken = 'ALERTS{alertname="MillraceGroupOvertaken",alertstate="firing",group="late"}'
+    assert not ask("query", {"query": overtaken})["result"]
+    keep(1)
+    await_data(overtaken)
+
+
 def fill_ledgers() -> None:
     declare_contract(ADMIN_PORTS[0])
     with pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", heartbeat=0)) as connection:

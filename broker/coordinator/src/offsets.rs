@@ -12,6 +12,7 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use machine::metadata::group;
 use machine::metadata::image::Topic;
 use model::TopicPartition;
+use tokio::time::{Instant, sleep};
 
 use super::clock::wall_ms;
 use super::{Coordinators, Unavailable, remote};
@@ -19,6 +20,9 @@ use super::{Coordinators, Unavailable, remote};
 /// All moves of a reset are one record.
 const PARTITIONS_MAX: usize = 10_000;
 const ASKED_AT_ONCE: usize = 64;
+/// The wait for a coordinator that is being elected or loads its state.
+const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A code of the admin API, and its message.
@@ -41,9 +45,20 @@ impl Coordinators {
         group: &str,
         reset: &GroupReset,
     ) -> Result<admin::ResetPlan, ResetError> {
-        let coordinator = self.find(group).await.map_err(unavailable)?;
-        let answer = remote::reset(&self.0.mesh, coordinator, group, reset).await;
-        answer.unwrap_or_else(|| Err(unavailable(Unavailable::NotAvailable)))
+        let until = Instant::now() + COORDINATOR_TIMEOUT;
+        loop {
+            let answer = match self.find(group).await {
+                Ok(coordinator) => remote::reset(&self.0.mesh, coordinator, group, reset).await,
+                Err(_) => None,
+            };
+            match answer.unwrap_or_else(|| Err(unavailable(Unavailable::NotAvailable))) {
+                // The request id makes it safe to ask again.
+                Err((ErrorCode::Unavailable, _)) if Instant::now() < until => {
+                    sleep(RETRY_PAUSE).await
+                }
+                answer => return answer,
+            }
+        }
     }
 
     /// Where `millrace.group.start.from` lets the group begin. `None` leaves that to its clients.

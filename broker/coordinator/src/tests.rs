@@ -42,6 +42,7 @@ impl Broker {
         let config = Config {
             partitions: 2,
             lag_every: Duration::from_millis(10),
+            sweep_every: Duration::from_millis(10),
             ..Config::default()
         };
         let roster = partitions.roster();
@@ -275,4 +276,45 @@ async fn offsets_go_with_their_topic() {
 fn bytes_from_another_broker_that_mean_nothing_are_answered_with_nothing() {
     assert!(lag::get_positions(Bytes::from_static(b"short"), 1).is_empty());
     assert!(lag::get_asks(Bytes::from_static(b"short")).is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_offsets_of_a_declared_group_do_not_expire() {
+    let (mut declared, directory) = (image(), tempfile::tempdir().unwrap());
+    let keep = (
+        machine::metadata::group::KEEPS_OFFSETS.to_owned(),
+        Some("true".to_owned()),
+    );
+    let resource = machine::metadata::image::ConfigResource::Group("a".into());
+    declared.apply(
+        command::Command::AlterConfigs {
+            resource,
+            changes: vec![keep],
+        },
+        0,
+        4,
+    );
+    let broker = Broker::start(
+        &metadata::Handle::in_memory(BrokerId(0), declared),
+        directory.path(),
+    );
+    let Command::Commit(commit) = commit(5) else {
+        unreachable!()
+    };
+    // Both groups are in one partition, so one sweep looks at both.
+    for group in ["a", "c"] {
+        broker
+            .submit(
+                group,
+                Command::Commit(Commit {
+                    retention_ms: Some(0),
+                    ..commit.clone()
+                }),
+            )
+            .await;
+    }
+    while broker.committed("c").await.is_some() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(broker.committed("a").await, Some(5));
 }

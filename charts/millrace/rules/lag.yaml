@@ -68,3 +68,52 @@ groups:
           description: |
             Transaction "{{ $labels.transactional_id }}" has been open in topic {{ $labels.topic }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}
             for more than five minutes. Consumers with read_committed get no later record. millrace lag {{ $labels.group }} names its producer.
+      # operator/src/consumer_group/retention.rs has the same default.
+      - alert: MillraceRetentionAtRisk
+        expr: |
+          last_over_time((max by (namespace, cluster, group, topic) (millrace_group_retention_used_ratio))[2m:15s]) > last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_retention_used_ratio))[2m:15s])
+          or (
+            last_over_time((max by (namespace, cluster, group, topic) (millrace_group_retention_used_ratio))[2m:15s]) > 0.5
+            unless last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_retention_used_ratio))[2m:15s])
+          )
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/retention-at-risk.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Unread records of group {{ $labels.group }} have used {{ $value | humanizePercentage }} of the retention of {{ $labels.topic }}
+          description: |
+            Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} will lose records unless it catches up or the
+            retention is raised. Column LOSS IN of millrace lag {{ $labels.group }} has the time that is left.
+      # operator/src/metrics/objectives.rs has the same default.
+      - alert: MillraceGroupStuck
+        expr: |
+          (
+            last_over_time((max by (namespace, cluster, group, topic) (millrace_group_stalled_seconds))[2m:15s]) > last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_stalled_seconds))[2m:15s])
+            or (
+              last_over_time((max by (namespace, cluster, group, topic) (millrace_group_stalled_seconds))[2m:15s]) > 600
+              unless last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_stalled_seconds))[2m:15s])
+            )
+          )
+          and on (namespace, cluster, group) last_over_time((max by (namespace, cluster, group) (millrace_group_members))[2m:15s]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/group-stuck.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Group {{ $labels.group }} has not committed on {{ $labels.topic }} for {{ $value | humanizeDuration }}
+          description: |
+            Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has members and unread records, but one partition's
+            committed offset does not move. A record may fail again and again.
+      # Only for a ConsumerGroup with an slo, because other groups may be abandoned or run on a schedule.
+      - alert: MillraceGroupEmpty
+        expr: |
+          last_over_time((max by (namespace, cluster, group, topic) (millrace_group_stalled_seconds))[2m:15s]) > last_over_time((max by (namespace, cluster, group, topic) (millrace_group_slo_stalled_seconds))[2m:15s])
+          and on (namespace, cluster, group) last_over_time((max by (namespace, cluster, group) (millrace_group_members))[2m:15s]) == 0
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/group-empty.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Group {{ $labels.group }} has unread records of {{ $labels.topic }} and no member
+          description: |
+            Group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has not committed for {{ $value | humanizeDuration }}.
+            Start its consumers, or pause the group.

@@ -49,6 +49,13 @@ rows:
         description: Each change causes a rebalance.
         queries:
           members: max(millrace_group_members{$scope,group="$group"})
+      - title: Time to loss
+        description: Until retention may delete an unread record, if the group commits nothing.
+        unit: s
+        opens: topic
+        empty: Retention threatens no unread record
+        queries:
+          "{{topic}}": min by (topic) (millrace_group_time_to_loss_seconds{$scope,group="$group"})
       - title: Lost records
         description: Records that were deleted before the group committed them. The count starts again with a new coordinator.
         opens: topic

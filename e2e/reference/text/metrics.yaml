@@ -46,6 +46,9 @@ descriptions:
   millrace_disk_free_bytes: Bytes available to the broker on the file system of `log.dirs`.
   millrace_disk_refuses_producers: 1 while Kafka producers are refused because free space is below `millrace.disk.free.limit.bytes`.
   millrace_disk_total_bytes: Size of the file system of `log.dirs`.
+  millrace_group_retention_used_ratio: Share of the topic's retention, by time or by size, that the group's oldest unread record has used.
+  millrace_group_stalled_seconds: Time for which a partition has had lag and no new commit. 0 while the group is paused.
+  millrace_group_time_to_loss_seconds: Time until retention may delete an unread record, if the group commits nothing. Absent without lag.
   millrace_group_lag_records: Records of the partition that the group has not committed. Absent until the group commits on the partition.
   millrace_group_lag_seconds: Age of the first record that the group has not committed, by the broker's append time.
   millrace_group_lag_seconds_max: Highest `millrace_group_lag_seconds` among the partitions of the topic.
@@ -150,7 +153,7 @@ descriptions:
   MillraceQuorumCritical: The metadata group or a shard misses a member and cannot lose another, outside a healthy roll.
   MillraceRebalanceStuck: Moves are left or blocked. In the last 5 minutes none has started or ended, and the bytes that are left have not fallen.
   MillraceReconcileStuck: A reconcile has run for more than 10 minutes.
-  MillraceResourceNotReady: A `Topic`, `Queue`, `Exchange` or `ConsumerGroup` is not ready, and is neither paused nor moving replicas.
+  MillraceResourceNotReady: A resource other than a `BrokerCluster` is not ready, and is neither paused nor moving replicas.
   MillraceRestartPermitStuck: The restart permit is held for one broker.
   MillraceRollBlocked: A roll has waited for 10 minutes.
   MillraceChecksFail: Writes failed a schema check or a contract in the last 10 minutes.
@@ -158,6 +161,9 @@ descriptions:
   MillraceEffectsUncertain: An external effect waits for a decision.
   MillraceLedgerHorizonShort: A ledger's receipts cover less than 90 % of its `keep`, for 5 minutes.
   MillraceLedgerStalled: A ledger's unwritten records do not shrink for 5 to 10 minutes.
+  MillraceRetentionAtRisk: An unread record has used half of its topic's retention, or `slo.maxRetentionUsedPercent`.
+  MillraceGroupStuck: A group with members has lag and no commit on a partition for 10 minutes, or `slo.maxStallTime`.
+  MillraceGroupEmpty: A group with an `slo` and without members has lag and no commit for `slo.maxStallTime`.
   MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.
   MillraceZoneSpreadViolated: Partitions are in the wrong zones, and neither moves nor a healthy roll are under way.
 
@@ -191,6 +197,14 @@ operator:
     type: gauge
     labels: [cluster, group, namespace, topic]
     meaning: "`spec.slo.maxLagRecords` of a `ConsumerGroup`, repeated for each declared topic. The limit applies to the sum over the topics."
+  millrace_group_slo_retention_used_ratio:
+    type: gauge
+    labels: [cluster, group, namespace, topic]
+    meaning: "`spec.slo.maxRetentionUsedPercent` of a `ConsumerGroup`, as a share of 1."
+  millrace_group_slo_stalled_seconds:
+    type: gauge
+    labels: [cluster, group, namespace, topic]
+    meaning: "`spec.slo.maxStallTime` of a `ConsumerGroup` that has an `slo`. The default is 600."
   millrace_group_slo_lag_seconds:
     type: gauge
     labels: [cluster, group, namespace, topic]

@@ -60,10 +60,17 @@ pub(super) async fn apply(
     match brokers.reset_group(id, &group::reset(spec, reset)).await {
         Ok(plan) => {
             let status = group::status(reset, &plan, generation);
-            applied.notes.extend(
-                (plan.phase == ResetPhase::Applied)
-                    .then(|| Note::normal("Reset", group::summary(&status))),
-            );
+            if plan.phase == ResetPhase::Applied {
+                tracing::info!(
+                    step = "ResetOffsets",
+                    group = id,
+                    request = reset.request_id,
+                    "step taken"
+                );
+                applied
+                    .notes
+                    .push(Note::normal("Reset", group::summary(&status)));
+            }
             seen.reset = Some(status);
         }
         Err(error) if error.is_not_found() => applied.refusals.push(Refusal {

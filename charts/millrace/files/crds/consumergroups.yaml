@@ -97,6 +97,65 @@ spec:
                 maxLength: 249
                 minLength: 1
                 type: string
+              paused:
+                description: The members get no partitions while this is true.
+                type: boolean
+              reset:
+                description: Moves the committed offsets, once for each requestId.
+                properties:
+                  dryRun:
+                    default: true
+                    description: Only writes the plan into the status. Set it to false to apply the reset.
+                    type: boolean
+                  position:
+                    description: To the first record of each partition, or to its end.
+                    enum:
+                    - Earliest
+                    - Latest
+                    - null
+                    type: string
+                  requestId:
+                    description: The brokers apply each id once. Give another reset another id.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._:-]+$
+                    type: string
+                  shiftBy:
+                    description: >-
+                      By this many records on each partition with a commit. A negative number reads
+                      records again.
+                    format: int64
+                    type: integer
+                  time:
+                    description: To the first record of this time or later.
+                    format: date-time
+                    type: string
+                  topics:
+                    description: "The topics to reset. Absent: spec.topics."
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 200
+                    type: array
+                  undo:
+                    description: Back to the offsets before the group's last reset.
+                    type: boolean
+                  whenActive:
+                    default: Wait
+                    description: >-
+                      Wait applies the reset once the group has no members. Fence removes the
+                      members, which then join again.
+                    enum:
+                    - Wait
+                    - Fence
+                    type: string
+                required:
+                - requestId
+                type: object
+                x-kubernetes-validations:
+                - message: a reset has exactly one of position, time, shiftBy and undo
+                  rule: "[has(self.position), has(self.time), has(self.shiftBy), has(self.undo) && self.undo].filter(given, given).size() == 1"
               slo:
                 description: How far behind the group may be.
                 properties:
@@ -113,10 +172,50 @@ spec:
                     x-kubernetes-validations:
                     - message: slo.maxLagTime must be at least 1s and below 292 years, like 90s, 168h or 1h30m
                       rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                  maxRetentionUsedPercent:
+                    description: "Greatest share of a topic's retention that an unread record may use. Absent: 50."
+                    format: int32
+                    maximum: 99
+                    minimum: 1
+                    type: integer
+                  maxStallTime:
+                    description: "Longest time for which a partition may have lag and no new commit. Absent: 10m."
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxStallTime must be at least 1s and below 292 years, like 90s or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
                 type: object
                 x-kubernetes-validations:
-                - message: slo needs maxLagTime or maxLagRecords
-                  rule: has(self.maxLagTime) || has(self.maxLagRecords)
+                - message: >-
+                    slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent or
+                    maxStallTime
+                  rule: >-
+                    has(self.maxLagTime) || has(self.maxLagRecords) ||
+                    has(self.maxRetentionUsedPercent) || has(self.maxStallTime)
+              startFrom:
+                description: "Where the group starts on a partition without a commit. Absent: its clients decide by auto.offset.reset."
+                properties:
+                  ago:
+                    description: The first record that is at most this old.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ago must be at least 1s, like 90s, 1h30m or 168h
+                      rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+                  position:
+                    description: The first record that the partition has, or its end.
+                    enum:
+                    - Earliest
+                    - Latest
+                    - null
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: startFrom has either position or ago
+                  rule: has(self.position) != has(self.ago)
               topics:
                 description: Topics that the group is expected to read, by their names in the brokers.
                 items:
@@ -218,6 +317,83 @@ spec:
                 description: Generation of the spec that the rest speaks of.
                 format: int64
                 type: integer
+              reset:
+                description: The plan or the result of spec.reset.
+                properties:
+                  generation:
+                    description: Generation of the spec that the plan was made for.
+                    format: int64
+                    type: integer
+                  partitions:
+                    description: The first 500 partitions of the reset.
+                    items:
+                      properties:
+                        from:
+                          description: The committed offset before the reset, if there is one.
+                          format: int64
+                          type: integer
+                        partition:
+                          description: Number of the partition.
+                          format: int32
+                          type: integer
+                        to:
+                          description: The offset after the reset. Absent where an undo removes the commit.
+                          format: int64
+                          type: integer
+                        topic:
+                          description: Name of the topic.
+                          type: string
+                      required:
+                      - partition
+                      - topic
+                      type: object
+                    type: array
+                  phase:
+                    description: Planned is a dry run. Waiting waits for the members to leave.
+                    enum:
+                    - Planned
+                    - Waiting
+                    - Applied
+                    type: string
+                  repeatedRecords:
+                    description: Records that the group reads again.
+                    format: int64
+                    type: integer
+                  requestId:
+                    description: The id of the reset.
+                    type: string
+                  skippedRecords:
+                    description: Records that the group skips.
+                    format: int64
+                    type: integer
+                required:
+                - phase
+                - repeatedRecords
+                - requestId
+                - skippedRecords
+                type: object
+              retention:
+                description: >-
+                  How close the group is to losing records of the declared topics. Absent where
+                  retention deletes nothing.
+                properties:
+                  lostRecords:
+                    description: Records that were deleted before the group committed them.
+                    format: int64
+                    type: integer
+                  timeToLoss:
+                    description: Until retention may delete an unread record, if the group commits nothing.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                  usedPercent:
+                    description: The share of its topic's retention that the oldest unread record has used.
+                    format: int32
+                    type: integer
+                required:
+                - lostRecords
+                - usedPercent
+                type: object
               state:
                 description: State as Kafka's tools name it; absent while no client has made the group.
                 type: string

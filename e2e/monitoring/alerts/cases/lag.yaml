@@ -78,3 +78,73 @@ MillraceTransactionHoldsBackGroup:
   pod replaced:
     millrace_group_held_back_seconds{$billing,transactional_id="copier",partition="0"}: 400x4 | 400x3
     firing: [0, 10]
+
+MillraceRetentionAtRisk:
+  labels: $billing
+  fires:
+    millrace_group_retention_used_ratio{$billing}: 0.1x2 0.3x5
+    millrace_group_slo_retention_used_ratio{$billing}: 0.2x8
+    firing: [3, 8]
+  quiet:
+    millrace_group_retention_used_ratio{$billing}: 0.7x8
+    millrace_group_slo_retention_used_ratio{$billing}: 0.8x8
+  recovers:
+    millrace_group_retention_used_ratio{$billing}: 0.6x4 0x5
+    firing: [0, 4]
+  leader moves:
+    millrace_group_retention_used_ratio{$billing}: 0.6x3 | 0.6x4
+    firing: [0, 9]
+  pod replaced:
+    millrace_group_retention_used_ratio{$billing}: 0.3x10
+    millrace_group_slo_retention_used_ratio{$billing}: 0.2x4 | 0.2x3
+    firing: [0, 10]
+
+MillraceGroupStuck:
+  labels: $billing
+  fires:
+    millrace_group_stalled_seconds{$billing}: 0+60x8
+    millrace_group_slo_stalled_seconds{$billing}: 120x8
+    millrace_group_members{$main,group="billing"}: 2x8
+    firing: [4, 8]
+  quiet:
+    millrace_group_stalled_seconds{$billing}: 900x8
+    millrace_group_members{$main,group="billing"}: 0x8
+  recovers:
+    millrace_group_stalled_seconds{$billing}: 900x4 0x5
+    millrace_group_members{$main,group="billing"}: 2x10
+    firing: [1, 4]
+  leader moves:
+    millrace_group_stalled_seconds{$billing}: 900x3 | 0+60x5
+    millrace_group_members{$main,group="billing"}: 2x3 | 2x5
+    firing: [1, 4]
+  pod replaced:
+    millrace_group_stalled_seconds{$billing}: 300x10
+    millrace_group_slo_stalled_seconds{$billing}: 120x4 | 120x3
+    millrace_group_members{$main,group="billing"}: 2x10
+    firing: [1, 10]
+
+MillraceGroupEmpty:
+  labels: $billing
+  fires:
+    millrace_group_stalled_seconds{$billing}: 0+60x8
+    millrace_group_slo_stalled_seconds{$billing}: 120x8
+    millrace_group_members{$main,group="billing"}: 0x8
+    firing: [3, 8]
+  quiet:
+    millrace_group_stalled_seconds{$billing}: 900x8
+    millrace_group_members{$main,group="billing"}: 0x8
+  recovers:
+    millrace_group_stalled_seconds{$billing}: 900x10
+    millrace_group_slo_stalled_seconds{$billing}: 600x10
+    millrace_group_members{$main,group="billing"}: 0x4 1x5
+    firing: [0, 4]
+  leader moves:
+    millrace_group_stalled_seconds{$billing}: 900x3 | 0+60x5
+    millrace_group_slo_stalled_seconds{$billing}: 600x10
+    millrace_group_members{$main,group="billing"}: 0x3 | 0x5
+    firing: [0, 4]
+  pod replaced:
+    millrace_group_stalled_seconds{$billing}: 300x10
+    millrace_group_slo_stalled_seconds{$billing}: 120x4 | 120x3
+    millrace_group_members{$main,group="billing"}: 0x10
+    firing: [0, 10]
