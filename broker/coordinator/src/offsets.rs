@@ -248,6 +248,6 @@ fn shown(plan: ResetPlan) -> admin::ResetPlan {
 fn unavailable(why: Unavailable) -> ResetError {
     (
         ErrorCode::Unavailable,
-        format!("{why}; repeat the reset with the same request id"),
+        why.to_string(),
     )
 }
