@@ -75,8 +75,11 @@ pub enum WhenActive {
 pub struct ResetStatus {
     /// The id of the reset.
     pub request_id: String,
-    /// Planned is a dry run. Waiting waits for the members to leave.
+    /// Planned is a dry run. Waiting waits for the members to leave. A Refused reset is tried again after an edit of the spec.
     pub phase: ResetPhase,
+    /// The reason for Refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refusal: Option<String>,
     /// Generation of the spec that the plan was made for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<i64>,
@@ -94,6 +97,7 @@ pub enum ResetPhase {
     Planned,
     Waiting,
     Applied,
+    Refused,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

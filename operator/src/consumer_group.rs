@@ -204,7 +204,11 @@ impl Declared for ConsumerGroup {
                 return Ok(Removal::InUse("the group has committed offsets".to_owned()));
             }
         }
-        Removal::of(brokers.delete_group(self.id()).await)
+        let removal = Removal::of(brokers.delete_group(self.id()).await)?;
+        if !matches!(removal, Removal::InUse(_)) {
+            offsets::clear(self, brokers).await?;
+        }
+        Ok(removal)
     }
 }
 

@@ -108,6 +108,21 @@ impl Coordinators {
         group: GroupId,
         asked: GroupReset,
     ) -> Result<admin::ResetPlan, ResetError> {
+        // A known request id needs neither its topics nor their leaders.
+        let probe = OffsetReset {
+            request_id: asked.request_id.as_str().into(),
+            goals: None,
+            is_dry_run: true,
+            fences: false,
+        };
+        if let Reply::Reset(Ok(plan)) = self
+            .submit(&group, Command::Reset(probe.into()))
+            .await
+            .map_err(unavailable)?
+            && plan.phase == ResetPhase::AppliedBefore
+        {
+            return Ok(shown(plan));
+        }
         let goals = match asked.to {
             ResetTarget::Undo => None,
             target => {
@@ -246,8 +261,5 @@ fn shown(plan: ResetPlan) -> admin::ResetPlan {
 }
 
 fn unavailable(why: Unavailable) -> ResetError {
-    (
-        ErrorCode::Unavailable,
-        why.to_string(),
-    )
+    (ErrorCode::Unavailable, why.to_string())
 }

@@ -1,8 +1,9 @@
 //! Applies `spec.startFrom`, `spec.paused` and `spec.reset`.
 
-use api::admin::ResetPhase;
+use api::admin::{ErrorCode, GroupSettings, ResetPhase};
 use api::client::Admin;
 use crds::consumer_group::ConsumerGroup;
+use crds::group_offsets::ResetStatus;
 
 use super::Observation;
 use crate::declared::Applied;
@@ -55,6 +56,12 @@ pub(super) async fn apply(
         .as_ref()
         .filter(|reset| group::is_due(reset, seen.reset.as_ref(), generation))
     else {
+        applied.refusals.extend(
+            seen.reset
+                .as_ref()
+                .and_then(|status| status.refusal.clone())
+                .map(refusal),
+        );
         return Ok(applied);
     };
     match brokers.reset_group(id, &group::reset(spec, reset)).await {
@@ -71,16 +78,47 @@ pub(super) async fn apply(
                     .notes
                     .push(Note::normal("Reset", group::summary(&status)));
             }
-            seen.reset = Some(status);
+            // The commits of a live group would change a waiting plan at every look.
+            let is_same = |before: &ResetStatus| {
+                (before.phase, before.generation) == (status.phase, status.generation)
+            };
+            seen.reset = seen.reset.take().filter(is_same).or(Some(status));
         }
-        Err(error) if error.is_not_found() => applied.refusals.push(Refusal {
-            field: "reset",
-            reason: "Refused",
-            message: error.to_string(),
-        }),
+        Err(error) if error.code() == Some(ErrorCode::Invalid) => {
+            seen.reset = Some(group::refused(reset, error.to_string(), generation));
+            applied.refusals.push(refusal(error.to_string()));
+        }
+        Err(error) if error.is_not_found() => applied.refusals.push(refusal(error.to_string())),
         Err(error) => applied
             .refusals
             .push(Refusal::by_brokers("reset", error).doing("reset the offsets")?),
     }
     Ok(applied)
+}
+
+/// A later group with this id must not start paused.
+pub(super) async fn clear(resource: &ConsumerGroup, brokers: &Admin) -> Result<(), Error> {
+    let have = found(brokers.group_settings(resource.id()).await)
+        .doing("read the group's settings")?
+        .unwrap_or_default();
+    if have.paused == Some(true) || have.start_from.is_some_and(|start| !start.is_empty()) {
+        let cleared = GroupSettings {
+            start_from: Some(String::new()),
+            paused: Some(false),
+            keeps_offsets: None,
+        };
+        brokers
+            .change_group_settings(resource.id(), &cleared)
+            .await
+            .doing("change the group's settings")?;
+    }
+    Ok(())
+}
+
+fn refusal(message: String) -> Refusal {
+    Refusal {
+        field: "reset",
+        reason: "Refused",
+        message,
+    }
 }

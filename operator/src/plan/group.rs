@@ -58,7 +58,7 @@ pub fn is_due(reset: &Reset, status: Option<&ResetStatus>, generation: Option<i6
     status
         .filter(|status| status.request_id == reset.request_id)
         .is_none_or(|status| match status.phase {
-            ResetPhase::Planned => status.generation != generation,
+            ResetPhase::Planned | ResetPhase::Refused => status.generation != generation,
             ResetPhase::Waiting => true,
             ResetPhase::Applied => false,
         })
@@ -85,6 +85,7 @@ pub fn status(reset: &Reset, plan: &ResetPlan, generation: Option<i64>) -> Reset
             admin::ResetPhase::Applied | admin::ResetPhase::AppliedBefore => ResetPhase::Applied,
         },
         generation,
+        refusal: None,
         repeated_records: changes()
             .map(|change| change.min(0).saturating_neg())
             .fold(0, i64::saturating_add),
@@ -100,6 +101,21 @@ pub fn status(reset: &Reset, plan: &ResetPlan, generation: Option<i64>) -> Reset
     }
 }
 
+/// A refused reset must not wait until it becomes possible: an undo would then reverse a later reset.
+#[must_use]
+pub fn refused(reset: &Reset, reason: String, generation: Option<i64>) -> ResetStatus {
+    let nothing = ResetPlan {
+        phase: admin::ResetPhase::Planned,
+        members: 0,
+        partitions: Vec::new(),
+    };
+    ResetStatus {
+        phase: ResetPhase::Refused,
+        refusal: Some(reason),
+        ..status(reset, &nothing, generation)
+    }
+}
+
 #[must_use]
 pub fn summary(status: &ResetStatus) -> String {
     let ResetStatus {
@@ -112,6 +128,7 @@ pub fn summary(status: &ResetStatus) -> String {
         ResetPhase::Planned => "is planned; set spec.reset.dryRun to false to apply it",
         ResetPhase::Waiting => "waits for the members to leave; whenActive: Fence removes them",
         ResetPhase::Applied => "is applied",
+        ResetPhase::Refused => "is refused",
     };
     format!(
         "the reset {request_id} ({repeated_records} records again, {skipped_records} skipped) {phase}"
@@ -169,6 +186,11 @@ mod tests {
             );
             is_due(asked, Some(&before), Some(generation))
         };
+        let before = refused(asked, String::new(), Some(1));
+        assert_eq!(
+            [1, 2].map(|generation| is_due(asked, Some(&before), Some(generation))),
+            [false, true]
+        );
         let phases = [
             admin::ResetPhase::Planned,
             admin::ResetPhase::Waiting,

@@ -152,7 +152,7 @@ impl Route<'_> {
         None
     }
 
-    /// A removed member can commit nothing, so no offset from before the reset follows it.
+    /// A commit that names a removed member is refused.
     fn reset(&mut self, reset: OffsetReset) -> Result<ResetPlan, ResetRefusal> {
         let plan = self.state.plan_reset(self.id, &reset)?;
         if plan.phase != ResetPhase::Applied {

@@ -4,6 +4,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use api::admin::ResetTarget;
 use broker_coordinator::Unavailable;
 use broker_coordinator_machine::{Committed, GroupId, State};
 use futures::future::join_all;
@@ -13,6 +14,7 @@ use kafka_wire::messages::offset_fetch::{
     OffsetFetchResponseTopics, Request, Response,
 };
 use kafka_wire::{ErrorCode, Str, Versions};
+use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::contract;
 use machine::metadata::image::{Image, Topic};
 use model::TopicId;
@@ -132,33 +134,42 @@ async fn fetch(
     }
 }
 
+/// A commit gives receipts to all earlier records of an inbox, so every group starts at its first record.
+/// Only a client that may commit sets a start.
 async fn commit_start(
     call: &Call,
     image: &Image,
     request: &OffsetFetchRequestGroup,
 ) -> Result<(), Unavailable> {
-    let groups = &call.front.groups;
-    let Some(target) = groups.start_of(&request.group_id) else {
-        return Ok(());
-    };
-    let mut partitions = Vec::new();
+    let (groups, group) = (&call.front.groups, &request.group_id);
+    let declared = groups.start_of(group);
     for asked in request.topics.iter().flatten() {
-        if let Ok(found) = topic(image, call.version, &asked.name, asked.topic_id) {
+        let Ok(found) = topic(image, call.version, &asked.name, asked.topic_id) else {
+            continue;
+        };
+        let target = contract::is_inbox(found.id)
+            .then_some(ResetTarget::Earliest)
+            .or(declared);
+        let may_commit = |_: &ResetTarget| {
+            let rights = call.rights();
+            rights.has(Operation::Read, ResourceType::Group, group)
+                && rights.has(Operation::Read, ResourceType::Topic, &found.name)
+        };
+        if let Some(target) = target.filter(may_commit) {
             let exists = |index: &&i32| {
                 usize::try_from(**index).is_ok_and(|index| index < found.partitions.len())
             };
-            partitions.extend(
-                asked
-                    .partition_indexes
-                    .iter()
-                    .filter(exists)
-                    .map(|index| (found.clone(), *index)),
-            );
+            let partitions = asked
+                .partition_indexes
+                .iter()
+                .filter(exists)
+                .map(|index| (found.clone(), *index));
+            groups
+                .commit_start(&shared(group), partitions.collect(), target)
+                .await?;
         }
     }
-    groups
-        .commit_start(&shared(&request.group_id), partitions, target)
-        .await
+    Ok(())
 }
 
 /// Reads the offsets of one group.
@@ -222,12 +233,7 @@ impl Lookup<'_> {
             return position(partition, None, ErrorCode::UnstableOffsetCommit);
         }
         let committed = current(self.state, self.group, topic, partition);
-        let mut found = position(partition, committed, ErrorCode::None);
-        // A commit gives receipts to all earlier records of an inbox, so no group may start at its end.
-        if committed.is_none() && contract::is_inbox(topic.id) {
-            found.committed_offset = 0;
-        }
-        found
+        position(partition, committed, ErrorCode::None)
     }
 }
 

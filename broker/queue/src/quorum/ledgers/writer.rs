@@ -17,7 +17,7 @@ use machine::metadata::contract::{inbox_id, journal_id};
 use model::batch::Builder;
 use model::{Offset, ShardId, TopicPartition};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::ledger::call::{Call, Request};
 use crate::ledger::{ask, with_parts};
@@ -252,7 +252,10 @@ impl Writer {
                 && trimmed.is_none_or(|at| at.elapsed() >= TRIM_INTERVAL)
             {
                 trimmed = Some(Instant::now());
-                self.trim(&now.ledger).await;
+                // A partition without a leader must not hold up the receipts of the others.
+                timeout(COMMIT_INTERVAL * 5, self.trim(&now.ledger))
+                    .await
+                    .ok();
             }
         }
     }
