@@ -349,11 +349,17 @@ spec:
                       type: object
                     type: array
                   phase:
-                    description: Planned is a dry run. Waiting waits for the members to leave.
+                    description: >-
+                      Planned is a dry run. Waiting waits for the members to leave. A Refused reset
+                      is tried again after an edit of the spec.
                     enum:
                     - Planned
                     - Waiting
                     - Applied
+                    - Refused
+                    type: string
+                  refusal:
+                    description: The reason for Refused.
                     type: string
                   repeatedRecords:
                     description: Records that the group reads again.
