@@ -7,6 +7,7 @@ use super::*;
 
 const GUID: &str = "1bb3a3c0-0000-0000-0000-000000000000";
 /// Each user has that operation on the topic `orders`, and `Cluster` has AlterConfigs on the cluster.
+/// On the journal of `mail@1`, `Describe` has Read, `Write` has Write, and `AlterConfigs` has Alter.
 const USERS: [&str; 6] = [
     "None",
     "Describe",
@@ -20,7 +21,7 @@ const ALL: &str = "None Describe Write Delete AlterConfigs Cluster";
 const READERS: &str = "Describe Write Delete";
 
 /// The methods of each path, and the users that they serve. The rows that delete come last.
-const TABLE: [(&str, &str, &str); 27] = [
+const TABLE: [(&str, &str, &str); 30] = [
     ("GET POST", "/", ALL),
     ("GET", "/associations/resources/{namespace}/{name}", ALL),
     ("GET", "/contexts", ALL),
@@ -60,6 +61,13 @@ const TABLE: [(&str, &str, &str); 27] = [
         READERS,
     ),
     ("POST", "/subjects/{subject}/versions", "Write"),
+    (
+        "POST",
+        "/ledger/v1/{consumer}/claim /ledger/v1/{consumer}/confirm /ledger/v1/{consumer}/release",
+        "Write",
+    ),
+    ("GET", "/ledger/v1/{consumer}/receipt", "Describe"),
+    ("POST", "/ledger/v1/{consumer}/resolve", "AlterConfigs"),
     ("PUT DELETE", "/config /mode", "Cluster"),
     (
         "PUT DELETE",
@@ -78,7 +86,7 @@ impl Registry {
     async fn start() -> Self {
         let secured = Secured::start(1, &[]).await;
         for user in USERS {
-            let granted = match user {
+            let mut granted = match user {
                 "None" => json!([]),
                 "Cluster" => {
                     json!([{"resource": "cluster", "name": "kafka-cluster", "operation": "alter_configs"}])
@@ -86,8 +94,26 @@ impl Registry {
                 "AlterConfigs" => acls("orders", &["alter_configs"]),
                 operation => acls("orders", &[&operation.to_lowercase()]),
             };
+            let on_journal: &[&str] = match user {
+                "Describe" => &["read"],
+                "Write" => &["write"],
+                "AlterConfigs" => &["alter"],
+                _ => &[],
+            };
+            let on_journal = acls("ledger.mail.1", on_journal);
+            granted
+                .as_array_mut()
+                .unwrap()
+                .extend_from_slice(on_journal.as_array().unwrap());
             secured.user(user, json!({"acls": granted})).await;
         }
+        let contract =
+            serde_json::from_value(json!({"consumers": [{"name": "mail", "accepts": [1]}]}));
+        secured
+            .operator()
+            .put_contract("mail", &contract.unwrap())
+            .await
+            .unwrap();
         let registry = Self { secured };
         registry
             .ask("root", "PUT /mode", json!({"mode": "IMPORT"}))
@@ -149,6 +175,7 @@ async fn each_route_serves_the_users_of_its_row() {
         ("{version}", "1"),
         ("{id}", "1"),
         ("{guid}", GUID),
+        ("{consumer}", "mail@1"),
     ];
     let filled = |path: &str| {
         names.iter().fold(path.to_owned(), |path, (name, value)| {
@@ -173,10 +200,12 @@ async fn each_route_serves_the_users_of_its_row() {
     }
     for (nth, (method, path, expected)) in rows.enumerate() {
         let request = format!("{method} {}", filled(path));
-        let body = if path.starts_with("/mode") {
-            json!({"mode": "READWRITE"})
-        } else {
-            json!({"schema": "\"int\""})
+        let body = match path.strip_prefix("/ledger/v1/{consumer}/") {
+            Some("claim") => json!({"event": {}, "token": "t"}),
+            Some("resolve") => json!({"source": "s", "id": "a", "happened": true}),
+            Some(_) => json!({"source": "s", "id": "a", "token": "t"}),
+            None if path.starts_with("/mode") => json!({"mode": "READWRITE"}),
+            None => json!({"schema": "\"int\""}),
         };
         for login in [None, Some(("root", "wrong"))] {
             assert_eq!(
