@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster_ref::ClusterRef;
 use crate::deletion::DeletionPolicy;
 use crate::duration::{Duration, at_least};
+use crate::group_failures::{DeadLetter, FailuresStatus, GroupType, OrderBy, Park, Retries};
 use crate::group_offsets::{Reset, ResetStatus, StartFrom};
 
 /// Condition that compares the lag with `spec.slo`.
@@ -17,6 +18,12 @@ pub const LAG_WITHIN_SLO: &str = "LagWithinSLO";
 
 /// Condition that compares the age of unread records with their topics' retention.
 pub const RETENTION_SAFE: &str = "RetentionSafe";
+
+/// Condition that compares the age of the oldest dead letter with `spec.slo`.
+pub const DEAD_LETTERS_HANDLED: &str = "DeadLettersHandled";
+
+/// Condition that compares the members' type and topics with what retries and order need.
+pub const SUBSCRIPTION_MATCHES: &str = "SubscriptionMatches";
 
 /// A consumer group that is watched.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -52,6 +59,20 @@ pub const RETENTION_SAFE: &str = "RetentionSafe";
         description = "Records not committed yet"
     ),
     printcolumn(
+        name = "DLQ",
+        type_ = "integer",
+        json_path = ".status.failures.deadLetters",
+        description = "Dead letters that were neither replayed nor dropped",
+        priority = 1
+    ),
+    printcolumn(
+        name = "Parked",
+        type_ = "integer",
+        json_path = ".status.failures.parkedKeys",
+        description = "Parked keys",
+        priority = 1
+    ),
+    printcolumn(
         name = "SLO",
         type_ = "string",
         json_path = ".status.conditions[?(@.type==\"LagWithinSLO\")].status"
@@ -75,7 +96,13 @@ pub const RETENTION_SAFE: &str = "RetentionSafe";
 )]
 #[x_kube(
     validation = Rule::new("has(self.groupId) == has(oldSelf.groupId) && (!has(self.groupId) || self.groupId == oldSelf.groupId)")
-        .message("groupId is immutable").field_path(".groupId")
+        .message("groupId is immutable").field_path(".groupId"),
+    validation = Rule::new("!has(self.deadLetter) || !has(self.deadLetter.topic) || !(self.deadLetter.topic in self.topics)")
+        .message("the dead-letter topic must not be a topic that the group reads").field_path(".deadLetter.topic"),
+    validation = Rule::new("!has(self.reset) || !has(self.type) || self.type != 'Share'")
+        .message("reset a share group with kafka-share-groups.sh").field_path(".reset"),
+    validation = Rule::new("has(self.retries) || has(self.deadLetter) || has(self.park) || has(self.orderBy) || (!has(self.topicPrefix) && !has(self.maxHeldRecords))")
+        .message("topicPrefix and maxHeldRecords need retries, deadLetter, orderBy or park")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct ConsumerGroupSpec {
@@ -102,8 +129,31 @@ pub struct ConsumerGroupSpec {
     /// Moves the committed offsets, once for each requestId.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reset: Option<Reset>,
+    /// Share for a share group, which needs no topics for its retries. Absent: Consumer, in either group protocol.
+    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    pub kind: Option<GroupType>,
+    /// Delivers a failed record again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retries: Option<Retries>,
+    /// Takes a record after its last attempt. A group with retries, orderBy or park has the defaults.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letter: Option<DeadLetter>,
+    /// With Key, a record is delivered only after the one before it with the same key is finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order_by: Option<OrderBy>,
+    /// After its last attempt a record is parked, and later records of its key wait behind it. Implies orderBy Key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub park: Option<Park>,
+    /// Unfinished records of one partition in a share group or an ordered group. Absent: 10000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub max_held_records: Option<i32>,
+    /// Begins the names PREFIX.failed, PREFIX.retry.DELAY, PREFIX.inbox and PREFIX.dlq. Absent: the group's id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 220), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
+    pub topic_prefix: Option<String>,
     /// What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
-    /// both wait until the group has no members.
+    /// both wait until the group has no members, and delete the topics of its retries and dead letters too.
     #[serde(default = "retain")]
     #[x_kube(validation = Rule::new("self != 'DeleteIfEmpty'")
         .message("DeleteIfEmpty is for topics and queues: use DeleteIfUnused"))]
@@ -116,8 +166,8 @@ fn retain() -> DeletionPolicy {
 
 /// How far behind a group may be.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
-#[x_kube(validation = Rule::new("has(self.maxLagTime) || has(self.maxLagRecords) || has(self.maxRetentionUsedPercent) || has(self.maxStallTime)")
-    .message("slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent or maxStallTime"))]
+#[x_kube(validation = Rule::new("has(self.maxLagTime) || has(self.maxLagRecords) || has(self.maxRetentionUsedPercent) || has(self.maxStallTime) || has(self.maxDeadLetterAge)")
+    .message("slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent, maxStallTime or maxDeadLetterAge"))]
 #[serde(rename_all = "camelCase")]
 pub struct Slo {
     /// Greatest age of the oldest record not committed yet.
@@ -137,6 +187,10 @@ pub struct Slo {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[x_kube(validation = Rule::new(at_least("1s")).message("slo.maxStallTime must be at least 1s and below 292 years, like 90s or 1h30m"))]
     pub max_stall_time: Option<Duration>,
+    /// Greatest age of a dead letter that is neither replayed nor dropped. Absent: 24h.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[x_kube(validation = Rule::new(at_least("1s")).message("slo.maxDeadLetterAge must be at least 1s and below 292 years, like 30m or 24h"))]
+    pub max_dead_letter_age: Option<Duration>,
 }
 
 /// What the operator last saw.
@@ -162,6 +216,9 @@ pub struct ConsumerGroupStatus {
     /// How close the group is to losing records of the declared topics. Absent where retention deletes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
+    /// The topics and the counts of the group's failed records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failures: Option<FailuresStatus>,
     /// The plan or the result of spec.reset.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reset: Option<ResetStatus>,

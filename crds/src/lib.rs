@@ -20,6 +20,7 @@ pub mod broker_cluster;
 pub mod consumer_group;
 pub mod event_contract;
 pub mod exchange;
+pub mod group_failures;
 pub mod group_offsets;
 pub mod queue;
 pub mod schema;

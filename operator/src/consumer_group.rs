@@ -6,16 +6,19 @@ use std::time::Duration;
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
 use crds::cluster_ref::ClusterRef;
-use crds::condition::Finding;
+use crds::condition::{Finding, Summary};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus, LAG_WITHIN_SLO, Lag, Slo};
 use crds::deletion::Origin;
 use crds::group_offsets::{ResetPhase, ResetStatus};
 use crds::policy::{AdoptionPolicy, DriftPolicy};
 
-use crate::declared::{Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report};
+use crate::declared::{
+    Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report, Surroundings,
+};
 use crate::error::{Doing, Error, found};
 use crate::plan::{self, Facts};
 
+mod failures;
 mod health;
 mod offsets;
 mod retention;
@@ -28,6 +31,9 @@ pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Wait for a group that is no longer listed: its new coordinator may still be loading it.
 const HANDOVER: Duration = Duration::from_secs(15);
 
+/// The counts of failed records are in no view that the operator watches.
+const RECOUNT: Duration = Duration::from_secs(30);
+
 pub(crate) struct Observation {
     group: Option<admin::Group>,
     offsets: Option<admin::Topic>,
@@ -35,6 +41,9 @@ pub(crate) struct Observation {
     topics: Vec<admin::Topic>,
     /// Of `spec.reset`.
     reset: Option<ResetStatus>,
+    failures: Option<admin::GroupFailures>,
+    /// The reason why the failure policy is not applied yet.
+    waits: Option<Cause>,
 }
 
 /// Clients make a group. The resource observes it, sets its offsets, and may delete it.
@@ -87,8 +96,20 @@ impl Declared for ConsumerGroup {
                 .filter(is_asked),
             group: found(brokers.group(self.id()).await).doing("describe the group")?,
             offsets: found(brokers.topic(OFFSETS_TOPIC).await).doing("describe a topic")?,
+            failures: found(brokers.failures(self.id()).await)
+                .doing("read the group's failure policy")?,
+            waits: None,
             topics,
         })
+    }
+
+    async fn prepare(
+        &self,
+        seen: &mut Observation,
+        around: Surroundings<'_>,
+    ) -> Result<Option<Summary>, Error> {
+        seen.waits = failures::awaited_topic(self, seen, &around).await?;
+        Ok(None)
     }
 
     fn gap(&self, _: &Observation, _: &Facts) -> Gap {
@@ -101,7 +122,9 @@ impl Declared for ConsumerGroup {
         seen: &mut Observation,
         _: &Facts,
     ) -> Result<Applied, Error> {
-        offsets::apply(self, brokers, seen).await
+        let mut applied = offsets::apply(self, brokers, seen).await?;
+        failures::apply(self, brokers, seen, &mut applied).await?;
+        Ok(applied)
     }
 
     fn report(&self, observation: &Observation, _: bool) -> Report<ConsumerGroupStatus> {
@@ -174,6 +197,10 @@ impl Declared for ConsumerGroup {
         let safety = retention
             .as_ref()
             .map(|retention| retention::finding(&self.spec, retention));
+        let handling = observation
+            .failures
+            .iter()
+            .flat_map(|it| failures::findings(&self.spec, it, observation.group.as_ref()));
         let has_vanished = seen.state.is_none() && before.state.is_some();
         Report {
             status: ConsumerGroupStatus {
@@ -183,16 +210,22 @@ impl Declared for ConsumerGroup {
                 members: seen.members,
                 uncommitted: seen.uncommitted,
                 retention,
+                failures: observation
+                    .failures
+                    .as_ref()
+                    .map(|it| failures::status(it, before.failures.as_ref())),
                 ..before
             },
             health,
-            ready: if is_waiting {
-                Err(Cause::new("ResetWaiting", ready.message))
-            } else {
-                Ok(ready)
+            ready: match &observation.waits {
+                Some(cause) => Err(cause.clone()),
+                None if is_waiting => Err(Cause::new("ResetWaiting", ready.message)),
+                None => Ok(ready),
             },
-            findings: finding.into_iter().chain(safety).collect(),
-            again: (has_vanished || is_waiting).then_some(HANDOVER),
+            findings: finding.into_iter().chain(safety).chain(handling).collect(),
+            again: (has_vanished || is_waiting || observation.waits.is_some())
+                .then_some(HANDOVER)
+                .or_else(|| observation.failures.as_ref().map(|_| RECOUNT)),
         }
     }
 
@@ -207,6 +240,8 @@ impl Declared for ConsumerGroup {
         let removal = Removal::of(brokers.delete_group(self.id()).await)?;
         if !matches!(removal, Removal::InUse(_)) {
             offsets::clear(self, brokers).await?;
+            found(brokers.delete_failure_policy(self.id(), true).await)
+                .doing("delete the group's failure policy")?;
         }
         Ok(removal)
     }

@@ -10,6 +10,7 @@ use api::client;
 
 pub mod contract;
 pub mod exchange;
+pub mod failure;
 pub mod group;
 pub mod queue;
 pub mod schema;

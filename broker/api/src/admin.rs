@@ -39,6 +39,13 @@
 //! | `DELETE /v1/groups/{id}` | | 204; refused while it has members |
 //! | `GET`, `PATCH /v1/groups/{id}/settings` | [`GroupSettings`] | [`GroupSettings`], also of a group that does not exist |
 //! | `POST /v1/groups/{id}/reset` | [`GroupReset`] | [`ResetPlan`] |
+//! | `GET`, `PUT /v1/groups/{id}/failures` | [`FailurePolicy`] | [`GroupFailures`] |
+//! | `DELETE /v1/groups/{id}/failures?delete_topics` | | 204; without the parameter, 409 while records wait or are parked |
+//! | `GET`, `POST /v1/parked/{group}` | [`GroupResolve`] | [`GroupParked`]; [`Resolved`] |
+//! | `GET /v1/dead-letters` | | `[`[`DeadLetterTopic`]`]` |
+//! | `POST /v1/dead-letters/{name}/search?vhost` | [`LetterSearch`] | [`LetterPage`]; changes nothing. With `vhost`, of a queue |
+//! | `GET /v1/dead-letters/{name}/jobs?vhost` | | `[`[`LetterJob`]`]` |
+//! | `PUT`, `DELETE /v1/dead-letters/{name}/jobs/{id}?vhost` | [`LetterJobSpec`] | [`LetterJob`]; starts a job once for each id, or cancels it |
 //! | `GET /v1/brokers/{id}/verdict` | | [`Verdict`] |
 //! | `POST /v1/brokers/{id}/drain` | | [`Drain`]; repeat until `leaders` is 0 |
 //! | `DELETE /v1/brokers/{id}/drain` | | 204; idempotent |
@@ -81,10 +88,12 @@ mod changes;
 mod cluster;
 mod contract;
 mod error;
+mod failure;
 mod feature;
 mod group;
 mod health;
 mod ledger;
+mod letter;
 mod offsets;
 mod owner;
 mod rebalance;
@@ -102,12 +111,20 @@ pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
 pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};
 pub use error::{ErrorBody, ErrorCode};
+pub use failure::{
+    DeadLetterCount, FailureCounts, FailurePolicy, GroupFailures, GroupParked, GroupParkedKey,
+    GroupResolve, ParkLimits,
+};
 pub use feature::{FeatureLevel, Features};
 pub use group::{
     Group, GroupMember, GroupPartition, GroupRisk, GroupSummary, MemberPartitions, OpenTransaction,
 };
 pub use health::{Health, Named, QueueName};
 pub use ledger::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, UncertainEffect};
+pub use letter::{
+    DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec, LetterJobState,
+    LetterPage, LetterPosition, LetterSearch, LetterStore,
+};
 pub use offsets::{GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget};
 pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 pub use rebalance::{

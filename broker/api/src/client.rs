@@ -23,6 +23,7 @@ use crate::http::{self, InvalidTls, Trust};
 mod access;
 mod cluster;
 mod contract;
+mod failure;
 mod owner;
 mod rebalance;
 mod security;

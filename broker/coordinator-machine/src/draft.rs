@@ -83,7 +83,8 @@ impl<'a> Draft<'a> {
             | Command::PatternTopics(_)
             | Command::CreateShareGroup
             | Command::Reset(_)
-            | Command::Start(_) => {}
+            | Command::Start(_)
+            | Command::Follow(_) => {}
         }
         self.finish()
     }

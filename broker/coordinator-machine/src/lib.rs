@@ -32,6 +32,7 @@ mod config;
 mod draft;
 mod inspect;
 mod join;
+pub mod letter;
 mod member;
 mod membership;
 mod modern;

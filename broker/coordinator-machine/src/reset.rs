@@ -182,6 +182,22 @@ impl State {
         first.map(|one| one.record(group, now_ms)).collect()
     }
 
+    pub(crate) fn follow_records(
+        &self,
+        group: &GroupId,
+        goals: &[Goal],
+        now_ms: i64,
+    ) -> Vec<Record> {
+        if self.kind(group) == Some(GroupKind::Share) {
+            return Vec::new();
+        }
+        let moves = goals.iter().filter_map(|goal| self.move_to(group, goal));
+        moves
+            .filter(|one| one.from != one.to)
+            .map(|one| one.record(group, now_ms))
+            .collect()
+    }
+
     fn move_to(&self, group: &str, goal: &Goal) -> Option<OffsetMove> {
         let committed = self.committed(group, &goal.topic, goal.partition);
         let from = committed

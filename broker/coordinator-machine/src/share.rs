@@ -11,7 +11,12 @@
 
 mod acknowledge;
 mod acquire;
+mod feed;
+mod handling;
+mod held;
+mod holding;
 mod ledger;
+mod pages;
 mod partition;
 mod reset;
 mod runs;
@@ -20,10 +25,17 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
+pub use crate::letter::Cause;
 pub use acknowledge::{Acknowledgements, Malformed, Refusal};
 pub use acquire::{Acquire, Acquired, Extent};
-pub use ledger::{Command, Entry, Fence, Ledger, Record, Reply, Summary};
-pub use partition::{Cause, DeadLetters, Rules, SharePartition, Tally};
+pub use feed::Feed;
+pub(crate) use handling::backoff_ms;
+pub use handling::{Handling, Key, Park, Tiers};
+pub use held::{Failure, ParkedKey, Resolution};
+pub use holding::Busy;
+pub use ledger::{Command, Entry, Fence, HeldCount, Ledger, Record, Reply, Summary};
+pub use pages::Page;
+pub use partition::{DeadLetters, Rules, SharePartition, Tally};
 pub use reset::Reset;
 pub use session::{CLOSE_EPOCH, OPEN_EPOCH, Session, SessionError, SessionKey, Sessions};
 pub use stored::{StateBatch, Stored, StoredState};

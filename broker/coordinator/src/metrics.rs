@@ -104,7 +104,8 @@ struct DeadLettered {
     records: u64,
 }
 
-fn is_dead_letter(image: &Image, topic: &Arc<str>) -> bool {
+/// By the topic's config `millrace.dead.letter`, or else by its name.
+pub fn is_dead_letter(image: &Image, topic: &Arc<str>) -> bool {
     let declared = image
         .configs
         .get(&ConfigResource::Topic(Arc::clone(topic)))

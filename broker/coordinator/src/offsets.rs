@@ -103,6 +103,28 @@ impl Coordinators {
         Ok(())
     }
 
+    /// The group's commit on one partition. The outer `None` means that its coordinator does not answer.
+    pub async fn commit_of(&self, group: &str, topic: &str, partition: i32) -> Option<Option<i64>> {
+        let coordinator = self.find(group).await.ok()?;
+        let commits = remote::committed(&self.0.mesh, coordinator, group, topic).await?;
+        Some(
+            commits
+                .into_iter()
+                .find(|(number, _)| *number == partition)
+                .map(|(_, offset)| offset),
+        )
+    }
+
+    /// Commits on a source of the group's inbox, whichever broker coordinates the group. Returns whether that is confirmed.
+    pub async fn follow(&self, group: &str, source: TopicPartition, offset: i64) -> bool {
+        match self.find(group).await {
+            Ok(coordinator) => remote::follow(&self.0.mesh, coordinator, group, source, offset)
+                .await
+                .is_some(),
+            Err(_) => false,
+        }
+    }
+
     pub(super) async fn reset_here(
         &self,
         group: GroupId,

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use api::admin::{Group, GroupReset, ResetPlan};
-use broker_coordinator_machine::{Command, Error, Reply, State};
+use broker_coordinator_machine::{Command, Error, Goal, Reply, State, Target};
 use broker_metadata as metadata;
 use broker_peer::{self as peer, Handler, Mesh, Service};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
-use model::BrokerId;
+use model::{BrokerId, TopicId, TopicPartition};
 
 use super::lag::{Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions};
 use super::{Coordinators, DeleteError, ResetError, Unavailable};
@@ -23,6 +23,8 @@ const DELETE: u8 = 3;
 const COMMITTED: u8 = 4;
 /// A reset of offsets, in JSON.
 const RESET: u8 = 5;
+/// A commit on a source of the group's inbox, in JSON.
+const FOLLOW: u8 = 6;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
 const DELETED: u8 = 0;
@@ -75,6 +77,14 @@ impl Handler for Server {
                 let coordinators = self.coordinators.clone();
                 Box::pin(async move {
                     reset_here(&coordinators, &request)
+                        .await
+                        .unwrap_or_default()
+                })
+            }
+            Ok(FOLLOW) => {
+                let coordinators = self.coordinators.clone();
+                Box::pin(async move {
+                    follow_here(&coordinators, &request)
                         .await
                         .unwrap_or_default()
                 })
@@ -199,6 +209,50 @@ pub(super) async fn committed(
         .call(coordinator, Service::Coordinator, request.into())
         .await;
     serde_json::from_slice(&answer.ok()?).ok()
+}
+
+async fn follow_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
+    let (group, topic_id, partition, offset): (String, TopicId, i32, i64) =
+        serde_json::from_slice(request).ok()?;
+    let goal = Goal {
+        topic: coordinators
+            .0
+            .metadata
+            .image()
+            .topics
+            .get(&topic_id)?
+            .name
+            .clone(),
+        topic_id,
+        partition,
+        bounds: (0, i64::MAX),
+        target: Target::Offset(offset),
+    };
+    coordinators
+        .submit(&group.into(), Command::Follow(vec![goal]))
+        .await
+        .ok()?;
+    Some(Bytes::from_static(&[FOLLOW]))
+}
+
+/// `None` if the commit is not confirmed.
+pub(super) async fn follow(
+    mesh: &Mesh,
+    coordinator: BrokerId,
+    group: &str,
+    source: TopicPartition,
+    offset: i64,
+) -> Option<()> {
+    let mut request = vec![FOLLOW];
+    serde_json::to_writer(
+        &mut request,
+        &(group, source.topic, source.partition, offset),
+    )
+    .ok()?;
+    let answer = mesh
+        .call(coordinator, Service::Coordinator, request.into())
+        .await;
+    (!answer.ok()?.is_empty()).then_some(())
 }
 
 async fn reset_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {

@@ -16,6 +16,7 @@ pub mod contract;
 pub mod credential;
 mod depth;
 mod eligible;
+pub mod failure;
 pub mod feature;
 pub mod group;
 pub mod growth;
@@ -231,6 +232,9 @@ impl Image {
             }
             Command::SetContract { name, contract } => {
                 contract::set(self, &name, contract.map(|contract| *contract))
+            }
+            Command::SetFailurePolicy { group, policy } => {
+                failure::set(self, &group, policy.map(|policy| *policy))
             }
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SwapOwner {

@@ -22,7 +22,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Least time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The internal topics, each with the key of its replication factor.
-pub(crate) const INTERNAL_TOPICS: [(&str, &str); 3] = [
+pub(crate) const INTERNAL_TOPICS: [(&str, &str); 4] = [
     ("__consumer_offsets", "offsets.topic.replication.factor"),
     (
         "__transaction_state",
@@ -32,6 +32,10 @@ pub(crate) const INTERNAL_TOPICS: [(&str, &str); 3] = [
         "__share_group_state",
         "share.coordinator.state.topic.replication.factor",
     ),
+    (
+        machine::metadata::failure::STATE_TOPIC,
+        "share.coordinator.state.topic.replication.factor",
+    ),
 ];
 
 /// How far the cluster replicates its own state.
@@ -39,8 +43,8 @@ pub(crate) const INTERNAL_TOPICS: [(&str, &str); 3] = [
 pub struct Growth {
     /// `millrace.quorum.size`.
     pub size: usize,
-    /// The replication factors of `__consumer_offsets`, `__transaction_state` and `__share_group_state`.
-    pub topic_factors: [usize; 3],
+    /// The replication factor of each internal topic.
+    pub topic_factors: [usize; 4],
 }
 
 impl Growth {

@@ -111,6 +111,30 @@ impl Leaders {
         }
     }
 
+    /// As [`Self::append`], and returns the offset of the batch's first record. Needs level 9.
+    ///
+    /// # Errors
+    /// [`Refused`]; nothing was written then.
+    pub async fn place(&self, partition: TopicPartition, batch: Bytes) -> Result<Offset, Refused> {
+        match self.ask(partition, Question::Place(batch)).await? {
+            Answer::Found(offset) => Ok(offset),
+            Answer::Refused(why) => Err(Refused::Batch(why)),
+            _ => Err(Refused::Sequence),
+        }
+    }
+
+    /// The end of the log. It includes delayed and uncommitted records, which readers do not see yet. Needs level 9.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn written(&self, partition: TopicPartition) -> Result<Offset, Gone> {
+        loop {
+            if let Answer::Found(end) = self.ask(partition, Question::Written).await? {
+                return Ok(end);
+            }
+        }
+    }
+
     /// An id for the producer of such batches, which no log knows.
     pub async fn producer_id(&self) -> i64 {
         loop {
@@ -158,7 +182,7 @@ impl Leaders {
         }
     }
 
-    /// Asks the leader once to delete the records before `before`.
+    /// Deletes the records before `before`. A deletion that the leader fails to make is not repeated.
     ///
     /// # Errors
     /// [`Gone`].

@@ -78,6 +78,7 @@ impl Service {
             21 => Self::Forward,
             22 => Self::Transactions,
             23 => Self::Shares,
+            24 => Self::DeadLetters,
             32 => Self::Locate,
             _ => return None,
         })

@@ -108,6 +108,8 @@ pub enum Service {
     Transactions = 22,
     /// The durable state of share partitions.
     Shares = 23,
+    /// Dead letters and their jobs, for the broker that coordinates them.
+    DeadLetters = 24,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }

@@ -20,6 +20,8 @@ use super::{Error, Outcome, Queues, Reason};
 
 /// Letters under way at a time.
 const UNDER_WAY_MAX: usize = 256;
+/// From this pause between two letters on, each is confirmed before the next.
+const SLOW: Duration = Duration::from_millis(20);
 /// Examples of a report.
 const SHOWN_MAX: usize = 20;
 
@@ -60,6 +62,15 @@ pub struct Shown {
     pub bytes: usize,
 }
 
+/// Narrows a replay further, and follows its progress.
+pub trait Supervisor: Send + Sync {
+    /// The chosen letters are acknowledged and sent nowhere.
+    fn drops(&self) -> bool;
+    fn chooses(&self, letter: &Message) -> bool;
+    /// Asked before each letter, with the number of letters chosen so far.
+    fn goes_on(&self, report: &Report, chosen: u64) -> bool;
+}
+
 struct Replaying {
     links: Arc<Links>,
     session: Session,
@@ -84,10 +95,23 @@ impl Queues {
     /// # Errors
     /// [`Error`] when a queue cannot be asked. Letters that were under way to it then may come twice.
     pub async fn replay(&self, queue: &Arc<Queue>, selection: &Selection) -> Result<Report, Error> {
+        self.replay_under(queue, selection, None).await
+    }
+
+    /// As [`Self::replay`].
+    ///
+    /// # Errors
+    /// As [`Self::replay`].
+    pub async fn replay_under(
+        &self,
+        queue: &Arc<Queue>,
+        selection: &Selection,
+        supervisor: Option<&dyn Supervisor>,
+    ) -> Result<Report, Error> {
         let mut replaying = Replaying::new(self);
         let there = replaying.session.stats(queue).await?.ready;
         let limit = selection.limit.min(there);
-        let ended = replaying.run(queue, selection, limit).await;
+        let ended = replaying.run(queue, selection, limit, supervisor).await;
         let mut kept = std::mem::take(&mut replaying.kept);
         let open = std::mem::take(&mut replaying.open).into_values();
         kept.extend(open.map(|letter| letter.receipt));
@@ -118,26 +142,38 @@ impl Replaying {
         queue: &Arc<Queue>,
         selection: &Selection,
         limit: u64,
+        supervisor: Option<&dyn Supervisor>,
     ) -> Result<(), Error> {
         let pause = selection.rate.filter(|rate| *rate > 0.0);
         let pause = pause.and_then(|rate| Duration::try_from_secs_f64(1.0 / rate).ok());
         let mut due = Instant::now();
-        while self.report.examined < limit {
+        let mut chosen = 0;
+        while self.report.examined < limit
+            && supervisor.is_none_or(|it| it.goes_on(&self.report, chosen))
+        {
             let got = self.session.get(self.channel, queue, false).await?;
             let Some((delivery, _)) = got else { break };
             self.report.examined += 1;
             let letter = &delivery.message.unpack();
-            let Some(origin) = origin(letter).filter(|origin| selection.asks_for(letter, origin))
-            else {
+            let Some(origin) = origin(letter).filter(|origin| {
+                selection.asks_for(letter, origin) && supervisor.is_none_or(|it| it.chooses(letter))
+            }) else {
                 self.kept.push(delivery.receipt);
                 continue;
             };
+            chosen += 1;
             if self.report.shown.len() < SHOWN_MAX {
                 self.report.shown.push(origin.clone());
             }
             if let Some(pause) = pause.filter(|_| !selection.dry_run) {
                 sleep_until(due).await;
                 due = due.max(Instant::now()) + pause;
+            }
+            if supervisor.is_some_and(Supervisor::drops) {
+                self.report.replayed += 1;
+                self.session.settle(vec![delivery.receipt], Outcome::Ack);
+                self.session.flush();
+                continue;
             }
             // As it is now: a replay may take hours.
             let image = self.links.image();
@@ -154,7 +190,13 @@ impl Replaying {
                 Some(target) => {
                     let message = as_it_was(letter, &origin);
                     self.send(target, message, delivery.receipt);
-                    self.hear(UNDER_WAY_MAX).await?;
+                    // A slow replay must not leave confirmed letters unacknowledged for long.
+                    self.hear(if pause.is_some_and(|pause| pause >= SLOW) {
+                        0
+                    } else {
+                        UNDER_WAY_MAX
+                    })
+                    .await?;
                 }
             }
         }

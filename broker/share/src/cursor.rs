@@ -1,9 +1,11 @@
 //! One partition of one ShareFetch: reads the log where records are available, and locks them.
 
+mod held;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use broker_coordinator_machine::share::{Acquire, Acquired, Extent};
+use broker_coordinator_machine::share::{Acquire, Acquired, Extent, SharePartition};
 use broker_partition::{Handle, Limit, Progress, Read, ReadData, ReadError};
 use bytes::Bytes;
 use model::Offset;
@@ -24,6 +26,8 @@ pub struct Cursor {
     replica: Handle,
     changes: watch::Receiver<()>,
     progress: watch::Receiver<Progress>,
+    /// Follows the share partition when that is loaded again.
+    follows: bool,
 }
 
 /// The room that a fetch has left.
@@ -59,6 +63,15 @@ impl Cursor {
             shares,
             hosted,
             replica,
+            follows: true,
+        }
+    }
+
+    /// A cursor that fails when this share partition is closed.
+    pub(crate) fn pinned(shares: Shares, hosted: Arc<Hosted>, replica: Handle) -> Self {
+        Self {
+            follows: false,
+            ..Self::new(shares, hosted, replica)
         }
     }
 
@@ -80,6 +93,13 @@ impl Cursor {
         settings: &Settings,
         wanted: usize,
     ) -> Result<usize, Error> {
+        if self
+            .hosted
+            .look(SharePartition::ready_records)
+            .is_some_and(|ready| ready > 0)
+        {
+            return Ok(wanted);
+        }
         let Some(found) = self.read(settings, wanted).await? else {
             return Ok(0);
         };
@@ -109,6 +129,12 @@ impl Cursor {
         budget: Budget,
     ) -> Result<Fetched, Error> {
         let rules = &settings.rules;
+        self.refresh()?;
+        match self.hosted.look(|partition| partition.holds(rules)) {
+            None => return Ok(Fetched::default()),
+            Some(true) => return self.acquire_held(member, settings, budget).await,
+            Some(false) => {}
+        }
         let records = usize::try_from(budget.records.min(rules.in_flight_max)).unwrap_or(0);
         let bytes = match self.hosted.record_bytes.load(Ordering::Relaxed) {
             0 => FIRST_READ_BYTES,
@@ -143,7 +169,7 @@ impl Cursor {
         let now_ms = self.shares.0.clock.now_ms();
         // Checked under the lock: a session that closes releases its records after it has set the flag.
         let acquired = self.hosted.change(|partition| {
-            (!member.ended.is_cancelled())
+            (!member.ended.is_cancelled() && !partition.holds(rules))
                 .then(|| partition.acquire(&ask, from, &extents, rules, now_ms))
         });
         let acquired = acquired.flatten().unwrap_or_default();
@@ -163,12 +189,8 @@ impl Cursor {
         })
     }
 
-    /// `None` if no record is available now.
-    async fn read(
-        &mut self,
-        settings: &Settings,
-        max_bytes: usize,
-    ) -> Result<Option<Found>, Error> {
+    /// Marks all changes as seen, and follows the share partition if it was loaded again.
+    fn refresh(&mut self) -> Result<Progress, Error> {
         let mut progress = *self.progress.borrow_and_update();
         self.changes.mark_unchanged();
         let closed = self.hosted.closed();
@@ -176,6 +198,9 @@ impl Cursor {
             || progress.leader_epoch != self.hosted.leader_epoch
             || !progress.leading
         {
+            if !self.follows {
+                return Err(Error::Unloaded);
+            }
             *self = self
                 .shares
                 .cursor(&self.hosted.group, self.replica.clone())?;
@@ -183,6 +208,16 @@ impl Cursor {
         } else if let Some(reason) = closed {
             return Err(reason);
         }
+        Ok(progress)
+    }
+
+    /// `None` if no record is available now.
+    async fn read(
+        &mut self,
+        settings: &Settings,
+        max_bytes: usize,
+    ) -> Result<Option<Found>, Error> {
+        let progress = self.refresh()?;
         if self.hosted.status.borrow().is_stalled {
             return Ok(None);
         }

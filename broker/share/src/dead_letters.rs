@@ -8,14 +8,14 @@ mod topic;
 use std::time::Duration;
 
 use broker_config::effective::topic_settings;
-use broker_partition::{Handle, Limit, Read, ReadError};
-use model::{Offset, TopicPartition, batch};
+
 use tokio::time::{sleep, timeout};
 
-use self::letters::{BATCH_BYTES_MAX, Letter, Originals, Source, build, first_letters};
-use self::topic::target;
+use self::letters::{BATCH_BYTES_MAX, Letter, Source, build, build_whole, first_letters};
+use self::topic::{declared, target};
 use crate::hosted::Hosted;
-use crate::{Settings, Shares};
+use crate::originals::Originals;
+use crate::{Error, Settings, Shares};
 
 /// The configs are read again after an attempt has taken this long.
 const ATTEMPT_MAX: Duration = Duration::from_secs(30);
@@ -34,6 +34,8 @@ enum Undeliverable {
         "the topic does not exist, and errors.deadletterqueue.auto.create.topics.enable is false"
     )]
     Missing,
+    #[error("the topic was deleted; apply the group's resource again")]
+    Deleted,
     #[error("the topic does not have errors.deadletterqueue.group.enable=true")]
     NotEnabled,
     #[error("the topic was not created: {0}")]
@@ -45,9 +47,7 @@ enum Undeliverable {
     #[error("the source partition is closed")]
     SourceClosed,
     #[error("the source partition cannot be read: {0}")]
-    Source(#[from] ReadError),
-    #[error("a batch of the source partition is invalid: {0}")]
-    SourceBatch(#[from] batch::Invalid),
+    Source(#[from] Error),
 }
 
 /// Runs as long as the share partition is loaded.
@@ -110,7 +110,14 @@ async fn write(
     topic: &str,
     letters: &[Letter],
 ) -> Result<usize, Undeliverable> {
-    let target = target(shares, topic, hosted.partition.partition).await?;
+    let target = match settings.policy {
+        Some(_) => declared(
+            &shares.0.metadata.image(),
+            topic,
+            hosted.partition.partition,
+        )?,
+        None => target(shares, topic, hosted.partition.partition).await?,
+    };
     let image = shares.0.metadata.image();
     let name = image
         .topics
@@ -123,65 +130,43 @@ async fn write(
         group: &hosted.group,
     };
     let (covered, originals) = match settings.copies_records {
-        true => originals(shares, hosted.partition, letters).await?,
+        true => {
+            let replica = shares
+                .0
+                .roster
+                .get(hosted.partition)
+                .ok_or(Undeliverable::SourceClosed)?;
+            let ascending = letters
+                .chunk_by(|a, b| a.offset < b.offset)
+                .next()
+                .unwrap_or_default();
+            shares
+                .originals(
+                    &replica,
+                    ascending.iter().map(|letter| letter.offset).collect(),
+                    BATCH_BYTES_MAX,
+                )
+                .await?
+        }
         false => (letters.len(), Originals::new()),
     };
     let letters = letters.get(..covered).unwrap_or(letters);
     let bytes_max = topic_settings(&shares.0.config, &image, topic).max_message_bytes;
     let now_ms = broker_runtime::clock::wall_ms();
-    let Some((batch, count)) = build(&source, letters, &originals, bytes_max, now_ms) else {
+    let built = match settings.policy {
+        Some(_) => {
+            let error_of = |offset| {
+                hosted
+                    .look(|partition| partition.error_of(offset).map(str::to_owned))
+                    .flatten()
+            };
+            build_whole(&source, letters, originals, error_of, bytes_max, now_ms)
+        }
+        None => build(&source, letters, &originals, bytes_max, now_ms),
+    };
+    let Some((batch, count)) = built else {
         return Ok(0);
     };
     shares.0.leaders.append(target, batch).await?;
     Ok(count)
-}
-
-/// Reads the source once. Returns how many letters the read covers, at least one, and their records that still exist.
-async fn originals(
-    shares: &Shares,
-    source: TopicPartition,
-    letters: &[Letter],
-) -> Result<(usize, Originals), Undeliverable> {
-    let roster = &shares.0.roster;
-    let replica = roster.get(source).ok_or(Undeliverable::SourceClosed)?;
-    let due: Vec<i64> = letters.iter().map(|letter| letter.offset).collect();
-    let read = roster
-        .readers()
-        .run(move || read_originals(&replica, &due))
-        .await;
-    read.ok_or(Undeliverable::SourceClosed)?
-}
-
-fn read_originals(replica: &Handle, due: &[i64]) -> Result<(usize, Originals), Undeliverable> {
-    let offset = Offset(due.first().copied().unwrap_or_default()).max(replica.status().log_start);
-    let read = Read {
-        offset,
-        max_bytes: BATCH_BYTES_MAX,
-        limit: Limit::HighWatermark,
-        leader_epoch: None,
-        last_fetched_epoch: None,
-    };
-    let (mut found, mut next, mut bytes) = (Originals::new(), offset, 0);
-    'read: for run in replica.read(read)?.batches {
-        for batch in batch::split(run)? {
-            next = batch.header.next_offset();
-            let first_due = due.get(due.partition_point(|due| *due < batch.header.base_offset.0));
-            if first_due.is_none_or(|due| *due >= next.0) {
-                continue;
-            }
-            let records = broker_partition::records(&batch)?;
-            bytes += records.payload_len();
-            for record in records {
-                let record = record?;
-                if due.binary_search(&record.offset.0).is_ok() {
-                    found.insert(record.offset.0, record);
-                }
-            }
-            // Compressed batches can inflate to much more than was read.
-            if bytes >= BATCH_BYTES_MAX {
-                break 'read;
-            }
-        }
-    }
-    Ok((due.partition_point(|due| *due < next.0).max(1), found))
 }

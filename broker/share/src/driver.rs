@@ -7,14 +7,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use broker_coordinator_machine::ShareGroupStatus;
-use broker_coordinator_machine::share::{Command, Fence, Reply, Reset, SharePartition, Stored};
+use broker_coordinator_machine::share::{
+    Command, Fence, Page, Reply, Reset, SharePartition, Stored,
+};
 use broker_partition::Role;
 use broker_partition::leaders::Gone;
 use broker_runtime::clock::wall_ms;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosted::Hosted;
-use crate::{Error, Shares, dead_letters};
+use crate::{Error, Shares, dead_letters, inbox};
 
 /// A share partition is unloaded when no request has used it for between one and two such periods.
 const IDLE: Duration = Duration::from_secs(60);
@@ -23,12 +25,17 @@ const PROBE: Duration = Duration::from_secs(10);
 /// The pause after a call that failed.
 const RETRY: Duration = Duration::from_millis(100);
 
+/// Bytes of pages after which a further write begins.
+const WRITE_BYTES: usize = 256 << 10;
+
 /// The writer's place in the ledger.
 struct Writer<'a> {
     shares: &'a Shares,
     hosted: &'a Hosted,
     fence: Fence,
     sequence: i32,
+    /// The state of the last write.
+    stored: Stored,
 }
 
 pub(crate) async fn run(shares: Shares, hosted: Arc<Hosted>) {
@@ -44,31 +51,49 @@ pub(crate) async fn run(shares: Shares, hosted: Arc<Hosted>) {
     shares.unlist(&hosted);
 }
 
-async fn serve(shares: &Shares, hosted: &Hosted) -> Result<(), Error> {
-    let (fence, mut stored) = open(shares, hosted).await?;
+async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
+    let is_fed = inbox::policy(shares, hosted).is_some();
+    let (fence, stored) = open(shares, hosted, is_fed).await?;
     let mut writer = Writer {
         shares,
         hosted,
         fence,
         sequence: 0,
+        stored,
     };
     let settings = shares.settings(&hosted.group);
-    if stored.start < 0 {
+    if writer.stored.start < 0 {
+        let committed = if is_fed {
+            inbox::committed(shares, hosted).await
+        } else {
+            None
+        };
+        let start = match committed {
+            Some(committed) => committed,
+            None => first_offset(shares, hosted, settings.reset)
+                .await
+                .map_err(|Gone| Error::NotLeader)?,
+        };
         // Written before any delivery: the next leader would otherwise find a later end, and skip records.
-        let start = first_offset(shares, hosted, settings.reset).await;
-        stored = Stored::starting_at(start.map_err(|Gone| Error::NotLeader)?);
-        writer.write(stored.clone(), 0).await?;
+        writer.write(Stored::starting_at(start), Vec::new()).await?;
     }
-    hosted.serve(SharePartition::load(&stored, &settings.rules));
+    let mut partition = SharePartition::load(&writer.stored, &settings.rules);
+    partition.load_held(
+        &read_pages(shares, hosted).await,
+        &settings.rules,
+        shares.0.clock.now_ms(),
+    );
+    hosted.serve(partition);
     tokio::select! {
         written = writer.follow() => written,
         () = expire_locks(shares, hosted) => Ok(()),
         () = dead_letters::forward(shares, hosted) => Ok(()),
+        fed = inbox::feed(shares, hosted), if is_fed => fed,
     }
 }
 
-/// Becomes the writer. State is created only for a share group that has members.
-async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error> {
+/// Becomes the writer. State is created only for a share group that has members, and for the inbox of a consumer group.
+async fn open(shares: &Shares, hosted: &Hosted, is_fed: bool) -> Result<(Fence, Stored), Error> {
     let (partition, leader_epoch) = (hosted.partition, hosted.leader_epoch);
     let mut topic_partitions = None;
     loop {
@@ -81,7 +106,7 @@ async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error
             Ok(Reply::Opened(fence, stored)) => return Ok((fence, stored)),
             Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
             Ok(_) => match shares.ask_status(&hosted.group).await {
-                Some(ShareGroupStatus::HasMembers) => {
+                Some(status) if is_fed || status == ShareGroupStatus::HasMembers => {
                     let image = shares.0.metadata.image();
                     let topic = image.topics.get(&partition.topic).ok_or(Error::NotLeader)?;
                     topic_partitions =
@@ -95,6 +120,21 @@ async fn open(shares: &Shares, hosted: &Hosted) -> Result<(Fence, Stored), Error
                 shares.0.metrics.write_failures.inc();
                 sleep(RETRY).await;
             }
+        }
+    }
+}
+
+async fn read_pages(shares: &Shares, hosted: &Hosted) -> Vec<Page> {
+    let mut pages: Vec<Page> = Vec::new();
+    loop {
+        let from = pages.last().map_or(0, |page| page.number() + 1);
+        match shares
+            .ask_ledger(&hosted.group, Command::ReadPages(hosted.partition, from))
+            .await
+        {
+            Ok(Reply::Pages(more)) if more.is_empty() => return pages,
+            Ok(Reply::Pages(more)) => pages.extend(more),
+            _ => sleep(RETRY).await,
         }
     }
 }
@@ -120,12 +160,16 @@ impl Writer<'_> {
         let mut written = 0;
         loop {
             changes.mark_unchanged();
-            let unwritten = self
-                .hosted
-                .look(|p| (p.version() > written).then(|| (p.stored(), p.version())));
+            let unwritten = self.hosted.change(|p| {
+                (p.version() > written).then(|| (p.stored(), p.begin_write(), p.version()))
+            });
             match unwritten.flatten() {
-                Some((stored, version)) => {
-                    self.write(stored, version).await?;
+                Some((stored, pages, version)) => {
+                    self.write(stored, pages).await?;
+                    self.hosted.change(SharePartition::end_write);
+                    self.hosted
+                        .status
+                        .send_modify(|status| status.written = version);
                     written = version;
                 }
                 None => match timeout(PROBE, changes.changed()).await {
@@ -155,15 +199,48 @@ impl Writer<'_> {
         }
     }
 
-    async fn write(&mut self, stored: Stored, version: u64) -> Result<(), Error> {
+    /// The state goes with the last pages. Pages that are written without it are dropped at the next load.
+    async fn write(&mut self, stored: Stored, mut pages: Vec<Page>) -> Result<(), Error> {
+        let (partition, fence) = (self.hosted.partition, self.fence);
+        loop {
+            let mut bytes = 0;
+            let fitting = pages.iter().take_while(|page| {
+                bytes += page.bytes.len() + self.hosted.group.len();
+                bytes - page.bytes.len() < WRITE_BYTES
+            });
+            let later = pages.split_off(fitting.count().max(1).min(pages.len()));
+            self.sequence = self.sequence.wrapping_add(1);
+            let sequence = self.sequence;
+            let command = match pages.is_empty() {
+                true => Command::Write {
+                    partition,
+                    fence,
+                    sequence,
+                    stored: stored.clone(),
+                },
+                false => {
+                    let stored =
+                        (later.is_empty() && stored != self.stored).then(|| stored.clone());
+                    Command::WritePages {
+                        partition,
+                        fence,
+                        sequence,
+                        stored,
+                        pages,
+                    }
+                }
+            };
+            self.commit(command).await?;
+            if later.is_empty() {
+                self.stored = stored;
+                return Ok(());
+            }
+            pages = later;
+        }
+    }
+
+    async fn commit(&self, command: Command) -> Result<(), Error> {
         let hosted = self.hosted;
-        self.sequence = self.sequence.wrapping_add(1);
-        let command = Command::Write {
-            partition: hosted.partition,
-            fence: self.fence,
-            sequence: self.sequence,
-            stored,
-        };
         let mut was_stalled = false;
         loop {
             match self.shares.ask_ledger(&hosted.group, command.clone()).await {
@@ -180,10 +257,10 @@ impl Writer<'_> {
             }
         }
         self.shares.0.metrics.writes.inc();
-        hosted
-            .status
-            .send_modify(|status| (status.written, status.is_stalled) = (version, false));
         if was_stalled {
+            hosted
+                .status
+                .send_modify(|status| status.is_stalled = false);
             hosted.changes.send_replace(());
         }
         Ok(())

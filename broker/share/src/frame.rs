@@ -1,7 +1,7 @@
 //! The messages of [`broker_peer::Service::Shares`]. An empty answer means that the broker cannot answer now.
 
 use broker_coordinator_machine::share::{
-    Command, Fence, Reply, StateBatch, Stored, StoredState, Summary,
+    Command, Fence, HeldCount, Page, Reply, StateBatch, Stored, StoredState, Summary,
 };
 use broker_coordinator_machine::{GroupId, ShareGroupStatus};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -16,6 +16,8 @@ pub(crate) enum Question {
     Status,
     /// To every broker: the group's state was altered or deleted.
     Unload,
+    /// To the leader of a partition: a [`crate::parked::Request`] in JSON.
+    Held(TopicPartition, Bytes),
 }
 
 /// A value that crosses the mesh.
@@ -83,6 +85,17 @@ structs!(
         deliveries
     },
     Stored { start, batches },
+    Page {
+        first,
+        records,
+        parked_keys,
+        bytes
+    },
+    HeldCount {
+        partition,
+        records,
+        parked_keys
+    },
     Summary {
         partition,
         leader_epoch,
@@ -114,6 +127,35 @@ impl<T: Field> Field for Vec<T> {
     fn get(bytes: &mut Bytes) -> Option<Self> {
         // Collecting into an `Option` reserves nothing for the stated count.
         (0..bytes.try_get_u64().ok()?).map(|_| get(bytes)).collect()
+    }
+}
+
+impl<T: Field> Field for Option<T> {
+    fn put(&self, out: &mut BytesMut) {
+        out.put_u8(self.is_some().into());
+        self.iter().for_each(|item| item.put(out));
+    }
+
+    fn get(bytes: &mut Bytes) -> Option<Self> {
+        match bytes.try_get_u8().ok()? {
+            0 => Some(None),
+            _ => get(bytes).map(Some),
+        }
+    }
+}
+
+impl Field for Bytes {
+    fn put(&self, out: &mut BytesMut) {
+        out.put_u64(self.len() as u64);
+        out.put_slice(self);
+    }
+
+    /// Copies, so that a page which is kept does not keep the buffer that it came in.
+    fn get(bytes: &mut Bytes) -> Option<Self> {
+        let len = usize::try_from(bytes.try_get_u64().ok()?).ok()?;
+        let copy = Self::copy_from_slice(bytes.get(..len)?);
+        bytes.advance(len);
+        Some(copy)
     }
 }
 
@@ -206,6 +248,16 @@ impl Field for Question {
             Self::Ledger(Command::DeleteTopics(topics)) => put!(out: 5_i8, topics),
             Self::Ledger(Command::DeleteGroup) => put!(out: 6_i8),
             Self::Ledger(Command::Describe) => put!(out: 7_i8),
+            Self::Ledger(Command::WritePages {
+                partition,
+                fence,
+                sequence,
+                stored,
+                pages,
+            }) => put!(out: 8_i8, partition, fence, sequence, stored, pages),
+            Self::Ledger(Command::ReadPages(partition, from)) => put!(out: 9_i8, partition, from),
+            Self::Ledger(Command::CountHeld) => put!(out: 10_i8),
+            Self::Held(partition, request) => put!(out: 11_i8, partition, request),
         }
     }
 
@@ -228,6 +280,16 @@ impl Field for Question {
             5 => Command::DeleteTopics(get(bytes)?),
             6 => Command::DeleteGroup,
             7 => Command::Describe,
+            8 => Command::WritePages {
+                partition: get(bytes)?,
+                fence: get(bytes)?,
+                sequence: get(bytes)?,
+                stored: get(bytes)?,
+                pages: get(bytes)?,
+            },
+            9 => Command::ReadPages(get(bytes)?, get(bytes)?),
+            10 => Command::CountHeld,
+            11 => return Some(Self::Held(get(bytes)?, get(bytes)?)),
             _ => return None,
         }))
     }
@@ -242,6 +304,8 @@ impl Field for Reply {
             Self::FencedLeader => put!(out: 3_i8),
             Self::FencedState => put!(out: 4_i8),
             Self::Partitions(summaries) => put!(out: 5_i8, summaries),
+            Self::Pages(pages) => put!(out: 6_i8, pages),
+            Self::Held(counts) => put!(out: 7_i8, counts),
         }
     }
 
@@ -253,6 +317,8 @@ impl Field for Reply {
             3 => Self::FencedLeader,
             4 => Self::FencedState,
             5 => Self::Partitions(get(bytes)?),
+            6 => Self::Pages(get(bytes)?),
+            7 => Self::Held(get(bytes)?),
             _ => return None,
         })
     }
@@ -311,6 +377,20 @@ mod tests {
             Command::DeleteTopics(vec![partition.topic]),
             Command::DeleteGroup,
             Command::Describe,
+            Command::CountHeld,
+            Command::ReadPages(partition, 2),
+            Command::WritePages {
+                partition,
+                fence,
+                sequence: 1,
+                stored: Some(stored.clone()),
+                pages: vec![Page {
+                    first: 300,
+                    records: 1,
+                    parked_keys: 1,
+                    bytes: "page".into(),
+                }],
+            },
         ];
         for question in commands
             .map(Question::Ledger)

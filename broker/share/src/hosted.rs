@@ -20,12 +20,14 @@ pub(crate) struct Hosted {
     /// `None` before the state is loaded, and after it is closed.
     state: Mutex<Option<SharePartition>>,
     pub(crate) status: watch::Sender<Status>,
-    /// Signals a new version and a new status. Waiting fetches and the writer follow it.
+    /// Signals a new version, a new status, and held records that have become ready. Waiting fetches and the writer follow it.
     pub(crate) changes: watch::Sender<()>,
     /// Signals a new deadline of the locks.
     pub(crate) deadline_moved: Notify,
     /// Set by each request, and cleared by the check for idleness.
     pub(crate) is_used: AtomicBool,
+    /// Held by the fetch that moves records from the log to the held records.
+    pub(crate) admitting: tokio::sync::Mutex<()>,
     /// The mean size of a record in the last read. 0 before the first.
     pub(crate) record_bytes: AtomicUsize,
     metrics: Metrics,
@@ -63,6 +65,7 @@ impl Hosted {
             changes: watch::Sender::default(),
             deadline_moved: Notify::new(),
             is_used: AtomicBool::new(true),
+            admitting: tokio::sync::Mutex::default(),
             record_bytes: AtomicUsize::new(0),
             metrics,
         }
@@ -87,9 +90,10 @@ impl Hosted {
         let mut state = self.state.lock();
         let partition = state.as_mut()?;
         let (version, deadline_ms) = (partition.version(), partition.deadline_ms());
+        let ready = partition.ready_records();
         let result = change(partition);
         let (is_changed, has_moved) = (
-            partition.version() != version,
+            partition.version() != version || partition.ready_records() > ready,
             partition.deadline_ms() != deadline_ms,
         );
         let tally = partition.take_tally();

@@ -18,8 +18,11 @@ mod dead_letters;
 mod driver;
 mod frame;
 mod hosted;
+mod inbox;
 mod metrics;
 mod offsets;
+mod originals;
+mod parked;
 mod remote;
 mod sessions;
 mod settings;
@@ -50,6 +53,8 @@ pub use self::cursor::{Budget, Cursor, Fetched};
 pub use self::hosted::Applied;
 use self::hosted::Hosted;
 use self::metrics::Metrics;
+pub use self::originals::size_bytes;
+pub use self::parked::{Parked, ParkedKey};
 pub use self::sessions::Member;
 use self::settings::Defaults;
 pub use self::settings::Settings;
@@ -70,6 +75,10 @@ pub enum Error {
     NotLoaded,
     #[error("The group has no state for the partition, and is not a share group with members.")]
     NoMembers,
+    #[error(
+        "The group is declared as a consumer group that reads an inbox. Set spec.type to Share."
+    )]
+    FeedsInbox,
     #[error("The broker has loaded its limit of {LOADED_MAX} share partitions.")]
     TooManyLoaded,
     #[error("The acknowledgements were not written within share.coordinator.write.timeout.ms.")]
@@ -149,6 +158,7 @@ impl Shares {
             .groups
             .attach_share_state(Arc::new(offsets::StateHandle(Arc::downgrade(&shares.0))));
         metrics::register(telemetry, &shares.0);
+        tokio::spawn(inbox::supervise(Arc::downgrade(&shares.0)));
         shares
     }
 

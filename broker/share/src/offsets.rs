@@ -6,7 +6,7 @@ use std::time::Duration;
 use broker_coordinator::runtime::Runtime;
 use broker_coordinator::{ShareState, Unavailable};
 use broker_coordinator_machine::GroupId;
-use broker_coordinator_machine::share::{Command, Reply, Summary};
+use broker_coordinator_machine::share::{Command, HeldCount, Reply, Summary};
 use futures::future::BoxFuture;
 use model::{TopicId, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
@@ -61,6 +61,23 @@ impl Shares {
         self.change(group, Command::DeleteTopics(topics)).await
     }
 
+    /// # Errors
+    /// [`Unavailable::NotAvailable`]. The state may have been deleted.
+    pub async fn delete_state(&self, group: &GroupId) -> Result<(), Unavailable> {
+        self.change(group, Command::DeleteGroup).await.map(drop)
+    }
+
+    /// The partitions in which the group has held records.
+    ///
+    /// # Errors
+    /// [`Unavailable::NotAvailable`].
+    pub async fn held(&self, group: &GroupId) -> Result<Vec<HeldCount>, Unavailable> {
+        match self.reply(group, Command::CountHeld).await? {
+            Reply::Held(counts) => Ok(counts),
+            _ => Ok(Vec::new()),
+        }
+    }
+
     async fn change(&self, group: &GroupId, command: Command) -> Result<Vec<Summary>, Unavailable> {
         let (shares, group) = (self.clone(), group.clone());
         // The unload must follow even if the client disconnects.
@@ -77,15 +94,21 @@ impl Shares {
         group: &GroupId,
         command: Command,
     ) -> Result<Vec<Summary>, Unavailable> {
+        match self.reply(group, command).await? {
+            Reply::Partitions(summaries) => Ok(summaries),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    async fn reply(&self, group: &GroupId, command: Command) -> Result<Reply, Unavailable> {
         let is_alter = matches!(command, Command::Alter(_));
         if !is_alter && Runtime::<State>::topic(&self.0.metadata.image()).is_none() {
-            return Ok(Vec::new());
+            return Ok(Reply::Absent);
         }
         let deadline = Instant::now() + self.0.write_timeout;
         loop {
             match self.ask_ledger(group, command.clone()).await {
-                Ok(Reply::Partitions(summaries)) => return Ok(summaries),
-                Ok(_) => return Ok(Vec::new()),
+                Ok(reply) => return Ok(reply),
                 // The client's coordinator is the group's, so it must not be sent to look for another.
                 Err(_) if Instant::now() >= deadline => return Err(Unavailable::NotAvailable),
                 Err(_) => sleep(RETRY).await,
@@ -99,7 +122,7 @@ impl ShareState for StateHandle {
         let shares = self.0.upgrade().map(Shares);
         Box::pin(async move {
             let shares = shares.ok_or(Unavailable::NotAvailable)?;
-            shares.change(&group, Command::DeleteGroup).await.map(drop)
+            shares.delete_state(&group).await
         })
     }
 

@@ -39,7 +39,8 @@ impl Shares {
             .unwrap_or(Err(Unavailable::NotAvailable))
     }
 
-    pub(crate) async fn ask_status(&self, group: &GroupId) -> Option<ShareGroupStatus> {
+    /// `None` while the group's coordinator does not answer.
+    pub async fn ask_status(&self, group: &GroupId) -> Option<ShareGroupStatus> {
         let coordinator = self.0.groups.find(group).await.ok()?;
         let asked = self.ask(coordinator, group, Question::Status);
         timeout(self.0.write_timeout, asked).await.ok()?
@@ -54,7 +55,7 @@ impl Shares {
             .await;
     }
 
-    async fn ask<T: Field>(
+    pub(crate) async fn ask<T: Field>(
         &self,
         broker: BrokerId,
         group: &GroupId,
@@ -99,6 +100,11 @@ impl Shares {
                     .share_group_status(&group)
                     .await
                     .ok()?
+                    .encode(),
+            ),
+            Question::Held(partition, request) => Some(
+                self.answer_held(&group, partition, &request)
+                    .await?
                     .encode(),
             ),
             Question::Unload => {

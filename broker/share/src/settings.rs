@@ -1,10 +1,13 @@
 //! The configs of one share group, with the broker's defaults and bounds.
 
+use std::sync::Arc;
+
 use api::config::{Layers, Scope, catalogue};
 use broker_config::Config;
 use broker_config::effective::with_layers;
 use broker_coordinator_machine::GroupId;
-use broker_coordinator_machine::share::{Reset, Rules};
+use broker_coordinator_machine::share::{Handling, Key, Park, Reset, Rules, Tiers};
+use machine::metadata::failure::Policy;
 use machine::metadata::group;
 use machine::metadata::image::{ConfigResource, Image};
 
@@ -15,6 +18,8 @@ pub struct Settings {
     pub(crate) reads_committed: bool,
     pub(crate) dead_letter_topic: Option<String>,
     pub(crate) copies_records: bool,
+    /// Takes the place of the configs for dead letters and of the delivery limit.
+    pub(crate) policy: Option<Arc<Policy>>,
 }
 
 /// A number that a group may set within bounds of the broker. The broker's keys do not change while it runs.
@@ -67,24 +72,66 @@ impl Defaults {
         let text = |key: &str| Some(configs?.get(key)?.trim());
         let is =
             |key: &str, value: &str| text(key).is_some_and(|text| text.eq_ignore_ascii_case(value));
-        let dead_letter_topic =
-            text("errors.deadletterqueue.topic.name").filter(|name| !name.is_empty());
+        let policy = image.failure_policies.get(group);
+        let feeds_inbox = policy.is_some_and(|policy| policy.feeds_inbox());
+        let dead_letter_topic = policy
+            .map(|policy| policy.dead_letter_topic.as_str())
+            .or_else(|| text("errors.deadletterqueue.topic.name").filter(|name| !name.is_empty()));
         Settings {
             rules: Rules {
                 lock_ms: self.lock_ms.or(text("share.record.lock.duration.ms")),
-                deliveries_max: self.deliveries.or(text("share.delivery.count.limit")),
+                deliveries_max: policy.map_or_else(
+                    || self.deliveries.or(text("share.delivery.count.limit")),
+                    |policy| policy.attempts_max,
+                ),
                 in_flight_max: self.in_flight.or(text("share.partition.max.record.locks")),
                 may_renew: !is("share.renew.acknowledge.enable", "false"),
                 has_dead_letters: dead_letter_topic.is_some(),
+                handling: policy.map(|policy| handling(policy)),
             },
             reset: [group::START_FROM, "share.auto.offset.reset"]
                 .into_iter()
                 .find_map(|key| Reset::parse(text(key)?))
-                .unwrap_or(Reset::Latest),
-            reads_committed: is("share.isolation.level", "read_committed"),
+                .unwrap_or(if feeds_inbox {
+                    Reset::Earliest
+                } else {
+                    Reset::Latest
+                }),
+            reads_committed: feeds_inbox || is("share.isolation.level", "read_committed"),
             dead_letter_topic: dead_letter_topic.map(str::to_owned),
-            copies_records: is("errors.deadletterqueue.copy.record.enable", "true"),
+            copies_records: policy.is_some()
+                || is("errors.deadletterqueue.copy.record.enable", "true"),
+            policy: policy.cloned(),
         }
+    }
+}
+
+impl Settings {
+    /// The policy of a consumer group that gets the records of `topic` through its inbox.
+    pub(crate) fn feeding(&self, topic: &str) -> Option<&Arc<Policy>> {
+        self.policy.as_ref().filter(|policy| {
+            policy.feeds_inbox() && policy.sources.iter().any(|source| source == topic)
+        })
+    }
+
+    pub(crate) fn key(&self, key: Option<&[u8]>) -> Key {
+        Key::of(key.filter(|_| {
+            self.rules
+                .handling
+                .is_some_and(|handling| handling.is_ordered)
+        }))
+    }
+}
+
+fn handling(policy: &Policy) -> Handling {
+    Handling {
+        tiers: Tiers::new(&policy.tiers_ms),
+        is_ordered: policy.is_ordered,
+        park: policy.park.map(|park| Park {
+            keys_max: park.keys_max as usize,
+            dead_letters_at_limit: park.dead_letters_at_limit,
+        }),
+        held_max: policy.held_max as usize,
     }
 }
 

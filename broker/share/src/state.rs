@@ -1,12 +1,13 @@
-//! Runs a [`Ledger`] on the coordinator runtime. Its records are Kafka's `ShareSnapshot`.
+//! Runs a [`Ledger`] on the coordinator runtime. Its records are Kafka's `ShareSnapshot`, and pages of held records.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use broker_config::Config;
 use broker_coordinator::runtime::{Gone, Machine, Options, Step, Ticket, Unreadable, prefixed};
+use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{
-    Command, Entry, Fence, Ledger, Record, Reply, StateBatch, Stored, StoredState,
+    Command, Entry, Fence, Ledger, Page, Record, Reply, StateBatch, Stored, StoredState,
 };
 use bytes::Bytes;
 use kafka_wire::messages::share_snapshot_record as wire;
@@ -14,14 +15,21 @@ use kafka_wire::{EncodeError, Str};
 use model::batch::{self, txn::Producer};
 use model::{Epoch, TopicId, TopicPartition};
 
+use crate::frame::Field;
+
 /// The topic that holds the ledgers.
 pub const TOPIC: &str = "__share_group_state";
 
 /// The number in front of the key, and the version in front of the value.
 const SNAPSHOT: i16 = 0;
 const VERSION: i16 = 0;
+/// Kafka has no such record.
+const PAGE: i16 = 1000;
 
 pub(crate) struct State(Ledger);
+
+/// [`PAGE`], the group, the partition and the number of the page.
+type PageKey = ((i16, GroupId), (TopicPartition, i64));
 
 pub(crate) fn options(config: &Config) -> Options {
     let segment_bytes: u64 =
@@ -59,6 +67,19 @@ impl Machine for State {
 
     fn load(&mut self, record: &batch::Record, _: Option<Producer>) -> Result<(), Unreadable> {
         let key = record.key.clone().ok_or("the record has no key")?;
+        if let Some(((PAGE, group), (partition, number))) = PageKey::decode(key.clone()) {
+            let page = match record.value.clone() {
+                Some(value) => {
+                    <(i16, Page)>::decode(value)
+                        .filter(|(version, _)| *version == VERSION)
+                        .ok_or("a page is malformed or of a later version")?
+                        .1
+                }
+                None => Page::removal(number),
+            };
+            self.0.apply_page(group, partition, page);
+            return Ok(());
+        }
         self.0.apply(decode(key, record.value.clone())?);
         Ok(())
     }
@@ -91,6 +112,18 @@ impl State {
         for record in records {
             match encode(&record) {
                 Ok((key, value)) => {
+                    for page in &record.pages {
+                        let key: PageKey = (
+                            (PAGE, record.group.clone()),
+                            (record.partition, page.number()),
+                        );
+                        step.write(
+                            &key.encode(),
+                            (page.records > 0)
+                                .then(|| (VERSION, page.clone()).encode())
+                                .as_deref(),
+                        );
+                    }
                     step.write(&key, value.as_deref());
                     self.0.apply(record);
                 }
@@ -161,6 +194,7 @@ fn decode(key: Bytes, value: Option<Bytes>) -> Result<Record, Unreadable> {
         group: (*key.group_id).into(),
         partition,
         entry,
+        pages: Vec::new(),
     })
 }
 
@@ -198,6 +232,7 @@ mod tests {
                 group: "g".into(),
                 partition,
                 entry,
+                pages: Vec::new(),
             };
             let (key, value) = encode(&record).unwrap();
             assert_eq!(key[..5], [0, 0, 0, 1, b'g']);

@@ -111,10 +111,24 @@ impl Serving {
             metadata: metadata.clone(),
             roster: partitions.roster(),
             mesh: mesh.clone(),
-            leaders,
+            leaders: leaders.clone(),
             groups: coordinators.clone(),
         };
         let shares = broker_share::Shares::start(shares, &telemetry);
+        let dead_letters = broker_dead_letters::Parts {
+            metadata: metadata.clone(),
+            roster: partitions.roster(),
+            mesh: mesh.clone(),
+            leaders,
+            groups: coordinators.clone(),
+            shares: shares.clone(),
+            queues: queues.clone(),
+            replication_factor: config
+                .setting_or("share.coordinator.state.topic.replication.factor", 3),
+            count_every: coordinator::Config::of(&config).lag_every,
+            stop: stop.clone(),
+        };
+        let dead_letters = broker_dead_letters::DeadLetters::start(dead_letters, &telemetry);
 
         let mut fronts = JoinSet::new();
         let rebalancer = Rebalancer::new(
@@ -198,6 +212,7 @@ impl Serving {
             metadata,
             queues: queues.clone(),
             coordinators,
+            dead_letters,
             rebalancer,
             security,
             telemetry,

@@ -29,3 +29,14 @@ cases:
   - { name: a reset, update: { reset: { requestId: a, time: "2026-01-01T00:00:00Z" } } }
   - { name: a reset to two targets, update: { reset: { requestId: a, position: Earliest, shiftBy: -5 } }, refused: exactly one of }
   - { name: a reset without a target, update: { reset: { requestId: a, undo: false } }, refused: exactly one of }
+  - { name: retries, create: { retries: { tiers: [{ delay: 90s }, { delay: 10m }] }, deadLetter: {} } }
+  - { name: tiers that fall, create: { retries: { tiers: [{ delay: 10m }, { delay: 90s }] } }, refused: a longer delay }
+  - { name: two equal tiers, create: { retries: { tiers: [{ delay: 60s }, { delay: 1m }] } }, refused: a longer delay }
+  - { name: a tier without a delay, create: { retries: { tiers: [{ delay: 0s }] } }, refused: 1ms to 8760h }
+  - { name: empty retries, create: { retries: {} }, refused: needs tiers or maxAttempts }
+  - { name: a tier that no attempt reaches, create: { retries: { tiers: [{ delay: 1m }], maxAttempts: 1 } }, refused: greater than the number of tiers }
+  - { name: dead letters in their source, create: { deadLetter: { topic: orders } }, refused: must not be a topic that the group reads }
+  - { name: a prefix alone, create: { topicPrefix: orders }, refused: "need retries, deadLetter" }
+  - { name: parking in a share group, create: { type: Share, park: { onLimit: DeadLetter }, maxHeldRecords: 500 } }
+  - { name: a reset of a share group, create: { type: Share, reset: { requestId: a, position: Latest } }, refused: kafka-share-groups.sh }
+  - { name: objective for dead letters alone, create: { slo: { maxLagTime: null, maxDeadLetterAge: 1h } } }

@@ -56,6 +56,8 @@ enum Verb {
     Group(verb::group::Args),
     /// Show how far consumer groups are behind, in records and seconds
     Lag(verb::group::LagArgs),
+    /// List, show, replay and drop the dead letters of a topic or a queue
+    Dlq(verb::dlq::Args),
     /// Register, show, check, delete, export and import schemas
     Schema(verb::schema::Args),
     /// Show the ledgers of consumers, resolve uncertain effects, and replay events
@@ -86,6 +88,7 @@ fn main() -> ExitCode {
         Verb::Shard(args) => runtime::one_thread(verb::shard::run(args)),
         Verb::Group(args) => runtime::one_thread(verb::group::run(args)),
         Verb::Lag(args) => runtime::one_thread(verb::group::lag(args)),
+        Verb::Dlq(args) => runtime::one_thread(verb::dlq::run(args)),
         Verb::Ledger(args) => runtime::one_thread(verb::ledger::run(args)),
         Verb::Schema(args) => runtime::one_thread(verb::schema::run(args)),
         Verb::User(args) => runtime::one_thread(verb::user::run(args)),

@@ -97,6 +97,13 @@ pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Pr
             problems.push(document.problem(&format!("spec.{field}"), error.message));
         }
     }
+    for Located { resource, document } in &manifests.groups {
+        if let Some(Err(error)) = plan::failure::policy(resource)
+            .map(|policy| brokers.failure_policy(resource.id(), policy))
+        {
+            problems.push(document.problem("spec", error.message));
+        }
+    }
     problems.extend(refused_schemas_and_contracts(
         manifests,
         &mut brokers,

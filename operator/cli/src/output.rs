@@ -155,6 +155,41 @@ pub(crate) fn list(numbers: &[i32]) -> String {
     words.join(",")
 }
 
+/// Text as it is, and other bytes as `base64:...`.
+pub(crate) fn payload(payload: &api::admin::Payload) -> String {
+    match payload {
+        api::admin::Payload::Text(text) => text.clone(),
+        api::admin::Payload::Base64(encoded) => format!("base64:{encoded}"),
+    }
+}
+
+/// The start of a long text, for a cell.
+pub(crate) fn brief(text: &str) -> String {
+    match text.char_indices().nth(60) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// The time since `time_ms`, in its largest unit.
+pub(crate) fn age(time_ms: i64) -> String {
+    duration(
+        jiff::Timestamp::now()
+            .as_millisecond()
+            .saturating_sub(time_ms)
+            / 1_000,
+    )
+}
+
+pub(crate) fn duration(seconds: i64) -> String {
+    let units = [(86_400, 'd'), (3_600, 'h'), (60, 'm')];
+    let (length, unit) = units
+        .into_iter()
+        .find(|(length, _)| seconds >= 2 * length)
+        .unwrap_or((1, 's'));
+    format!("{}{unit}", seconds.max(0) / length)
+}
+
 /// What is not known is `-`.
 pub(crate) fn known<T: ToString>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |v| v.to_string())

@@ -6,6 +6,7 @@ pub(crate) mod broker;
 pub(crate) mod check;
 pub(crate) mod cluster;
 pub(crate) mod convert;
+pub(crate) mod dlq;
 pub(crate) mod export;
 pub(crate) mod forward;
 pub(crate) mod group;

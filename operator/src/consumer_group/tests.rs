@@ -65,6 +65,7 @@ fn a_group_that_never_was_has_no_lag_rather_than_none_of_it() {
         max_lag_records: None,
         max_retention_used_percent: None,
         max_stall_time: None,
+        max_dead_letter_age: None,
     };
     assert_eq!(within(&slo, None).holds, None);
 }
@@ -76,6 +77,7 @@ fn the_objective_is_judged_by_time_and_by_records() {
         max_lag_records: Some(100),
         max_retention_used_percent: None,
         max_stall_time: None,
+        max_dead_letter_age: None,
     };
     assert_eq!(within(&slo, Some(&lag(100, 60))).holds, Some(true));
     assert_eq!(within(&slo, Some(&lag(0, 61))).reason, "LagTime");

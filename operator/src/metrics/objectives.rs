@@ -60,6 +60,16 @@ pub(super) fn encode<'a>(
     )?;
     gauges(
         encoder,
+        "millrace_group_slo_dead_letter_seconds",
+        "Greatest age of a dead letter that a ConsumerGroup allows",
+        &all,
+        |slo| {
+            slo.max_dead_letter_age
+                .map(crds::duration::Duration::as_secs_f64)
+        },
+    )?;
+    gauges(
+        encoder,
         "millrace_group_slo_stalled_seconds",
         "Longest time with lag and without a commit that a ConsumerGroup allows",
         &all,

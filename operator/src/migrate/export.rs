@@ -24,6 +24,9 @@ const THROTTLES: [&str; 2] = [
     "leader.replication.throttled.replicas",
 ];
 
+/// The topic config that names the group for whose failed records the brokers created a topic.
+const GROUP_OWNER: &str = "millrace.group.owner";
+
 #[derive(Clone, Debug)]
 pub struct Options {
     pub cluster: String,
@@ -100,6 +103,13 @@ impl Export<'_> {
         }
         for topic in self.snapshot.topics.iter().filter(|topic| !topic.internal) {
             let origin = Origin::live(format!("topic '{}'", topic.name));
+            if let Some(group) = topic.configs.get(GROUP_OWNER) {
+                let reason = format!(
+                    "the brokers created it for the group '{group}'; copy retries, deadLetter, orderBy and park from that group's manifest"
+                );
+                self.remarks.push(origin.left_out("", reason));
+                continue;
+            }
             let partitions = topic.partitions.len();
             if own.contains(&topic.name) || (topic.provisional && shown.contains(&topic.name)) {
                 if partitions > 1 {
@@ -203,7 +213,16 @@ impl Export<'_> {
             let origin = Origin::live(format!("group '{id}'"));
             let committed = group.partitions.iter().map(|partition| &partition.topic);
             let assigned = group.membership.iter().flat_map(|member| &member.assigned);
-            let topics: BTreeSet<&String> = committed.chain(assigned.map(|a| &a.topic)).collect();
+            let mut topics: BTreeSet<&String> =
+                committed.chain(assigned.map(|a| &a.topic)).collect();
+            for own in self
+                .snapshot
+                .topics
+                .iter()
+                .filter(|topic| topic.configs.get(GROUP_OWNER) == Some(id))
+            {
+                topics.remove(&own.name);
+            }
             if topics.is_empty() {
                 let reason = "a ConsumerGroup needs topics, and the group has no offsets and no assignment; \
                               export again while it consumes";

@@ -109,6 +109,13 @@ impl Route<'_> {
                 );
                 Some(Reply::Start)
             }
+            (_, Command::Follow(goals)) => {
+                self.write(
+                    self.state
+                        .follow_records(self.id, &goals, self.context.now_ms),
+                );
+                Some(Reply::Start)
+            }
             (GroupKind::Classic, command) => self.classic(ticket, command),
             (_, Command::Elapse) => self.change(|change| change.elapse()).and(None),
             (GroupKind::Share, Command::Join(_)) => {

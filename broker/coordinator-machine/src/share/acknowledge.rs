@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
-use super::partition::{Cause, Phase, Rules, SharePartition, records};
+use super::held::Failure;
+use super::partition::{Phase, Rules, SharePartition, records};
 use crate::MemberId;
+use crate::letter::Cause;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
@@ -110,8 +112,19 @@ impl SharePartition {
             self.check(member, offsets, *verdict, rules)?;
         }
         for (offsets, verdict) in &acknowledgements.0 {
-            for (run, count) in self.find(offsets.clone(), |_| true) {
+            for (run, count) in self.find(offsets.clone(), |phase| {
+                matches!(phase, Phase::Acquired { .. })
+            }) {
                 self.apply(member, run, count, *verdict, rules, now_ms);
+            }
+            let held: Vec<i64> = self
+                .held
+                .locks
+                .range(offsets.clone())
+                .map(|(offset, _)| *offset)
+                .collect();
+            for offset in held {
+                self.apply_to_held(member, offset, *verdict, rules, now_ms);
             }
         }
         self.advance();
@@ -136,10 +149,47 @@ impl SharePartition {
             });
         }
         let is_held = |phase: &Phase| matches!(phase, Phase::Acquired { member: holder, .. } if **holder == *member);
-        let mut runs = self.runs.within(offsets.clone());
-        match runs.find(|(_, delivery)| !is_held(&delivery.phase)) {
-            Some((run, _)) => Err(Refusal::NotHeld(run.start)),
-            None => Ok(()),
+        let is_foreign = |offset: &i64| !self.held.is_locked_by(*offset, member);
+        let held = self
+            .held
+            .pages
+            .from(offsets.start)
+            .map(|(offset, _)| offset);
+        let unlocked = self
+            .runs
+            .within(offsets.clone())
+            .filter(|(_, delivery)| !is_held(&delivery.phase));
+        let mut others = unlocked
+            .flat_map(|(run, _)| run)
+            .chain(held.take_while(|offset| *offset < offsets.end));
+        others
+            .find(is_foreign)
+            .map_or(Ok(()), |offset| Err(Refusal::NotHeld(offset)))
+    }
+
+    fn apply_to_held(
+        &mut self,
+        member: &MemberId,
+        offset: i64,
+        verdict: Verdict,
+        rules: &Rules,
+        now_ms: i64,
+    ) {
+        match verdict {
+            Verdict::Gap => self.held.finish(offset),
+            Verdict::Accept => self.settle(member, offset, None, rules, now_ms),
+            Verdict::Release | Verdict::Reject => {
+                let failure = Failure {
+                    is_permanent: verdict == Verdict::Reject,
+                    error: None,
+                };
+                self.settle(member, offset, Some(failure), rules, now_ms);
+            }
+            Verdict::Renew => {
+                self.tally.renewed += 1;
+                self.held
+                    .lock(offset, member, now_ms.saturating_add(rules.lock_ms.into()));
+            }
         }
     }
 

@@ -7,8 +7,12 @@ use std::collections::BTreeMap;
 
 use model::{Epoch, TopicId, TopicPartition};
 
+use super::pages::Page;
 use super::stored::Stored;
 use crate::GroupId;
+
+/// Pages in one reply.
+const PAGES_READ_MAX: usize = 128;
 
 /// The value of Kafka's `ShareSnapshot` record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,6 +38,8 @@ pub struct Record {
     pub partition: TopicPartition,
     /// `None` removes the share partition.
     pub entry: Option<Entry>,
+    /// The pages of held records that change with it.
+    pub pages: Vec<Page>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,6 +58,17 @@ pub enum Command {
         sequence: i32,
         stored: Stored,
     },
+    /// As `Write`, with changed pages. Without `stored`, the rest of the state stays.
+    WritePages {
+        partition: TopicPartition,
+        fence: Fence,
+        sequence: i32,
+        stored: Option<Stored>,
+        pages: Vec<Page>,
+    },
+    /// Pages from this number on. An empty reply ends the list.
+    ReadPages(TopicPartition, i64),
+    CountHeld,
     /// Sets start offsets, and forgets all records in flight.
     Alter(Vec<(TopicPartition, i64)>),
     DeleteTopics(Vec<TopicId>),
@@ -71,6 +88,16 @@ pub enum Reply {
     FencedState,
     /// The group's share partitions, or those that were deleted.
     Partitions(Vec<Summary>),
+    Pages(Vec<Page>),
+    /// Of the partitions that hold records.
+    Held(Vec<HeldCount>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HeldCount {
+    pub partition: TopicPartition,
+    pub records: i64,
+    pub parked_keys: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,6 +112,7 @@ pub struct Summary {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     groups: BTreeMap<GroupId, BTreeMap<TopicPartition, Entry>>,
+    pages: BTreeMap<(GroupId, TopicPartition), BTreeMap<i64, Page>>,
 }
 
 impl Ledger {
@@ -95,6 +123,7 @@ impl Ledger {
             group: group.clone(),
             partition,
             entry: Some(entry),
+            pages: Vec::new(),
         };
         match command {
             Command::Open {
@@ -143,29 +172,49 @@ impl Ledger {
                 fence,
                 sequence,
                 stored,
-            } => match known(partition) {
-                Some(entry) if entry.fence.leader_epoch > fence.leader_epoch => {
-                    (Vec::new(), Reply::FencedLeader)
-                }
-                Some(entry) if entry.fence == fence => {
-                    let is_newer = sequence.wrapping_sub(entry.sequence) > 0;
-                    let next = Entry {
-                        fence,
-                        sequence,
-                        created_ms: entry.created_ms,
-                        written_ms: now_ms,
-                        stored,
-                    };
-                    (
-                        Vec::from_iter(is_newer.then(|| record(partition, next))),
-                        Reply::Done,
-                    )
-                }
-                _ => (Vec::new(), Reply::FencedState),
-            },
+            } => self.write(
+                group,
+                partition,
+                (fence, sequence),
+                Some(stored),
+                Vec::new(),
+                now_ms,
+            ),
+            Command::WritePages {
+                partition,
+                fence,
+                sequence,
+                stored,
+                pages,
+            } => self.write(group, partition, (fence, sequence), stored, pages, now_ms),
+            Command::ReadPages(partition, from) => {
+                let pages = self
+                    .pages
+                    .get(&(group.clone(), partition))
+                    .into_iter()
+                    .flat_map(|pages| pages.range(from..));
+                (
+                    Vec::new(),
+                    Reply::Pages(
+                        pages
+                            .take(PAGES_READ_MAX)
+                            .map(|(_, page)| page.clone())
+                            .collect(),
+                    ),
+                )
+            }
+            Command::CountHeld => {
+                let partitions = self.groups.get(group).into_iter().flat_map(BTreeMap::keys);
+                let counts = partitions.map(|partition| self.count_held(group, *partition));
+                (
+                    Vec::new(),
+                    Reply::Held(counts.filter(|count| count.records > 0).collect()),
+                )
+            }
             Command::Alter(starts) => {
-                let records = starts.into_iter().map(|(partition, start)| {
-                    record(
+                let records = starts.into_iter().map(|(partition, start)| Record {
+                    pages: self.page_removals(group, partition),
+                    ..record(
                         partition,
                         next_epoch(known(partition), Stored::starting_at(start), now_ms),
                     )
@@ -184,7 +233,63 @@ impl Ledger {
         }
     }
 
+    fn write(
+        &self,
+        group: &GroupId,
+        partition: TopicPartition,
+        (fence, sequence): (Fence, i32),
+        stored: Option<Stored>,
+        pages: Vec<Page>,
+        now_ms: i64,
+    ) -> (Vec<Record>, Reply) {
+        match self
+            .groups
+            .get(group)
+            .and_then(|partitions| partitions.get(&partition))
+        {
+            Some(entry) if entry.fence.leader_epoch > fence.leader_epoch => {
+                (Vec::new(), Reply::FencedLeader)
+            }
+            Some(entry) if entry.fence == fence => {
+                let is_newer = sequence.wrapping_sub(entry.sequence) > 0;
+                let next = Entry {
+                    fence,
+                    sequence,
+                    created_ms: entry.created_ms,
+                    written_ms: now_ms,
+                    stored: stored.unwrap_or_else(|| entry.stored.clone()),
+                };
+                let record = Record {
+                    group: group.clone(),
+                    partition,
+                    entry: Some(next),
+                    pages,
+                };
+                (Vec::from_iter(is_newer.then_some(record)), Reply::Done)
+            }
+            _ => (Vec::new(), Reply::FencedState),
+        }
+    }
+
+    pub fn apply_page(&mut self, group: GroupId, partition: TopicPartition, page: Page) {
+        let key = (group, partition);
+        if page.records > 0 {
+            self.pages
+                .entry(key)
+                .or_default()
+                .insert(page.number(), page);
+        } else if let Some(pages) = self.pages.get_mut(&key) {
+            pages.remove(&page.number());
+            if pages.is_empty() {
+                self.pages.remove(&key);
+            }
+        }
+    }
+
     pub fn apply(&mut self, record: Record) {
+        for page in record.pages {
+            self.apply_page(record.group.clone(), record.partition, page);
+        }
         match record.entry {
             Some(entry) => drop(
                 self.groups
@@ -220,20 +325,57 @@ impl Ledger {
             group: group.clone(),
             partition: summary.partition,
             entry: None,
+            pages: self.page_removals(group, summary.partition),
         });
         (records.collect(), Reply::Partitions(deleted))
     }
 
-    fn summaries(&self, group: &str) -> impl Iterator<Item = Summary> {
+    fn pages_of(&self, group: &GroupId, partition: TopicPartition) -> impl Iterator<Item = &Page> {
+        self.pages
+            .get(&(group.clone(), partition))
+            .into_iter()
+            .flat_map(BTreeMap::values)
+    }
+
+    fn page_removals(&self, group: &GroupId, partition: TopicPartition) -> Vec<Page> {
+        self.pages_of(group, partition)
+            .map(|page| Page::removal(page.number()))
+            .collect()
+    }
+
+    fn count_held(&self, group: &GroupId, partition: TopicPartition) -> HeldCount {
+        let sum = |part: fn(&Page) -> i32| {
+            self.pages_of(group, partition)
+                .map(|page| i64::from(part(page)))
+                .sum()
+        };
+        HeldCount {
+            partition,
+            records: sum(|page| page.records),
+            parked_keys: sum(|page| page.parked_keys),
+        }
+    }
+
+    /// A held record counts as archived in the stored state, and is not finished.
+    fn summaries(&self, group: &GroupId) -> impl Iterator<Item = Summary> {
         self.groups
             .get(group)
             .into_iter()
             .flatten()
-            .map(|(partition, entry)| Summary {
-                partition: *partition,
-                leader_epoch: entry.fence.leader_epoch,
-                start: entry.stored.start,
-                complete: entry.stored.complete(),
+            .map(|(partition, entry)| {
+                let stored = &entry.stored;
+                let start = self
+                    .pages_of(group, *partition)
+                    .next()
+                    .map_or(stored.start, |page| page.first.min(stored.start));
+                let complete = stored.start - start + stored.complete()
+                    - self.count_held(group, *partition).records;
+                Summary {
+                    partition: *partition,
+                    leader_epoch: entry.fence.leader_epoch,
+                    start,
+                    complete: complete.max(0),
+                }
             })
     }
 }

@@ -8,9 +8,13 @@
 
 use std::ops::Range;
 
+use super::handling::Handling;
+use super::held::Held;
+use super::pages::Stage;
 use super::runs::Runs;
 use super::stored::{StateBatch, Stored, StoredState};
 use crate::MemberId;
+use crate::letter::Cause;
 
 /// The group's configs at the time of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,13 +29,14 @@ pub struct Rules {
     pub may_renew: bool,
     /// The group names a dead-letter topic.
     pub has_dead_letters: bool,
+    /// Of a group with a failure policy.
+    pub handling: Option<Handling>,
 }
 
-/// The reason for a dead letter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cause {
-    Rejected,
-    DeliveryLimit,
+impl Rules {
+    pub(super) fn handling(&self) -> &Handling {
+        self.handling.as_ref().unwrap_or(&Handling::NONE)
+    }
 }
 
 /// Consecutive records whose dead letters are due.
@@ -81,6 +86,7 @@ pub struct SharePartition {
     /// No lock ends earlier. It may be too early after an acknowledgement.
     pub(super) deadline_ms: Option<i64>,
     pub(super) tally: Tally,
+    pub(super) held: Held,
     version: u64,
 }
 
@@ -93,6 +99,7 @@ impl SharePartition {
             runs: Runs::new(),
             deadline_ms: None,
             tally: Tally::default(),
+            held: Held::default(),
             version: 0,
         };
         for batch in &stored.batches {
@@ -151,14 +158,17 @@ impl SharePartition {
         }
     }
 
-    /// Rises whenever [`Self::stored`] changes.
+    /// Rises whenever [`Self::stored`] or a page changes.
     pub fn version(&self) -> u64 {
-        self.version
+        self.version + self.held.pages.version
     }
 
     /// The time at which to call [`Self::expire`].
     pub fn deadline_ms(&self) -> Option<i64> {
         self.deadline_ms
+            .into_iter()
+            .chain(self.held.deadline_ms())
+            .min()
     }
 
     /// The numbers since the last call.
@@ -167,15 +177,16 @@ impl SharePartition {
     }
 
     pub fn locked_records(&self) -> u64 {
-        self.count(|phase| matches!(phase, Phase::Acquired { .. }))
+        self.count(|phase| matches!(phase, Phase::Acquired { .. })) + self.held.locks.len() as u64
     }
 
     pub fn archiving_records(&self) -> u64 {
-        self.count(|phase| matches!(phase, Phase::Archiving(_)))
+        self.count(|phase| matches!(phase, Phase::Archiving(_))) + self.held.dead.len() as u64
     }
 
     /// Ends the locks whose time has come.
     pub fn expire(&mut self, rules: &Rules, now_ms: i64) {
+        self.held.expire(rules, &mut self.tally, now_ms);
         if self.deadline_ms.is_none_or(|deadline| deadline > now_ms) {
             return;
         }
@@ -193,10 +204,14 @@ impl SharePartition {
     /// Ends the locks of a member whose session has ended.
     pub fn release_member(&mut self, member: &str, rules: &Rules) {
         self.tally.released += self.unlock(rules, |holder, _| holder == member);
+        self.tally.released += self
+            .held
+            .unlock(rules, &mut self.tally, |holder, _| holder == member);
     }
 
     /// Gives up the records that retention has deleted. A dead letter that is due stays due.
     pub fn follow_log_start(&mut self, log_start: i64) {
+        self.held.follow_log_start(log_start);
         if log_start > self.start {
             let is_open =
                 |phase: &Phase| matches!(phase, Phase::Available | Phase::Acquired { .. });
@@ -204,8 +219,19 @@ impl SharePartition {
         }
     }
 
-    /// The dead letters that are due, in order of offsets.
+    /// The dead letters that are due. Those of one key are in order of offsets.
     pub fn dead_letters(&self) -> impl Iterator<Item = DeadLetters> {
+        let held = self.held.dead.iter().filter_map(|&offset| {
+            let entry = self.held.pages.get(offset)?;
+            let Stage::Dead(cause) = entry.stage else {
+                return None;
+            };
+            Some(DeadLetters {
+                offsets: offset..offset + 1,
+                deliveries: entry.deliveries,
+                cause,
+            })
+        });
         self.runs
             .iter()
             .filter_map(|(offsets, delivery)| match delivery.phase {
@@ -216,10 +242,18 @@ impl SharePartition {
                 }),
                 _ => None,
             })
+            .chain(held)
+    }
+
+    /// The consumer's error text for a record whose dead letter is due.
+    pub fn error_of(&self, offset: i64) -> Option<&str> {
+        self.held.pages.errors.get(&offset).map(|error| &**error)
     }
 
     /// Archives records whose dead letters are written.
     pub fn dead_letters_written(&mut self, offsets: Range<i64>) {
+        let held: Vec<i64> = self.held.dead.range(offsets.clone()).copied().collect();
+        held.into_iter().for_each(|offset| self.held.finish(offset));
         let offsets = offsets.start..offsets.end.min(self.end);
         self.archive(offsets, |phase| matches!(phase, Phase::Archiving(_)));
     }

@@ -1,4 +1,5 @@
 mod delivery;
+mod held;
 mod ledger;
 mod random;
 mod session;
@@ -15,6 +16,7 @@ const RULES: Rules = Rules {
     in_flight_max: 100,
     may_renew: true,
     has_dead_letters: false,
+    handling: None,
 };
 
 const GAP: i8 = 0;

@@ -140,6 +140,18 @@ impl DryRun {
         self.submit(contract::command(&stored)).and(checked)
     }
 
+    /// Checks the policy only, because the cluster may have topics that the manifests lack.
+    pub fn failure_policy(
+        &mut self,
+        group: &str,
+        policy: api::admin::FailurePolicy,
+    ) -> Result<(), ErrorBody> {
+        self.submit(super::failure::command(
+            group,
+            Some(super::failure::stored(policy)),
+        ))
+    }
+
     fn register(&mut self, request: Option<registry::Request>) -> Result<(), ErrorBody> {
         match request.map(|request| apply(&mut self.image, Command::Registry(request))) {
             Some(Reply::Registry(Err(refusal))) => Err(super::schema::refused(refusal).into()),

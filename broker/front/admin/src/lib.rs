@@ -17,11 +17,13 @@ mod contract;
 mod dry_run;
 mod error;
 mod exchange;
+mod failure;
 mod feature;
 mod gate;
 mod group;
 mod health;
 mod ledger;
+mod letter;
 mod offsets;
 mod opening;
 mod owner;
@@ -88,6 +90,7 @@ pub struct Parts {
     pub metadata: metadata::Handle,
     pub queues: Queues,
     pub coordinators: Coordinators,
+    pub dead_letters: broker_dead_letters::DeadLetters,
     pub rebalancer: Rebalancer,
     pub security: Security,
     pub telemetry: Telemetry,
@@ -283,6 +286,21 @@ fn routes() -> Router<Api> {
             get(offsets::settings).patch(offsets::change),
         )
         .route("/v1/groups/{id}/reset", post(offsets::reset))
+        .route(
+            "/v1/groups/{id}/failures",
+            get(failure::show).put(failure::put).delete(failure::delete),
+        )
+        .route(
+            "/v1/parked/{group}",
+            get(failure::parked).post(failure::resolve),
+        )
+        .route("/v1/dead-letters", get(letter::topics))
+        .route("/v1/dead-letters/{name}/search", post(letter::search))
+        .route("/v1/dead-letters/{name}/jobs", get(letter::jobs))
+        .route(
+            "/v1/dead-letters/{name}/jobs/{id}",
+            axum::routing::put(letter::start).delete(letter::cancel),
+        )
         .route("/v1/groups/{id}", get(group::show).delete(group::delete))
         .route("/v1/brokers/{id}/verdict", get(restart::verdict))
         .route(

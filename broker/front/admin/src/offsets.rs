@@ -77,12 +77,16 @@ pub(super) async fn reset(
             format!("a request id has 1 to {REQUEST_ID_BYTES_MAX} bytes"),
         ));
     }
-    if api.image().level.0 < LEVEL {
+    check_level(&api, "a reset")?;
+    if api
+        .image()
+        .failure_policies
+        .get(id.as_str())
+        .is_some_and(|policy| policy.feeds_inbox())
+    {
         return Err(Failure::new(
-            ErrorCode::Conflict,
-            format!(
-                "a reset needs feature level {LEVEL} of millrace.version; upgrade the brokers, then raise the level"
-            ),
+            ErrorCode::Invalid,
+            "the group reads its topics through an inbox; remove orderBy and park, reset it, and add them again",
         ));
     }
     let plan = api.parts.coordinators.reset(&id, &reset).await;
@@ -90,7 +94,19 @@ pub(super) async fn reset(
         .map_err(|(code, message)| Failure::new(code, message))
 }
 
-fn check_group(id: &str) -> Result<(), Failure> {
+pub(super) fn check_level(api: &Api, feature: &str) -> Result<(), Failure> {
+    if api.image().level.0 < LEVEL {
+        return Err(Failure::new(
+            ErrorCode::Conflict,
+            format!(
+                "{feature} needs feature level {LEVEL} of millrace.version; upgrade the brokers, then raise the level"
+            ),
+        ));
+    }
+    Ok(())
+}
+
+pub(super) fn check_group(id: &str) -> Result<(), Failure> {
     if id.len() > GROUP_BYTES_MAX {
         return Err(Failure::invalid(
             "id",

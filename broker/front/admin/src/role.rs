@@ -49,7 +49,9 @@ impl Role {
                 | "owners" | "rebalance" | "restart-permit" | "security" | "shards",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
-            ["v1", "ledgers"] | ["v1", "ledgers", _] => (Self::Monitoring, Self::Administrator),
+            ["v1", "ledgers" | "dead-letters"] | ["v1", "ledgers", _] => {
+                (Self::Monitoring, Self::Administrator)
+            }
             _ => (Self::Administrator, Self::Administrator),
         };
         if matches!(*method, Method::GET | Method::HEAD) {

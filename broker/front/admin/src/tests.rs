@@ -40,18 +40,48 @@ async fn serve_it() -> Served {
     let (started, is_started) = watch::channel(false);
     let stopping = CancellationToken::new();
     let config = Config::parse(config, &[]).unwrap();
+    let (config, roster, mesh) = (
+        Arc::new(config),
+        partition::Roster::default(),
+        Mesh::alone(this),
+    );
+    let queues = Queues::detached(this, queue::Config::default());
+    let groups = Coordinators::start(
+        coordinator::Config::default(),
+        metadata.clone(),
+        roster.clone(),
+        mesh.clone(),
+        &telemetry,
+    );
+    let leaders =
+        partition::leaders::Leaders::start(metadata.clone(), roster.clone(), mesh.clone());
+    let shares = broker_share::Parts {
+        config: config.clone(),
+        metadata: metadata.clone(),
+        roster: roster.clone(),
+        mesh: mesh.clone(),
+        leaders: leaders.clone(),
+        groups: groups.clone(),
+    };
+    let dead_letters = broker_dead_letters::Parts {
+        metadata: metadata.clone(),
+        roster,
+        mesh,
+        leaders,
+        groups: groups.clone(),
+        shares: broker_share::Shares::start(shares, &telemetry),
+        queues: queues.clone(),
+        replication_factor: 3,
+        count_every: Duration::from_secs(5),
+        stop: stopping.clone(),
+    };
     let parts = Parts {
         stream_defaults: Defaults::of(&config, 32 << 20),
-        config: Arc::new(config),
+        config,
         metadata: metadata.clone(),
-        queues: Queues::detached(this, queue::Config::default()),
-        coordinators: Coordinators::start(
-            coordinator::Config::default(),
-            metadata.clone(),
-            partition::Roster::default(),
-            Mesh::alone(this),
-            &telemetry,
-        ),
+        queues,
+        coordinators: groups,
+        dead_letters: broker_dead_letters::DeadLetters::start(dead_letters, &telemetry),
         rebalancer: Rebalancer::new(
             metadata.clone(),
             Mesh::alone(this),

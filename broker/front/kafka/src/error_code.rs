@@ -149,7 +149,9 @@ pub(crate) fn share(error: &broker_share::Error) -> ErrorCode {
     match error {
         Error::NotLeader | Error::Unloaded => ErrorCode::NotLeaderOrFollower,
         Error::NotLoaded => ErrorCode::UnknownTopicOrPartition,
-        Error::NoMembers | Error::TooManyLoaded => ErrorCode::UnknownServerError,
+        Error::NoMembers | Error::TooManyLoaded | Error::FeedsInbox => {
+            ErrorCode::UnknownServerError
+        }
         Error::WriteTimedOut => ErrorCode::RequestTimedOut,
         Error::Refused(group::share::Refusal::NeverAcquired(_)) => ErrorCode::InvalidRequest,
         Error::Refused(_) => ErrorCode::InvalidRecordState,

@@ -137,7 +137,11 @@ impl Creations {
 }
 
 /// Only their coordinators create these topics, with the partitions and configs that they need.
-const COORDINATORS_TOPICS: [&str; 2] = [broker_txn::TOPIC, broker_share::TOPIC];
+const COORDINATORS_TOPICS: [&str; 3] = [
+    broker_txn::TOPIC,
+    broker_share::TOPIC,
+    machine::metadata::failure::STATE_TOPIC,
+];
 
 /// `auto.create.topics.enable`.
 pub(super) fn creates_on_first_use(front: &Front) -> bool {

@@ -269,6 +269,11 @@ pub enum Command {
         name: String,
         contract: Option<Box<super::contract::Contract>>,
     },
+    /// `None` removes the policy. Needs level 9.
+    SetFailurePolicy {
+        group: String,
+        policy: Option<Box<super::failure::Policy>>,
+    },
     /// Sets or removes the owner of an object, if its owner is `expected`. Needs level 9.
     SwapOwner {
         object: Owned,

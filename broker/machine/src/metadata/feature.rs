@@ -20,7 +20,7 @@
 //! reports its held dead letters.
 //! Level 9 also has cordons, rebalances, zone rules and owners, and the requests of [`super::security`].
 //! Level 9 also has the schema registry, checks of records and messages, contracts and ledgers.
-//! Level 9 also has the configs of [`super::group`], and resets of offsets.
+//! Level 9 also has the configs of [`super::group`], resets of offsets, and the policies of [`super::failure`].
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
@@ -93,7 +93,7 @@ fn level_of(command: &Command) -> i16 {
         | Command::Registry(_)
         | Command::SwapOwner { .. } => 9,
         command if sets_zone_rule(command) => 9,
-        Command::SetContract { .. } => 9,
+        Command::SetContract { .. } | Command::SetFailurePolicy { .. } => 9,
         command if sets_config(command, |key| key.starts_with(super::group::PREFIX)) => 9,
         command if asks_for_checks(command) => 9,
         Command::DeclareQueue { arguments, .. } if filter::is_asked(arguments) => 7,

@@ -88,6 +88,8 @@ pub struct Image {
     pub registry: Registry,
     #[serde(default, skip_serializing_if = "Contracts::is_empty")]
     pub contracts: Contracts,
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub failure_policies: super::failure::Policies,
     #[serde(skip)]
     pub leading: Leading,
 }

@@ -99,7 +99,10 @@ pub(super) fn create(
 pub(super) fn is_internal(name: &str) -> bool {
     matches!(
         name,
-        "__consumer_offsets" | "__transaction_state" | "__share_group_state"
+        "__consumer_offsets"
+            | "__transaction_state"
+            | "__share_group_state"
+            | super::failure::STATE_TOPIC
     )
 }
 

@@ -20,6 +20,10 @@ pub(super) enum Question {
     Time(i64),
     /// Deletes the records before the offset. Of level 9.
     Trim(Offset),
+    /// As `Append`, answered with the batch's offset. Of level 9.
+    Place(Bytes),
+    /// The end of the log. Of level 9.
+    Written,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,6 +69,8 @@ const READ: u8 = 2;
 const ENDS: u8 = 3;
 const TIME: u8 = 4;
 const TRIM: u8 = 5;
+const PLACE: u8 = 6;
+const WRITTEN: u8 = 7;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -92,6 +98,11 @@ impl Question {
                 out.put_u32(u32::try_from(*bytes_max).unwrap_or(u32::MAX));
             }
             Self::Ends => out.put_u8(ENDS),
+            Self::Written => out.put_u8(WRITTEN),
+            Self::Place(batch) => {
+                out.put_u8(PLACE);
+                out.put_slice(batch);
+            }
             Self::Trim(before) => {
                 out.put_u8(TRIM);
                 out.put_i64(before.0);
@@ -113,6 +124,8 @@ impl Question {
                 bytes_max: usize::try_from(input.try_get_u32()?).unwrap_or(usize::MAX),
             },
             ENDS => Self::Ends,
+            WRITTEN => Self::Written,
+            PLACE => Self::Place(input),
             TRIM => Self::Trim(Offset(input.try_get_i64()?)),
             TIME => Self::Time(input.try_get_i64()?),
             _ => return Err(Malformed),

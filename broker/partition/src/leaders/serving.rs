@@ -53,7 +53,15 @@ impl Server {
             return Answer::Again;
         };
         match question {
-            Question::Append(batch) => append(&replica, batch).await,
+            Question::Append(batch) => match append(&replica, batch).await {
+                Answer::Found(_) => Answer::Appended,
+                answer => answer,
+            },
+            Question::Place(batch) => append(&replica, batch).await,
+            Question::Written => match ends(&replica) {
+                Some(_) => Answer::Found(replica.status().log_end),
+                None => Answer::Again,
+            },
             Question::Read { from, bytes_max } => self.read(replica, from, bytes_max).await,
             Question::Ends => match ends(&replica) {
                 Some(ends) => Answer::Ends(ends),
@@ -163,7 +171,7 @@ async fn append(replica: &Handle, batch: Bytes) -> Answer {
         origin: Origin::Client,
     };
     match replica.append(append).await {
-        Ok(_) => Answer::Appended,
+        Ok(appended) => Answer::Found(appended.base_offset),
         Err(
             AppendError::NotLeader { .. }
             | AppendError::NotEnoughReplicas { .. }

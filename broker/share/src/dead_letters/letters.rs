@@ -1,10 +1,12 @@
 //! Builds a batch of dead letters with the headers of KIP-1191.
 
-use std::collections::BTreeMap;
+use broker_coordinator_machine::letter::{Facts, Origin};
 
 use broker_coordinator_machine::share::{Cause, DeadLetters};
 use bytes::Bytes;
 use model::batch::{Builder, HEADER_BYTES, Record};
+
+use crate::originals::{Originals, size_bytes};
 
 /// Dead letters in one batch.
 const LETTERS_MAX: usize = 1_000;
@@ -12,9 +14,6 @@ const LETTERS_MAX: usize = 1_000;
 pub(super) const BATCH_BYTES_MAX: usize = 1 << 20;
 /// A record's length, attributes, deltas and the lengths of its parts take less than this.
 const FRAMING_BYTES: usize = 64;
-
-/// Records of the source partition, by offset.
-pub(super) type Originals = BTreeMap<i64, Record>;
 
 /// One record whose dead letter is due.
 #[derive(Clone, Copy)]
@@ -58,10 +57,7 @@ pub(super) fn build(
     let partition = source.partition.to_string();
     for letter in letters {
         let (offset, deliveries) = (letter.offset.to_string(), letter.deliveries.to_string());
-        let message = match letter.cause {
-            Cause::Rejected => "Offset rejected by client.",
-            Cause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
-        };
+        let message = letter.cause.message();
         let headers = [
             ("__dlq.errors.topic", source.topic),
             ("__dlq.errors.partition", &partition),
@@ -98,6 +94,44 @@ pub(super) fn build(
             value,
             &headers.map(|(key, value)| (key.as_bytes(), Some(value.as_bytes()))),
         );
+    }
+    let count = builder.len();
+    Some((builder.build()?, count))
+}
+
+/// As [`build`] for a group with a failure policy. A letter keeps its record's headers, and is never shortened.
+pub(super) fn build_whole(
+    source: &Source<'_>,
+    letters: &[Letter],
+    mut originals: Originals,
+    error_of: impl Fn(i64) -> Option<String>,
+    bytes_max: usize,
+    now_ms: i64,
+) -> Option<(Bytes, usize)> {
+    let mut builder = Builder::default();
+    for letter in letters {
+        let facts = Facts {
+            origin: Some(Origin {
+                topic: source.topic.to_owned(),
+                partition: source.partition,
+                offset: letter.offset,
+            }),
+            group: Some(source.group.to_owned()),
+            attempts: Some(letter.deliveries),
+            error: error_of(letter.offset),
+            cause: Some(letter.cause),
+            is_ordered: false,
+        };
+        let record = facts.stamp(Record {
+            timestamp: now_ms,
+            ..originals.remove(&letter.offset).unwrap_or_default()
+        });
+        if !builder.is_empty()
+            && builder.size_bytes() + size_bytes(&record) > bytes_max.min(BATCH_BYTES_MAX)
+        {
+            break;
+        }
+        builder.push_record(&record);
     }
     let count = builder.len();
     Some((builder.build()?, count))

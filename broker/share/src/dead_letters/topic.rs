@@ -35,14 +35,20 @@ pub(super) async fn target(
         create(shares, &image, name).await?;
         image = metadata.image();
     }
-    let topic = image
-        .topic_names
-        .get(name)
-        .and_then(|id| image.topics.get(id));
-    let topic = topic.ok_or(Undeliverable::Missing)?;
+    let partition = declared(&image, name, source_partition).map_err(|_| Undeliverable::Missing)?;
     if !takes_dead_letters(config, &image, name) {
         return Err(Undeliverable::NotEnabled);
     }
+    Ok(partition)
+}
+
+/// The partition in the topic of a failure policy, which needs neither Kafka's prefix nor its config.
+pub(super) fn declared(
+    image: &Image,
+    name: &str,
+    source_partition: i32,
+) -> Result<TopicPartition, Undeliverable> {
+    let topic = machine::metadata::failure::named(image, name).ok_or(Undeliverable::Deleted)?;
     let partitions = i32::try_from(topic.partitions.len())
         .unwrap_or(i32::MAX)
         .max(1);

@@ -1,10 +1,11 @@
 //! `millrace group` and `millrace lag`.
 
+mod parked;
 mod seek;
 mod watch;
 
 use anyhow::Result;
-use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary};
+use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary, Resolution};
 use clap::Subcommand;
 
 use super::Target;
@@ -45,6 +46,17 @@ enum Verb {
     Pause { group: String },
     /// End a pause
     Resume { group: String },
+    /// The keys that wait because one of their records has failed
+    Parked {
+        /// ID of the consumer group
+        group: String,
+    },
+    /// Deliver the records of a parked key again, in order
+    Release(parked::Keys),
+    /// Make the failed record of a parked key a dead letter, and deliver the later ones
+    Skip(parked::Keys),
+    /// Make the failed record of a parked key and those behind it dead letters
+    Discard(parked::Keys),
     /// Delete a group that has no members, and its offsets
     Delete { group: String },
 }
@@ -60,6 +72,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             group.as_deref().unwrap_or("GROUP")
         ),
         Verb::Seek(seek) => seek::run(&admin, format, seek).await,
+        Verb::Parked { group } => parked::list(&admin, format, &group).await,
+        Verb::Release(keys) => parked::resolve(&admin, format, keys, Resolution::Release).await,
+        Verb::Skip(keys) => parked::resolve(&admin, format, keys, Resolution::Skip).await,
+        Verb::Discard(keys) => parked::resolve(&admin, format, keys, Resolution::Discard).await,
         Verb::Pause { group } => {
             admin.group(&group).await?;
             admin.change_group_settings(&group, &paused(true)).await?;

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 35] = [
+const ARROWS: [(&str, &[&str]); 36] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -139,6 +139,24 @@ const ARROWS: [(&str, &[&str]); 35] = [
         ],
     ),
     (
+        "broker-dead-letters",
+        &[
+            "api",
+            "broker-contract",
+            "broker-coordinator",
+            "broker-coordinator-machine",
+            "broker-metadata",
+            "broker-partition",
+            "broker-peer",
+            "broker-queue",
+            "broker-queue-store",
+            "broker-runtime",
+            "broker-share",
+            "machine",
+            "model",
+        ],
+    ),
+    (
         "broker-kafka",
         &[
             "api",
@@ -216,6 +234,7 @@ const ARROWS: [(&str, &[&str]); 35] = [
             "broker-config",
             "broker-contract",
             "broker-coordinator",
+            "broker-dead-letters",
             "broker-metadata",
             "broker-net",
             "broker-peer",
@@ -237,6 +256,7 @@ const ARROWS: [(&str, &[&str]); 35] = [
             "broker-config",
             "broker-contract",
             "broker-coordinator",
+            "broker-dead-letters",
             "broker-kafka",
             "broker-management",
             "broker-metadata",

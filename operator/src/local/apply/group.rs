@@ -8,7 +8,7 @@ use crds::consumer_group::ConsumerGroup;
 use super::{Failure, Row, Run, paused, retry};
 use crate::declared::is_paused;
 use crate::error::found;
-use crate::plan::{group, needs_level};
+use crate::plan::{failure, group, needs_level};
 
 impl<W: Write> Run<'_, W> {
     pub(super) async fn group(&self, resource: &ConsumerGroup) -> Result<Row, Failure> {
@@ -29,8 +29,22 @@ impl<W: Write> Run<'_, W> {
                 changed => drop(changed?),
             }
         }
+        let have = found(retry(|| self.admin.failures(id)).await)?;
+        let handling = match failure::policy(resource) {
+            Some(policy) if failure::is_due(&policy, have.as_ref()) => {
+                Some(retry(|| self.admin.put_failure_policy(id, &policy)).await?)
+            }
+            Some(_) => have,
+            None if have.is_some() => retry(|| self.admin.delete_failure_policy(id, false))
+                .await
+                .map(|()| None)?,
+            None => None,
+        };
         let Some(reset) = &spec.reset else {
-            return Ok(("watched", format!("group '{id}': see millrace lag")));
+            let detail = handling
+                .as_ref()
+                .map_or_else(|| "see millrace lag".to_owned(), failure::summary);
+            return Ok(("watched", format!("group '{id}': {detail}")));
         };
         let request = group::reset(spec, reset);
         let plan = retry(|| self.admin.reset_group(id, &request)).await?;

@@ -10,7 +10,7 @@ use super::*;
 const MEMBERS: [&str; 3] = ["a", "b", "c"];
 
 /// `SplitMix64`.
-struct Dice(u64);
+pub(super) struct Dice(pub(super) u64);
 
 struct World {
     dice: Dice,
@@ -44,7 +44,7 @@ impl Dice {
         ((z ^ (z >> 31)) % bound as u64) as usize
     }
 
-    fn number(&mut self, bound: usize) -> i64 {
+    pub(super) fn number(&mut self, bound: usize) -> i64 {
         self.below(bound) as i64
     }
 }

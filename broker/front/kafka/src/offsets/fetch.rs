@@ -147,9 +147,10 @@ async fn commit_start(
         let Ok(found) = topic(image, call.version, &asked.name, asked.topic_id) else {
             continue;
         };
-        let target = contract::is_inbox(found.id)
-            .then_some(ResetTarget::Earliest)
-            .or(declared);
+        let target = (contract::is_inbox(found.id)
+            || machine::metadata::failure::is_inbox(image, group, &found.name))
+        .then_some(ResetTarget::Earliest)
+        .or(declared);
         let may_commit = |_: &ResetTarget| {
             let rights = call.rights();
             rights.has(Operation::Read, ResourceType::Group, group)

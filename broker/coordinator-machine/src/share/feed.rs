@@ -1,0 +1,84 @@
+//! The deliveries of one share partition that are in a consumer group's inbox.
+//!
+//! A consumer reports a failure before it commits. A delivery is therefore decided when the commit has passed it and
+//! all reports until then are read. Reports that the consumer repeats before its commit count once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::held::Failure;
+
+/// Failed deliveries that are remembered, to tell a repeated report from a late one.
+const REMEMBERED_MAX: usize = 10_000;
+
+#[derive(Debug, Default)]
+pub struct Feed {
+    /// By offset in the inbox: the offset in the source, and the failure that was reported.
+    sent: BTreeMap<i64, (i64, Option<Failure>)>,
+    /// Offsets in the inbox.
+    failed: BTreeSet<i64>,
+    /// Reports of earlier offsets belong to an earlier leader, or are forgotten.
+    known_from: Option<i64>,
+}
+
+impl Feed {
+    pub fn sent(&mut self, inbox_offset: i64, source_offset: i64) {
+        self.known_from.get_or_insert(inbox_offset);
+        self.sent.insert(inbox_offset, (source_offset, None));
+    }
+
+    /// The inbox offset of the oldest delivery that is not decided.
+    pub fn first(&self) -> Option<i64> {
+        self.sent.keys().next().copied()
+    }
+
+    /// Notes a report. Returns true if its delivery has already counted as a success.
+    pub fn report(&mut self, inbox_offset: i64, failure: Failure) -> bool {
+        if let Some((_, noted)) = self.sent.get_mut(&inbox_offset) {
+            *noted = Some(failure);
+            return false;
+        }
+        self.known_from.is_some_and(|from| from <= inbox_offset) && self.remember(inbox_offset)
+    }
+
+    /// The source offsets and outcomes of the deliveries below the group's commit.
+    pub fn decide(&mut self, committed: i64) -> Vec<(i64, Option<Failure>)> {
+        let open = self.sent.split_off(&committed);
+        let decided = std::mem::replace(&mut self.sent, open);
+        for (inbox_offset, _) in decided.iter().filter(|(_, (_, failure))| failure.is_some()) {
+            self.remember(*inbox_offset);
+        }
+        decided.into_values().collect()
+    }
+
+    fn remember(&mut self, inbox_offset: i64) -> bool {
+        let is_new = self.failed.insert(inbox_offset);
+        if self.failed.len() > REMEMBERED_MAX {
+            self.known_from = self.failed.pop_first().map(|forgotten| forgotten + 1);
+        }
+        is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_report_counts_once_and_a_late_one_is_noticed_once() {
+        let mut feed = Feed::default();
+        (0..3).for_each(|n| feed.sent(10 + n, 500 + n));
+        assert_eq!(
+            [11, 11, 9].map(|offset| feed.report(offset, Failure::default())),
+            [false; 3]
+        );
+        assert_eq!(
+            feed.decide(12),
+            [(500, None), (501, Some(Failure::default()))]
+        );
+        assert_eq!(
+            [11, 10, 10].map(|offset| feed.report(offset, Failure::default())),
+            [false, true, false]
+        );
+        assert_eq!(feed.first(), Some(12));
+    }
+}

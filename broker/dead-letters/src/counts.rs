@@ -1,0 +1,207 @@
+//! Counts the failed records of a group, wherever they are.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use api::admin::{DeadLetterCount, FailureCounts, LetterStore};
+use broker_runtime::clock::wall_ms;
+use machine::metadata::failure::Role;
+use model::{Offset, TopicPartition};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::relay::TRIM_EVERY;
+use crate::remote::Call;
+use crate::state::{Session, group_key, store_key};
+use crate::{DeadLetters, Error, partitions, topic};
+
+const COUNT_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl DeadLetters {
+    /// `None` without a policy, and while a broker does not answer.
+    pub async fn counts(&self, group: &str) -> Option<FailureCounts> {
+        let policy = self.image().failure_policies.get(group)?.clone();
+        let counting = async {
+            let (reports, retries) = self
+                .ask(&group_key(group), &Call::Backlog(group.to_owned()))
+                .await
+                .ok()?;
+            let held = self.shares().held(&group.into()).await.ok()?;
+            Some(FailureCounts {
+                reports,
+                retries,
+                held: held.iter().map(|count| count.records).sum(),
+                parked_keys: held.iter().map(|count| count.parked_keys).sum(),
+                dead_letters: self.count(&policy.dead_letter_topic).await?,
+            })
+        };
+        timeout(COUNT_TIMEOUT, counting).await.ok()?
+    }
+
+    /// Of a topic. `None` while a broker does not answer.
+    pub async fn count(&self, name: &str) -> Option<DeadLetterCount> {
+        let key = store_key(&LetterStore {
+            name: name.to_owned(),
+            vhost: None,
+        });
+        timeout(COUNT_TIMEOUT, self.ask(&key, &Call::Count(name.to_owned())))
+            .await
+            .ok()?
+            .ok()
+    }
+
+    /// The records in the failure topic and in the tiers.
+    pub(crate) async fn backlog_here(&self, group: &str) -> Result<(i64, i64), Error> {
+        let session = Session::open(&self.0.state, group_key(group)).await?;
+        let (relays, image) = (
+            session.look(|scope| scope.relays.clone()).await?,
+            self.image(),
+        );
+        let (mut reports, mut retries) = (0, 0);
+        let Some(policy) = image.failure_policies.get(group) else {
+            return Ok((0, 0));
+        };
+        for role in policy.roles() {
+            let sum = match role {
+                Role::Failed => &mut reports,
+                Role::Tier(_) => &mut retries,
+                Role::Inbox | Role::DeadLetters => continue,
+            };
+            for source in Vec::from_iter(
+                policy
+                    .topic(&image, role)
+                    .into_iter()
+                    .flat_map(|topic| partitions(topic)),
+            ) {
+                let next = relays
+                    .get(&source)
+                    .map_or(0, |transfer| transfer.next)
+                    .max(self.leaders().ends(source).await?.start.0);
+                *sum += (self.leaders().written(source).await?.0 - next).max(0);
+            }
+        }
+        Ok((reports, retries))
+    }
+
+    /// Whether the topic has no record. With a group, those that its relay has moved do not count.
+    pub async fn is_empty(&self, name: &str, group: Option<&str>) -> Option<bool> {
+        let key = group_key(group.unwrap_or_default());
+        timeout(
+            COUNT_TIMEOUT,
+            self.ask(
+                &key,
+                &Call::IsEmpty(name.to_owned(), group.map(str::to_owned)),
+            ),
+        )
+        .await
+        .ok()?
+        .ok()
+    }
+
+    pub(crate) async fn is_empty_here(
+        &self,
+        name: &str,
+        group: Option<&str>,
+    ) -> Result<bool, Error> {
+        let session = Session::open(&self.0.state, group_key(group.unwrap_or_default())).await?;
+        let relays = session.look(|scope| scope.relays.clone()).await?;
+        let sources = partitions(topic(&self.image(), name)?);
+        for source in sources {
+            let next = relays
+                .get(&source)
+                .map_or(0, |transfer| transfer.next)
+                .max(self.leaders().ends(source).await?.start.0);
+            if next < self.leaders().written(source).await?.0 {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    pub(crate) async fn count_here(&self, name: &str) -> Result<DeadLetterCount, Error> {
+        let session = Session::open(
+            &self.0.state,
+            store_key(&LetterStore {
+                name: name.to_owned(),
+                vhost: None,
+            }),
+        )
+        .await?;
+        let (mut count, all) = (
+            DeadLetterCount::default(),
+            partitions(topic(&self.image(), name)?),
+        );
+        for partition in all {
+            let (ends, settled) = (
+                self.leaders().ends(partition).await?,
+                session.settled(partition).await?,
+            );
+            let first = settled.first_open(ends.start.0);
+            count.records += settled.count_open(ends.start.0..ends.end.0);
+            if first < ends.end.0
+                && let Some(oldest) = self
+                    .leaders()
+                    .read(partition, Offset(first), 1)
+                    .await?
+                    .next()
+            {
+                let seconds = wall_ms().saturating_sub(oldest.timestamp).max(0) as f64 / 1_000.0;
+                count.oldest_seconds = Some(
+                    count
+                        .oldest_seconds
+                        .map_or(seconds, |other| other.max(seconds)),
+                );
+            }
+        }
+        Ok(count)
+    }
+
+    /// Publishes the group's counts, and deletes the records of its inbox that it committed a while ago.
+    pub(crate) async fn watch(&self, group: &Arc<str>) -> Result<(), Error> {
+        let published = self.0.gauges.of(group);
+        let (mut trim_at, mut trim_to) = (Instant::now(), BTreeMap::<TopicPartition, i64>::new());
+        loop {
+            if let Some(counts) = self.counts(group).await {
+                published.set(counts);
+            }
+            if Instant::now() >= trim_at {
+                trim_at = Instant::now() + TRIM_EVERY;
+                let now = self.inbox_commits(group).await;
+                for (partition, before) in std::mem::replace(&mut trim_to, now) {
+                    // A reset may have moved the commit back.
+                    let offset = trim_to.get(&partition).map_or(0, |now| before.min(*now));
+                    let _trimmed = timeout(
+                        COUNT_TIMEOUT,
+                        self.leaders().trim(partition, Offset(offset)),
+                    )
+                    .await;
+                }
+            }
+            sleep(self.0.parts.count_every).await;
+        }
+    }
+
+    async fn inbox_commits(&self, group: &str) -> BTreeMap<TopicPartition, i64> {
+        let image = self.image();
+        let policy = image
+            .failure_policies
+            .get(group)
+            .filter(|policy| !policy.is_share);
+        let Some(inbox) = policy.and_then(|policy| policy.topic(&image, Role::Inbox)) else {
+            return BTreeMap::new();
+        };
+        let commits = self.0.parts.groups.committed(group, &inbox.name).await;
+        commits
+            .into_iter()
+            .map(|(partition, offset)| {
+                (
+                    TopicPartition {
+                        topic: inbox.id,
+                        partition,
+                    },
+                    offset,
+                )
+            })
+            .collect()
+    }
+}

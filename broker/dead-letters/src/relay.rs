@@ -1,0 +1,133 @@
+//! Moves the records of one partition of a group's failure topic, or of a retry tier.
+
+use std::time::Duration;
+
+use broker_coordinator_machine::letter::{Facts, Route, route};
+use broker_partition::leaders::Run;
+use broker_runtime::clock::wall_ms;
+use broker_share::size_bytes;
+use machine::metadata::failure::{Policy, Role};
+use machine::metadata::image::Image;
+use model::batch::Record;
+use model::{Offset, TopicPartition};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::state::{Change, Session, group_key};
+use crate::transfer::{Outgoing, STEP_BYTES_MAX, STEP_RECORDS_MAX, beside};
+use crate::{DeadLetters, Error, topic};
+
+/// A record that was moved is deleted after one to two such periods. The leaders that feed an inbox read reports too.
+pub(crate) const TRIM_EVERY: Duration = Duration::from_secs(600);
+/// Lets further records gather after a wait.
+const LINGER: Duration = Duration::from_millis(5);
+
+impl DeadLetters {
+    pub(crate) async fn relay(
+        &self,
+        group: &str,
+        source: TopicPartition,
+        is_tier: bool,
+    ) -> Result<(), Error> {
+        let (session, leaders) = (
+            Session::open(&self.0.state, group_key(group)).await?,
+            self.leaders(),
+        );
+        let mut transfer = session
+            .look(move |scope| scope.relays.get(&source).copied().unwrap_or_default())
+            .await?;
+        let (mut trim_at, mut trim_to) = (Instant::now() + TRIM_EVERY, transfer.next);
+        loop {
+            if Instant::now() >= trim_at {
+                leaders.trim(source, Offset(trim_to)).await?;
+                (trim_at, trim_to) = (Instant::now() + TRIM_EVERY, transfer.next);
+            }
+            let mut run = leaders
+                .read(source, Offset(transfer.next), STEP_BYTES_MAX)
+                .await?;
+            if run.is_at_end() {
+                // After an unclean election the log may end before the stored offset.
+                transfer.next = run.next_offset().0;
+                let _is_due = timeout_at(trim_at, leaders.moved(source, run.next_offset())).await;
+                sleep(LINGER).await;
+                continue;
+            }
+            let image = self.image();
+            let Some(policy) = image.failure_policies.get(group) else {
+                return Ok(());
+            };
+            let (records, end) = step(&mut run, transfer.limit());
+            let mut outgoing = Outgoing::default();
+            for record in records {
+                if let Some((destination, record)) =
+                    forward(&image, group, policy, record, is_tier)?
+                {
+                    outgoing.add(destination, record);
+                }
+            }
+            if !outgoing.is_empty() {
+                transfer.begin(leaders, &outgoing, end).await;
+                session
+                    .change(vec![Change::Relay(source, transfer)])
+                    .await?;
+                if let Some((refused, _)) = transfer.send(leaders, &outgoing).await.pop() {
+                    return Err(refused.into());
+                }
+            }
+            transfer.finish(end);
+            session
+                .change(vec![Change::Relay(source, transfer)])
+                .await?;
+        }
+    }
+}
+
+/// The records of one step, and the offset after them.
+fn step(run: &mut Run, limit: i64) -> (Vec<Record>, i64) {
+    let (mut records, mut bytes) = (Vec::new(), 0);
+    let end = run.next_offset().0;
+    for record in run {
+        bytes += size_bytes(&record);
+        if record.offset.0 >= limit {
+            break;
+        } else if !records.is_empty()
+            && (records.len() == STEP_RECORDS_MAX || bytes > STEP_BYTES_MAX)
+        {
+            return (records, record.offset.0);
+        }
+        records.push(record);
+    }
+    (records, end.min(limit))
+}
+
+fn forward(
+    image: &Image,
+    group: &str,
+    policy: &Policy,
+    record: Record,
+    is_tier: bool,
+) -> Result<Option<(TopicPartition, Record)>, Error> {
+    let (role, facts) = match is_tier {
+        true => (Role::Inbox, Facts::of(&record)),
+        false => match route(
+            &record,
+            group,
+            &policy.name(Role::Inbox),
+            &policy.tiers_ms,
+            policy.attempts_max,
+        ) {
+            Route::Retry(0, facts) => (Role::Inbox, facts),
+            Route::Retry(delay_ms, facts) => (Role::Tier(delay_ms), facts),
+            Route::DeadLetter(facts) => (Role::DeadLetters, facts),
+            Route::Ordered => return Ok(None),
+        },
+    };
+    let partition = facts.origin.as_ref().map_or(0, |origin| origin.partition);
+    let record = Record {
+        timestamp: wall_ms(),
+        ..record
+    };
+    Ok(Some((
+        beside(topic(image, &policy.name(role))?, partition),
+        if is_tier { record } else { facts.stamp(record) },
+    )))
+}

@@ -1,0 +1,116 @@
+//! `/v1/dead-letters`.
+
+use api::admin::{
+    DeadLetterTopic, LetterJob, LetterJobSpec, LetterPage, LetterSearch, LetterStore,
+};
+use axum::Json;
+use axum::extract::{Path, State};
+use broker_coordinator::is_dead_letter;
+use futures::stream::{self, StreamExt as _};
+use serde::Deserialize;
+
+use super::Api;
+use super::error::{Body, Failure, Params};
+use super::offsets::check_level;
+
+const COUNTED_AT_ONCE: usize = 32;
+
+#[derive(Deserialize)]
+pub(super) struct Within {
+    vhost: Option<String>,
+}
+
+pub(super) async fn topics(State(api): State<Api>) -> Result<Json<Vec<DeadLetterTopic>>, Failure> {
+    check_level(&api, "millrace dlq")?;
+    let image = api.image();
+    let policies = image.failure_policies.iter();
+    let groups: std::collections::BTreeMap<&str, &str> = policies
+        .map(|(group, policy)| (policy.dead_letter_topic.as_str(), &**group))
+        .collect();
+    let names = image
+        .topic_names
+        .keys()
+        .filter(|name| groups.contains_key(&***name) || is_dead_letter(&image, name));
+    let counting: Vec<_> = names
+        .map(|name| {
+            count(
+                &api,
+                name.to_string(),
+                groups.get(&**name).map(|group| (*group).to_owned()),
+            )
+        })
+        .collect();
+    Ok(Json(
+        stream::iter(counting)
+            .buffered(COUNTED_AT_ONCE)
+            .collect()
+            .await,
+    ))
+}
+
+pub(super) async fn search(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    Params(within): Params<Within>,
+    Body(search): Body<LetterSearch>,
+) -> Result<Json<LetterPage>, Failure> {
+    api.parts
+        .dead_letters
+        .search(store(&api, name, within)?, search)
+        .await
+        .map(Json)
+        .map_err(Failure)
+}
+
+pub(super) async fn jobs(
+    State(api): State<Api>,
+    Path(name): Path<String>,
+    Params(within): Params<Within>,
+) -> Result<Json<Vec<LetterJob>>, Failure> {
+    api.parts
+        .dead_letters
+        .jobs(store(&api, name, within)?)
+        .await
+        .map(Json)
+        .map_err(Failure)
+}
+
+pub(super) async fn start(
+    State(api): State<Api>,
+    Path((name, id)): Path<(String, String)>,
+    Params(within): Params<Within>,
+    Body(spec): Body<LetterJobSpec>,
+) -> Result<Json<LetterJob>, Failure> {
+    api.parts
+        .dead_letters
+        .start_job(store(&api, name, within)?, id, spec)
+        .await
+        .map(Json)
+        .map_err(Failure)
+}
+
+pub(super) async fn cancel(
+    State(api): State<Api>,
+    Path((name, id)): Path<(String, String)>,
+    Params(within): Params<Within>,
+) -> Result<Json<LetterJob>, Failure> {
+    api.parts
+        .dead_letters
+        .cancel_job(store(&api, name, within)?, id)
+        .await
+        .map(Json)
+        .map_err(Failure)
+}
+
+async fn count(api: &Api, topic: String, group: Option<String>) -> DeadLetterTopic {
+    DeadLetterTopic {
+        count: api.parts.dead_letters.count(&topic).await,
+        topic,
+        group,
+    }
+}
+
+fn store(api: &Api, name: String, Within { vhost }: Within) -> Result<LetterStore, Failure> {
+    check_level(api, "millrace dlq")?;
+    Ok(LetterStore { name, vhost })
+}

@@ -1,0 +1,387 @@
+//! Order by key for a consumer group. The leader of each source partition acts as the only member of a share partition:
+//! it copies the ready records to the group's inbox, and learns their outcomes from commits and failure reports.
+//!
+//! ```text
+//! source -> held records -> inbox -> consumer -> commit on the inbox
+//!              ^---------------------------'--> report on the failure topic
+//! ```
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use broker_coordinator_machine::MemberId;
+use broker_coordinator_machine::letter::{Facts, Origin, Report};
+use broker_coordinator_machine::share::{Failure, Feed};
+use broker_partition::leaders::{Gone, Refused};
+use machine::metadata::failure::{Policy, Role, named};
+use model::batch::{Builder, Record};
+use model::{Offset, TopicPartition};
+use tokio::time::{Instant, sleep};
+
+use crate::hosted::Hosted;
+use crate::{Cursor, Error, Inner, Settings, Shares};
+
+/// Records and bytes of one batch of the inbox.
+const BATCH_MAX: (usize, usize) = (1_000, 512 << 10);
+const READ_BYTES: usize = 1 << 20;
+/// Between two looks at the group's commit. The pause grows while the commit stands still.
+const PAUSE_MIN: Duration = Duration::from_millis(2);
+const PAUSE_MAX: Duration = Duration::from_millis(250);
+const PAUSE_IDLE: Duration = Duration::from_secs(5);
+/// Between two commits on the source, and between two reads of the reports while no commit asks for one.
+const UPKEEP: Duration = Duration::from_secs(1);
+/// After the inbox or the failure topic could not be used.
+const RETRY: Duration = Duration::from_secs(5);
+
+struct Feeder<'a> {
+    shares: &'a Shares,
+    hosted: &'a Hosted,
+    member: MemberId,
+    source: Arc<str>,
+    inbox: (Arc<str>, TopicPartition),
+    /// The next offset to read in each partition of the failure topic.
+    reports: BTreeMap<TopicPartition, Offset>,
+    feed: Feed,
+    /// The producer id, and its next sequence.
+    producer: (i64, i32),
+    /// The last commit on the source.
+    followed: Option<i64>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Stop {
+    #[error("the inbox or the failure topic does not exist; apply the group's resource again")]
+    Missing,
+    #[error("the inbox refused a batch: {0}")]
+    Refused(#[from] Refused),
+    #[error("failure reports were deleted before they were read")]
+    ReportsLost,
+    #[error(transparent)]
+    Share(#[from] Error),
+}
+
+impl From<Gone> for Stop {
+    fn from(_: Gone) -> Self {
+        Self::Missing
+    }
+}
+
+/// Keeps a share partition loaded for each source partition of an inbox that this broker leads.
+pub(crate) async fn supervise(inner: Weak<Inner>) {
+    let Some(mut images) = inner.upgrade().map(|inner| inner.metadata.watch()) else {
+        return;
+    };
+    while images
+        .wait_for(|image| !image.failure_policies.is_empty())
+        .await
+        .is_ok()
+    {
+        let Some(shares) = inner.upgrade().map(Shares) else {
+            return;
+        };
+        let image = shares.0.metadata.image();
+        for (group, policy) in image
+            .failure_policies
+            .iter()
+            .filter(|(_, policy)| policy.feeds_inbox())
+        {
+            for topic in policy.sources.iter().filter_map(|name| named(&image, name)) {
+                let replicas = (0..).zip(&topic.partitions).filter_map(|(partition, _)| {
+                    shares.0.roster.get(TopicPartition {
+                        topic: topic.id,
+                        partition,
+                    })
+                });
+                // A follower gets no cursor.
+                replicas.for_each(|replica| drop(shares.cursor(group, replica)));
+            }
+        }
+        drop(shares);
+        sleep(UPKEEP).await;
+    }
+}
+
+/// The group's policy, if it has the share partition feed its inbox.
+pub(crate) fn policy(shares: &Shares, hosted: &Hosted) -> Option<Arc<Policy>> {
+    shares
+        .settings(&hosted.group)
+        .feeding(&source_name(shares, hosted)?)
+        .cloned()
+}
+
+/// The group's commit on the source. The inbox begins there.
+pub(crate) async fn committed(shares: &Shares, hosted: &Hosted) -> Option<i64> {
+    let source = source_name(shares, hosted)?;
+    loop {
+        match shares
+            .0
+            .groups
+            .commit_of(&hosted.group, &source, hosted.partition.partition)
+            .await
+        {
+            Some(committed) => return committed,
+            None => sleep(PAUSE_MAX).await,
+        }
+    }
+}
+
+fn source_name(shares: &Shares, hosted: &Hosted) -> Option<Arc<str>> {
+    Some(
+        shares
+            .0
+            .metadata
+            .image()
+            .topics
+            .get(&hosted.partition.topic)?
+            .name
+            .clone(),
+    )
+}
+
+/// Ends the share partition when it cannot go on. The next one delivers the undecided records again.
+pub(crate) async fn feed(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
+    let replica = shares
+        .0
+        .roster
+        .get(hosted.partition)
+        .ok_or(Error::NotLeader)?;
+    let mut cursor = Cursor::pinned(shares.clone(), hosted.clone(), replica);
+    let fed = async { Feeder::new(shares, hosted).await?.run(&mut cursor).await };
+    match fed.await {
+        Ok(()) => {}
+        Err(Stop::Share(Error::NotLeader | Error::Unloaded)) => {}
+        Err(error) => {
+            tracing::warn!(group = ?hosted.group, partition = %hosted.partition, %error, "the inbox of a group cannot be fed; retrying");
+            sleep(RETRY).await;
+        }
+    }
+    Err(Error::Unloaded)
+}
+
+impl<'a> Feeder<'a> {
+    async fn new(shares: &'a Shares, hosted: &'a Hosted) -> Result<Self, Stop> {
+        let (policy, image) = (
+            policy(shares, hosted).ok_or(Error::Unloaded)?,
+            shares.0.metadata.image(),
+        );
+        let inbox = policy.topic(&image, Role::Inbox).ok_or(Stop::Missing)?;
+        let partitions = i32::try_from(inbox.partitions.len())
+            .unwrap_or(i32::MAX)
+            .max(1);
+        let mut feeder = Self {
+            shares,
+            hosted,
+            member: "inbox".into(),
+            source: source_name(shares, hosted).ok_or(Error::NotLeader)?,
+            inbox: (
+                inbox.name.clone(),
+                TopicPartition {
+                    topic: inbox.id,
+                    partition: hosted.partition.partition % partitions,
+                },
+            ),
+            reports: BTreeMap::new(),
+            feed: Feed::default(),
+            producer: (shares.0.leaders.producer_id().await, 0),
+            followed: None,
+        };
+        for partition in feeder.failure_partitions(&policy)? {
+            feeder
+                .reports
+                .insert(partition, shares.0.leaders.ends(partition).await?.end);
+        }
+        Ok(feeder)
+    }
+
+    /// Returns when the group no longer wants the records in its inbox.
+    async fn run(&mut self, cursor: &mut Cursor) -> Result<(), Stop> {
+        let (mut pause, mut upkeep_at) = (PAUSE_MIN, Instant::now());
+        loop {
+            let settings = self.shares.settings(&self.hosted.group);
+            let Some(policy) = settings.feeding(&self.source) else {
+                return Ok(());
+            };
+            let records = cursor
+                .take(&self.member, &settings, BATCH_MAX, None)
+                .await?;
+            let has_sent = !records.is_empty();
+            if has_sent {
+                self.send(records).await?;
+            }
+            let has_decided = self.decide(&settings, policy).await?;
+            if Instant::now() >= upkeep_at {
+                self.read_reports(&settings, policy, false).await?;
+                self.follow().await?;
+                upkeep_at = Instant::now() + UPKEEP;
+            }
+            let is_idle = self.feed.first().is_none()
+                && self.hosted.look(|partition| partition.first_unfinished()) == self.followed;
+            pause = match (has_sent || has_decided, is_idle) {
+                (true, _) => PAUSE_MIN,
+                (false, true) => PAUSE_IDLE,
+                (false, false) => (pause * 5 / 4).min(PAUSE_MAX),
+            };
+            if !has_sent {
+                tokio::select! {
+                    () = cursor.changed() => {}
+                    () = sleep(pause) => {}
+                }
+            }
+        }
+    }
+
+    async fn send(&mut self, records: Vec<(Record, i16)>) -> Result<(), Stop> {
+        let (id, sequence) = self.producer;
+        let mut builder = Builder::default().producer(id, 0, sequence);
+        let offsets: Vec<i64> = records.iter().map(|(record, _)| record.offset.0).collect();
+        for (record, deliveries) in records {
+            let facts = Facts {
+                origin: Some(Origin {
+                    topic: self.source.to_string(),
+                    partition: self.hosted.partition.partition,
+                    offset: record.offset.0,
+                }),
+                group: Some(self.hosted.group.to_string()),
+                attempts: Some(deliveries - 1),
+                is_ordered: true,
+                ..Facts::default()
+            };
+            builder.push_record(&facts.stamp(record));
+        }
+        self.producer.1 = sequence.wrapping_add(builder.len() as i32) & i32::MAX;
+        let Some(batch) = builder.build() else {
+            return Ok(());
+        };
+        let first = self.shares.0.leaders.place(self.inbox.1, batch).await?;
+        (first.0..)
+            .zip(offsets)
+            .for_each(|(inbox_offset, offset)| self.feed.sent(inbox_offset, offset));
+        Ok(())
+    }
+
+    /// Ends the deliveries that the group has committed. Returns whether there were any.
+    async fn decide(&mut self, settings: &Settings, policy: &Policy) -> Result<bool, Stop> {
+        let Some(first) = self.feed.first() else {
+            return Ok(false);
+        };
+        let (name, inbox) = &self.inbox;
+        if policy
+            .topic(&self.shares.0.metadata.image(), Role::Inbox)
+            .is_none_or(|topic| topic.id != inbox.topic)
+        {
+            return Err(Stop::Missing);
+        }
+        let committed = self
+            .shares
+            .0
+            .groups
+            .commit_of(&self.hosted.group, name, inbox.partition)
+            .await;
+        let Some(committed) = committed.flatten().filter(|committed| *committed > first) else {
+            return Ok(false);
+        };
+        self.read_reports(settings, policy, true).await?;
+        let (decided, now_ms) = (self.feed.decide(committed), self.shares.0.clock.now_ms());
+        self.hosted.change(|partition| {
+            for (offset, failure) in decided {
+                partition.settle(&self.member, offset, failure, &settings.rules, now_ms);
+            }
+        });
+        Ok(true)
+    }
+
+    /// Reads the failure topic to its present end. With `is_complete` it also waits for open transactions.
+    async fn read_reports(
+        &mut self,
+        settings: &Settings,
+        policy: &Policy,
+        is_complete: bool,
+    ) -> Result<(), Stop> {
+        let leaders = &self.shares.0.leaders;
+        for partition in self.failure_partitions(policy)? {
+            let mut next = self.reports.get(&partition).copied().unwrap_or_default();
+            let mut end = leaders.written(partition).await?;
+            while next < end {
+                let run = leaders.read(partition, next, READ_BYTES).await?;
+                if run.first_offset() > next && leaders.ends(partition).await?.start > next {
+                    return Err(Stop::ReportsLost);
+                }
+                if run.is_at_end() && !is_complete {
+                    break;
+                } else if run.is_at_end() {
+                    sleep(PAUSE_MIN * 5).await;
+                    end = end.min(leaders.written(partition).await?);
+                }
+                next = run.next_offset();
+                run.for_each(|record| self.note(&record, settings));
+            }
+            self.reports.insert(partition, next);
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, record: &Record, settings: &Settings) {
+        let (name, inbox) = &self.inbox;
+        let report = Report::of(record);
+        let Some(source) = report
+            .source
+            .filter(|source| *source.topic == **name && source.partition == inbox.partition)
+        else {
+            return;
+        };
+        let is_late = self.feed.report(
+            source.offset,
+            Failure {
+                is_permanent: report.is_permanent,
+                error: report.error,
+            },
+        );
+        let facts = Facts::of(record);
+        let is_own = |origin: &Origin| {
+            *origin.topic == *self.source && origin.partition == self.hosted.partition.partition
+        };
+        if let Some(origin) = facts
+            .origin
+            .filter(|origin| is_late && facts.is_ordered && is_own(origin))
+        {
+            tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; the record is delivered again, out of order");
+            // A record that is busy is on its way to the dead-letter topic.
+            let _busy = self.hosted.change(|partition| {
+                partition.reopen(&[(origin.offset, settings.key(record.key.as_deref()))])
+            });
+        }
+    }
+
+    /// Commits the first unfinished offset on the source, so that the group's lag shows it.
+    async fn follow(&mut self) -> Result<(), Error> {
+        let state = self
+            .hosted
+            .look(|partition| (partition.first_unfinished(), partition.version()));
+        if let Some((first, version)) = state.filter(|(first, _)| Some(*first) != self.followed) {
+            self.hosted.written(version).await?;
+            if self
+                .shares
+                .0
+                .groups
+                .follow(&self.hosted.group, self.hosted.partition, first)
+                .await
+            {
+                self.followed = Some(first);
+            }
+        }
+        Ok(())
+    }
+
+    fn failure_partitions(&self, policy: &Policy) -> Result<Vec<TopicPartition>, Stop> {
+        let image = self.shares.0.metadata.image();
+        let topic = policy.topic(&image, Role::Failed).ok_or(Stop::Missing)?;
+        Ok((0..)
+            .zip(&topic.partitions)
+            .map(|(partition, _)| TopicPartition {
+                topic: topic.id,
+                partition,
+            })
+            .collect())
+    }
+}

@@ -1,0 +1,115 @@
+//! Reads chosen records of a partition that this broker leads.
+
+use std::collections::BTreeMap;
+
+use broker_partition::{Handle, Limit, Read, ReadError};
+use model::Offset;
+use model::batch::{self, Record};
+
+use crate::{Error, Shares};
+
+/// Bytes of one read of the log, unless its first batch is larger.
+const READ_BYTES: usize = 64 << 10;
+/// Bytes of batches that one call decodes. The records that it returns may keep them in memory.
+const DECODED_BYTES_MAX: usize = 4 << 20;
+
+/// By offset.
+pub(crate) type Originals = BTreeMap<i64, Record>;
+
+impl Shares {
+    /// Reads the first of `offsets`, which ascend, up to about `bytes_max`. Returns how many offsets it covers, at least
+    /// one, and the records among them that the log still has.
+    pub(crate) async fn originals(
+        &self,
+        replica: &Handle,
+        offsets: Vec<i64>,
+        bytes_max: usize,
+    ) -> Result<(usize, Originals), Error> {
+        let replica = replica.clone();
+        let reading = self
+            .0
+            .roster
+            .readers()
+            .run(move || read(&replica, &offsets, bytes_max));
+        reading.await.ok_or(Error::NotLeader)?
+    }
+}
+
+fn read(replica: &Handle, offsets: &[i64], bytes_max: usize) -> Result<(usize, Originals), Error> {
+    let storage = |error: &dyn std::error::Error| Error::Storage(error.to_string());
+    let (mut found, mut covered) = (Originals::new(), 0);
+    let (mut bytes, mut decoded_bytes) = (0, 0);
+    while let Some(&offset) = offsets.get(covered) {
+        let read = Read {
+            offset: Offset(offset),
+            max_bytes: READ_BYTES,
+            limit: Limit::HighWatermark,
+            leader_epoch: None,
+            last_fetched_epoch: None,
+        };
+        let (runs, high_watermark) = match replica.read(read) {
+            Ok(data) => (data.batches, data.high_watermark),
+            Err(ReadError::OffsetOutOfRange { start, .. }) if offset < start.0 => {
+                covered = offsets.partition_point(|offset| *offset < start.0);
+                continue;
+            }
+            Err(ReadError::Storage(why) | ReadError::Damaged { why, .. }) => {
+                return Err(Error::Storage(why));
+            }
+            Err(_) => return Err(Error::NotLeader),
+        };
+        let before = covered;
+        for run in runs {
+            for batch in batch::split(run).map_err(|error| storage(&error))? {
+                let next = batch.header.next_offset().0;
+                let wanted = &offsets[covered
+                    ..offsets
+                        .partition_point(|offset| *offset < next)
+                        .max(covered)];
+                let Some(&last) = wanted.last() else { continue };
+                let records = broker_partition::records(&batch).map_err(|error| storage(&error))?;
+                decoded_bytes += records.payload_len();
+                for record in records {
+                    let record = record.map_err(|error| storage(&error))?;
+                    let offset = record.offset.0;
+                    if let Ok(index) = wanted.binary_search(&offset) {
+                        bytes += size_bytes(&record);
+                        if bytes > bytes_max && !found.is_empty() {
+                            return Ok((covered + index, found));
+                        }
+                        found.insert(offset, record);
+                    }
+                    if offset >= last {
+                        break;
+                    }
+                }
+                covered += wanted.len();
+                if decoded_bytes >= DECODED_BYTES_MAX {
+                    return Ok((covered, found));
+                }
+            }
+        }
+        if covered == before {
+            // A new leader's high watermark may not have reached the record yet.
+            if high_watermark.0 <= offset {
+                return if covered > 0 {
+                    Ok((covered, found))
+                } else {
+                    Err(Error::NotLeader)
+                };
+            }
+            covered += 1;
+        }
+    }
+    Ok((covered, found))
+}
+
+/// An upper bound of the record's size in a batch.
+pub fn size_bytes(record: &Record) -> usize {
+    let len = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, bytes::Bytes::len);
+    let headers = record
+        .headers
+        .iter()
+        .map(|(name, value)| name.len() + len(value) + 10);
+    40 + len(&record.key) + len(&record.value) + headers.sum::<usize>()
+}

@@ -1,0 +1,186 @@
+//! `millrace dlq replay` and `drop`: starts a job in the brokers, and follows it.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use api::admin::{ErrorCode, LetterAction, LetterJob, LetterJobSpec, LetterJobState, LetterStore};
+use api::client::{Admin, Error};
+
+use super::filter::Filter;
+use super::letters;
+use crate::output::{Format, Table, age, known, note, show};
+
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+/// For how long no broker may answer before the command leaves the job alone.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+
+#[derive(clap::Args)]
+#[group(id = "job")]
+pub(super) struct Args {
+    /// A dead-letter topic or queue
+    pub(super) name: String,
+    /// Show what would happen, and change nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Take at most this many letters
+    #[arg(long, value_name = "N")]
+    limit: Option<u64>,
+    /// Letters each second [default: no limit]
+    #[arg(long, value_name = "N", value_parser = rate)]
+    rate: Option<f64>,
+    /// The brokers run each id once; a second command with it follows the first job [default: a new one]
+    #[arg(long)]
+    id: Option<String>,
+    /// Return when the job is stored, and do not wait for its end
+    #[arg(long)]
+    detach: bool,
+    #[command(flatten)]
+    pub(super) filter: Filter,
+}
+
+impl Args {
+    pub(super) async fn run(
+        &self,
+        admin: &Admin,
+        format: Format,
+        store: &LetterStore,
+        action: LetterAction,
+    ) -> Result<()> {
+        if self.dry_run {
+            return letters::dry_run(
+                admin,
+                format,
+                store,
+                self.filter.to_api(),
+                action,
+                self.limit.unwrap_or(u64::MAX),
+            )
+            .await;
+        }
+        let verb = if action == LetterAction::Drop {
+            "drop"
+        } else {
+            "replay"
+        };
+        let id = self
+            .id
+            .clone()
+            .unwrap_or_else(|| format!("{verb}-{}", jiff::Timestamp::now().as_microsecond()));
+        let spec = LetterJobSpec {
+            action,
+            filter: self.filter.to_api(),
+            limit: self.limit,
+            rate: self.rate,
+        };
+        let mut job = match admin.start_letter_job(store, &id, &spec).await {
+            Err(error) if is_transient(&error) => {
+                bail!("{error}; the job may have started, so repeat the command with --id {id}")
+            }
+            job => job?,
+        };
+        if job.state.has_ended() {
+            note(&format!(
+                "the job {id} has run before; nothing is sent again"
+            ));
+        } else if !self.detach {
+            job = follow(admin, store, job).await?;
+        }
+        show(format, &job, |job| table(std::slice::from_ref(job)))?;
+        match (job.state, &job.message) {
+            (LetterJobState::Cancelled, _) => bail!("the job was cancelled"),
+            (LetterJobState::Failed, why) => bail!("the job has failed: {}", known(why.as_ref())),
+            (LetterJobState::Done, why) if job.refused > 0 => bail!(
+                "{} of the letters stay: {}",
+                job.refused,
+                known(why.as_ref())
+            ),
+            _ => Ok(()),
+        }
+    }
+}
+
+async fn follow(admin: &Admin, store: &LetterStore, mut job: LetterJob) -> Result<LetterJob> {
+    let id = job.id.clone();
+    let (mut heard, mut told) = (Instant::now(), None::<Instant>);
+    let began = heard;
+    while !job.state.has_ended() {
+        tokio::time::sleep(LOOK_EVERY).await;
+        match admin.letter_jobs(store).await {
+            Ok(jobs) => {
+                (job, heard) = (
+                    jobs.into_iter()
+                        .find(|job| job.id == id)
+                        .context("the brokers no longer know the job")?,
+                    Instant::now(),
+                )
+            }
+            Err(error) if is_transient(&error) && heard.elapsed() < SILENCE_MAX => {}
+            Err(error) => {
+                bail!("{error}; the job {id} goes on in the brokers, see millrace dlq jobs")
+            }
+        }
+        if told.unwrap_or(began).elapsed() >= PROGRESS_EVERY && !job.state.has_ended() {
+            if told.replace(Instant::now()).is_none() {
+                note(&format!(
+                    "the job {id} runs in the brokers; Ctrl-C leaves it running, and millrace dlq cancel stops it"
+                ));
+            }
+            note(&format!(
+                "{}: {} of {} examined, {} done",
+                state(job.state),
+                job.examined,
+                job.total,
+                job.done
+            ));
+        }
+    }
+    Ok(job)
+}
+
+pub(super) fn list(format: Format, jobs: &[LetterJob]) -> Result<()> {
+    show(format, &jobs, |jobs| table(jobs))
+}
+
+fn table(jobs: &[LetterJob]) -> Table<8> {
+    let mut table = Table::new([
+        "JOB", "ACTION", "STATE", "AGE", "EXAMINED", "DONE", "REFUSED", "MESSAGE",
+    ]);
+    for job in jobs {
+        let action = match &job.spec.action {
+            LetterAction::Replay => "replay".to_owned(),
+            LetterAction::ReplayTo(topic) => format!("replay to {topic}"),
+            LetterAction::Drop => "drop".to_owned(),
+        };
+        let examined = format!("{}/{}", job.examined, job.total);
+        table.row([
+            job.id.clone(),
+            action,
+            state(job.state),
+            age(job.created_ms),
+            examined,
+            job.done.to_string(),
+            job.refused.to_string(),
+            known(job.message.as_ref()),
+        ]);
+    }
+    table
+}
+
+fn state(state: LetterJobState) -> String {
+    format!("{state:?}").to_lowercase()
+}
+
+fn is_transient(error: &Error) -> bool {
+    error
+        .code()
+        .is_none_or(|code| code == ErrorCode::Unavailable)
+}
+
+/// JSON would carry a number that is not finite as no rate at all.
+fn rate(text: &str) -> Result<f64, String> {
+    text.parse()
+        .ok()
+        .filter(|rate: &f64| rate.is_finite() && *rate > 0.0)
+        .ok_or_else(|| "write a number above 0".to_owned())
+}
