@@ -3417,6 +3417,16 @@ spec:
       jsonPath: .status.lag.records
       name: Lag
       type: integer
+    - description: Dead letters that were neither replayed nor dropped
+      jsonPath: .status.failures.deadLetters
+      name: DLQ
+      priority: 1
+      type: integer
+    - description: Parked keys
+      jsonPath: .status.failures.parkedKeys
+      name: Parked
+      priority: 1
+      type: integer
     - jsonPath: .status.conditions[?(@.type=="LagWithinSLO")].status
       name: SLO
       type: string
@@ -3461,11 +3471,32 @@ spec:
                 x-kubernetes-validations:
                 - message: clusterRef is immutable
                   rule: self == oldSelf
+              deadLetter:
+                description: Takes a record after its last attempt. A group with retries,
+                  orderBy or park has the defaults.
+                properties:
+                  retention:
+                    description: 'Deletes dead letters of this age. Absent: they stay
+                      until they are replayed or dropped.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: retention must be at least 1s, like 336h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                  topic:
+                    description: 'Created if it does not exist. Absent: PREFIX.dlq.'
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                type: object
               deletionPolicy:
                 default: Retain
                 description: |-
                   What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
-                  both wait until the group has no members.
+                  both wait until the group has no members, and delete the topics of its retries and dead letters too.
                 enum:
                 - Delete
                 - Retain
@@ -3481,6 +3512,39 @@ spec:
                 maxLength: 249
                 minLength: 1
                 type: string
+              maxHeldRecords:
+                description: 'Unfinished records of one partition in a share group
+                  or an ordered group. Absent: 10000.'
+                format: int32
+                maximum: 1000000
+                minimum: 1
+                type: integer
+              orderBy:
+                description: With Key, a record is delivered only after the one before
+                  it with the same key is finished.
+                enum:
+                - Key
+                - null
+                type: string
+              park:
+                description: After its last attempt a record is parked, and later
+                  records of its key wait behind it. Implies orderBy Key.
+                properties:
+                  maxKeys:
+                    description: 'Parked keys of one partition. Absent: 1000.'
+                    format: int32
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                  onLimit:
+                    default: Block
+                    description: At maxKeys or spec.maxHeldRecords, Block stops the
+                      partition. DeadLetter goes on, and gives up the order of a key.
+                    enum:
+                    - Block
+                    - DeadLetter
+                    type: string
+                type: object
               paused:
                 description: The members get no partitions while this is true.
                 type: boolean
@@ -3543,9 +3607,64 @@ spec:
                     undo
                   rule: '[has(self.position), has(self.time), has(self.shiftBy), has(self.undo)
                     && self.undo].filter(given, given).size() == 1'
+              retries:
+                description: Delivers a failed record again.
+                properties:
+                  maxAttempts:
+                    description: 'Deliveries of a record before it becomes a dead
+                      letter, the first included. Absent: one more than the tiers.'
+                    format: int32
+                    maximum: 1000
+                    minimum: 1
+                    type: integer
+                  tiers:
+                    description: 'The delay after the first failure, after the second,
+                      and so on. The last one repeats. Absent: no delay.'
+                    items:
+                      properties:
+                        delay:
+                          description: How long a failed record waits.
+                          maxLength: 32
+                          pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: delay must be 1ms to 8760h, like 30s or 10m
+                            rule: duration(self) >= duration('1ms') && duration(self)
+                              <= duration('8760h')
+                      required:
+                      - delay
+                      type: object
+                    maxItems: 10
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: each tier needs a longer delay than the one before
+                        it
+                      rule: self.map(t, duration(t.delay)).isSorted() && self.all(a,
+                        self.exists_one(b, duration(a.delay) == duration(b.delay)))
+                type: object
+                x-kubernetes-validations:
+                - message: retries needs tiers or maxAttempts
+                  rule: has(self.tiers) || has(self.maxAttempts)
+                - fieldPath: .maxAttempts
+                  message: maxAttempts counts the first delivery, so it must be greater
+                    than the number of tiers
+                  rule: '!has(self.tiers) || !has(self.maxAttempts) || self.maxAttempts
+                    > self.tiers.size()'
               slo:
                 description: How far behind the group may be.
                 properties:
+                  maxDeadLetterAge:
+                    description: 'Greatest age of a dead letter that is neither replayed
+                      nor dropped. Absent: 24h.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxDeadLetterAge must be at least 1s and below
+                        292 years, like 30m or 24h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
                   maxLagRecords:
                     description: Greatest number of records not committed yet, over
                       all declared topics.
@@ -3582,10 +3701,10 @@ spec:
                         duration('2562047h')
                 type: object
                 x-kubernetes-validations:
-                - message: slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent
-                    or maxStallTime
+                - message: slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent,
+                    maxStallTime or maxDeadLetterAge
                   rule: has(self.maxLagTime) || has(self.maxLagRecords) || has(self.maxRetentionUsedPercent)
-                    || has(self.maxStallTime)
+                    || has(self.maxStallTime) || has(self.maxDeadLetterAge)
               startFrom:
                 description: 'Where the group starts on a partition without a commit.
                   Absent: its clients decide by auto.offset.reset.'
@@ -3610,6 +3729,13 @@ spec:
                 x-kubernetes-validations:
                 - message: startFrom has either position or ago
                   rule: has(self.position) != has(self.ago)
+              topicPrefix:
+                description: 'Begins the names PREFIX.failed, PREFIX.retry.DELAY,
+                  PREFIX.inbox and PREFIX.dlq. Absent: the group''s id.'
+                maxLength: 220
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
               topics:
                 description: Topics that the group is expected to read, by their names
                   in the brokers.
@@ -3621,6 +3747,14 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: set
+              type:
+                description: 'Share for a share group, which needs no topics for its
+                  retries. Absent: Consumer, in either group protocol.'
+                enum:
+                - Consumer
+                - Share
+                - null
+                type: string
             required:
             - clusterRef
             - topics
@@ -3630,6 +3764,17 @@ spec:
               message: groupId is immutable
               rule: has(self.groupId) == has(oldSelf.groupId) && (!has(self.groupId)
                 || self.groupId == oldSelf.groupId)
+            - fieldPath: .deadLetter.topic
+              message: the dead-letter topic must not be a topic that the group reads
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.topic) || !(self.deadLetter.topic
+                in self.topics)'
+            - fieldPath: .reset
+              message: reset a share group with kafka-share-groups.sh
+              rule: '!has(self.reset) || !has(self.type) || self.type != ''Share'''
+            - message: topicPrefix and maxHeldRecords need retries, deadLetter, orderBy
+                or park
+              rule: has(self.retries) || has(self.deadLetter) || has(self.park) ||
+                has(self.orderBy) || (!has(self.topicPrefix) && !has(self.maxHeldRecords))
           status:
             default:
               observedGeneration: -1
@@ -3684,6 +3829,35 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              failures:
+                description: The topics and the counts of the group's failed records.
+                properties:
+                  deadLetterTopic:
+                    description: Takes a record after its last attempt.
+                    type: string
+                  deadLetters:
+                    description: Dead letters that were neither replayed nor dropped.
+                    format: int64
+                    type: integer
+                  failureTopic:
+                    description: A consumer produces a failed record to this topic.
+                      Absent for a share group.
+                    type: string
+                  inbox:
+                    description: A consumer gets retries and replays from this topic.
+                      Absent for a share group.
+                    type: string
+                  parkedKeys:
+                    description: Keys that wait for an administrator.
+                    format: int64
+                    type: integer
+                  retries:
+                    description: Records in the failure topic and in the tiers.
+                    format: int64
+                    type: integer
+                required:
+                - deadLetterTopic
+                type: object
               groupId:
                 description: The group's id in the brokers.
                 type: string

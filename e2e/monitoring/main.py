@@ -50,6 +50,7 @@ def main() -> None:
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
         # After the dashboards, whose figures do not count these groups and ledgers.
         workload.hold_share_dead_letter()
+        workload.fail_records()
         workload.lose_a_record()
         workload.fill_ledgers()
         servers.await_none(lambda: list(queries.problems(contracts, expected[CONTRACTS])))

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 import confluent_kafka
 import pika
 from confluent_kafka import TopicPartition
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from pika.adapters.blocking_connection import BlockingChannel
 from servers import ADMIN_PORTS, DEADLINE_S, ask, await_data, await_none
-from traffic import declare_contract, limit_producer, open_transaction, send_events, take
+from traffic import declare_contract, declare_failures, limit_producer, open_transaction, send_events, take
 
 BOOTSTRAP = "127.0.0.1:9092"
 KAFKA = {"bootstrap.servers": BOOTSTRAP}
@@ -77,6 +77,32 @@ def hold_share_dead_letter() -> None:
         await_none(reject)
         member.commit_sync()
     await_data('millrace_share_waiting_dead_letters{group="shipping"} > 0')
+
+
+def fail_records() -> None:
+    """The group `invoices` gets a dead letter, and the share group `accounts` parks a key."""
+    admin = AdminClient(dict(KAFKA))
+    admin.create_topics([NewTopic("bills", 1)])["bills"].result(DEADLINE_S)
+    await_data('millrace_topic_records_total{topic="bills"}')
+    declare_failures(ADMIN_PORTS[0], "invoices", "bills")
+    declare_failures(ADMIN_PORTS[0], "accounts", "bills", share=True, ordered=True, park={"max_keys": 10, "dead_letter_at_limit": False})
+    producer = confluent_kafka.Producer({**KAFKA})
+    producer.produce("invoices.failed", b"bill", headers={"millrace-source": "bills:0:0", "millrace-error": "no such customer"})
+    with confluent_kafka.ShareConsumer({**KAFKA, "group.id": "accounts", "share.acknowledgement.mode": "explicit"}) as member:
+        member.subscribe(["bills"])
+
+        def reject() -> list[str]:
+            producer.produce("bills", b"bill", key=b"4711")
+            assert producer.flush(DEADLINE_S) == 0
+            records = list(member.poll(0.1))
+            for record in records:
+                member.acknowledge(record, confluent_kafka.AcknowledgeType.REJECT)
+            return [] if records else ["the share group has received no record"]
+
+        await_none(reject)
+        member.commit_sync()
+    await_data('millrace_group_dead_letters{group="invoices"} == 1 and millrace_group_oldest_dead_letter_seconds > 0')
+    await_data('ALERTS{alertname="MillraceGroupKeysParked",alertstate="firing",group="accounts"}')
 
 
 def lose_a_record() -> None:

@@ -39,6 +39,7 @@ def flowing(ports: Ports) -> Iterator[Callable[[], None]]:
     commit_offset(bootstrap)
     copier = open_transaction(bootstrap, TOPIC)
     limit_producer(bootstrap, "throttled")
+    declare_failures(ports.admin, "invoices", TOPIC)
     member = confluent_kafka.ShareConsumer({"bootstrap.servers": bootstrap, "group.id": "sharers"})
     member.subscribe([TOPIC])
     with contextlib.suppress(pika.exceptions.ProbableAuthenticationError):
@@ -111,6 +112,13 @@ def declare_contract(admin_port: int) -> None:
         url = f"http://127.0.0.1:{admin_port}/v1/{path}"
         request = urllib.request.Request(url, json.dumps(spec).encode(), {"content-type": "application/json"}, method="PUT")
         urllib.request.urlopen(request, timeout=DEADLINE_S).close()
+
+
+def declare_failures(admin_port: int, group: str, topic: str, **fields: object) -> None:
+    policy = {"topics": [topic], "topic_prefix": group, "max_attempts": 1, "dead_letter_topic": f"{group}.dlq", "max_held_records": 100}
+    url = f"http://127.0.0.1:{admin_port}/v1/groups/{group}/failures"
+    request = urllib.request.Request(url, json.dumps(policy | fields).encode(), {"content-type": "application/json"}, method="PUT")
+    urllib.request.urlopen(request, timeout=DEADLINE_S).close()
 
 
 def send_events(channel: BlockingChannel, event_id: str = "evt-1") -> None:

@@ -123,3 +123,44 @@ groups:
           description: |
             The dead-letter topic of group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} is missing, misnamed,
             not enabled or short of replicas. The group's partitions stall until the dead letters are written.
+      # operator/src/consumer_group/failures.rs has the same default.
+      - alert: MillraceGroupDeadLetterOld
+        expr: |
+          last_over_time((max by (namespace, cluster, group) (millrace_group_oldest_dead_letter_seconds))[2m:15s])
+            > last_over_time((max by (namespace, cluster, group) (millrace_group_slo_dead_letter_seconds))[2m:15s])
+          or (
+            last_over_time((max by (namespace, cluster, group) (millrace_group_oldest_dead_letter_seconds))[2m:15s]) > 86400
+            unless last_over_time((max by (namespace, cluster, group) (millrace_group_slo_dead_letter_seconds))[2m:15s])
+          )
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/group-dead-letter-old.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Group {{ $labels.group }} has had a dead letter for {{ $value | humanizeDuration }}
+          description: |
+            A dead letter of group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} was neither replayed nor
+            dropped. `millrace dlq list` names the group's dead-letter topic.
+      - alert: MillraceGroupKeysParked
+        expr: last_over_time((max by (namespace, cluster, group) (millrace_group_parked_keys))[2m:15s]) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/group-keys-parked.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Group {{ $labels.group }} has {{ $value }} parked keys
+          description: |
+            A record of each key failed in group {{ $labels.group }} of cluster {{ $labels.namespace }}/{{ $labels.cluster }}. The later records
+            of these keys wait for an administrator. `millrace group parked {{ $labels.group }}` lists the keys.
+      # While reports flow, the count is 0 or falls now and then. resets() counts each fall.
+      - alert: MillraceGroupFailureReportsHeld
+        expr: |
+          last_over_time((max by (namespace, cluster, group) (millrace_group_failure_reports))[2m:15s]) > 0
+          unless resets((max by (namespace, cluster, group) (millrace_group_failure_reports))[2m:15s]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/group-failure-reports-held.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Group {{ $labels.group }} has {{ $value | humanize }} failure reports that the brokers cannot move on
+          description: |
+            A retry tier, the inbox or the dead-letter topic of group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }}
+            does not accept records. The reports stay in the failure topic until it does.

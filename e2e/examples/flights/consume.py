@@ -1,5 +1,5 @@
-"""One member of the consumer group: takes flights, sends cancelled ones to the exchange and bad ones to
-the dead-letter topic, writes every record into its ledger, and only then commits.
+"""One member of the consumer group: takes flights, sends cancelled ones to the exchange, reports bad ones
+as failed, writes every record into its ledger, and only then commits.
 
     consume.py LEDGER        a line per record: partition, offset, key, id, fate
 """
@@ -28,7 +28,7 @@ class Member:
             "enable.auto.commit": False,
             "session.timeout.ms": 10_000,
         })
-        self.dead = confluent_kafka.Producer({
+        self.reports = confluent_kafka.Producer({
             "bootstrap.servers": os.environ["KAFKA"],
             "acks": "all",
             "enable.idempotence": True,
@@ -36,7 +36,7 @@ class Member:
         self.failed = []
 
     def run(self, stopped):
-        self.consumer.subscribe([flights.TOPIC])
+        self.consumer.subscribe([flights.TOPIC, flights.INBOX])
         while not stopped():
             records = [r for r in self.consumer.consume(BATCH, 0.5) if r.error() is None]
             if records:
@@ -51,26 +51,27 @@ class Member:
             if fate == "cancelled":
                 self.publisher.publish(flights.EXCHANGE, f"cancelled.{row['origin']}", record.value())
             elif fate == "dead":
-                self.bury(record, flights.fault(row))
+                self.report(record, flights.fault(row))
+            if record.topic() == flights.INBOX:
+                continue  # A replayed flight is in a ledger already.
             fields = (record.partition(), record.offset(), record.key().decode(), row["id"], fate)
             lines.append("\t".join(map(str, fields)) + "\n")
-        left = self.dead.flush(90)
+        left = self.reports.flush(90)
         if left or self.failed:
-            sys.exit(f"dead letters not written: {left} left, {self.failed[:1]}")
+            sys.exit(f"failures not reported: {left} left, {self.failed[:1]}")
         self.ledger.write("".join(lines))
         self.ledger.flush()
         self.commit()
 
-    def bury(self, record, cause):
+    def report(self, record, cause):
         headers = {
-            "dlq.cause": cause,
-            "dlq.source.topic": record.topic(),
-            "dlq.source.partition": str(record.partition()),
-            "dlq.source.offset": str(record.offset()),
+            "millrace-source": f"{record.topic()}:{record.partition()}:{record.offset()}",
+            "millrace-error": cause,
+            "millrace-permanent": "true",
         }
-        self.dead.produce(flights.DEAD_LETTERS, record.value(), key=record.key(), headers=headers,
-                          on_delivery=lambda error, _: error and self.failed.append(error))
-        self.dead.poll(0)
+        self.reports.produce(flights.FAILED, record.value(), key=record.key(), headers=[*(record.headers() or []), *headers.items()],
+                             on_delivery=lambda error, _: error and self.failed.append(error))
+        self.reports.poll(0)
 
     def commit(self):
         try:

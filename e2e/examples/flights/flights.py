@@ -8,6 +8,8 @@ import zipfile
 
 TOPIC = "flights"
 DEAD_LETTERS = "flights.dlq"
+FAILED = "flight-book.failed"
+INBOX = "flight-book.inbox"
 GROUP = "flight-book"
 EXCHANGE = "flights.events"
 QUEUE = "flights.cancelled"

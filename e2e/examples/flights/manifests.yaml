@@ -64,7 +64,7 @@ spec:
   type: Quorum
   deliveryLimit: 20
 ---
-# The consumers of the topic; their lag is watched.
+# The consumers of the topic. Their lag is watched, and the flights that they report as failed become dead letters.
 apiVersion: millrace.dev/v1alpha1
 kind: ConsumerGroup
 metadata:
@@ -74,5 +74,7 @@ spec:
     name: flights
   topics:
     - flights
+  deadLetter:
+    topic: flights.dlq
   slo:
     maxLagTime: 5m

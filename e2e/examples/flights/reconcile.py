@@ -2,6 +2,7 @@
 
 import collections
 import os
+import time
 
 import confluent_kafka
 
@@ -44,8 +45,12 @@ def reconcile(member_ledgers, cancelled_ledger):
     report.line("cancelled flights worked from the quorum queue", len(worked & cancelled), len(cancelled))
     report.line("messages in the queue that no flight stands for", len(worked - cancelled), 0)
 
-    letters, uncaused = read_dead_letters()
     dead = {place for place, (_, _, fate) in records.items() if fate == "dead"}
+    # The brokers write a dead letter a moment after its report.
+    deadline = time.monotonic() + 120
+    letters, uncaused = read_dead_letters()
+    while dead - letters and time.monotonic() < deadline:
+        letters, uncaused = read_dead_letters()
     report.line("dead letters, one for each bad flight", len(letters & dead), len(dead))
     report.line("dead letters that no bad flight stands for", len(letters - dead), 0)
     report.line("dead letters without a cause", uncaused, 0)
@@ -111,7 +116,7 @@ def read_dead_letters():
             if record.error() is None:
                 at = record.offset() + 1
                 headers = dict(record.headers() or [])
-                uncaused += not headers.get("dlq.cause")
-                letters.add((int(headers["dlq.source.partition"]), int(headers["dlq.source.offset"])))
+                uncaused += not headers.get("__dlq.errors.message")
+                letters.add((int(headers["__dlq.errors.partition"]), int(headers["__dlq.errors.offset"])))
     consumer.close()
     return letters, uncaused

@@ -78,7 +78,7 @@ descriptions:
   group.share.max.share.sessions: Maximum number of share sessions on one broker.
   share.coordinator.state.topic.min.isr: "`min.insync.replicas` with which `__share_group_state` is created."
   share.coordinator.state.topic.num.partitions: Partitions with which `__share_group_state` is created.
-  share.coordinator.state.topic.replication.factor: Replicas of `__share_group_state`. A smaller cluster has one on each broker, and adds more as it grows.
+  share.coordinator.state.topic.replication.factor: Replicas of `__share_group_state` and `__dead_letter_state`. A smaller cluster has one on each broker, and adds more as it grows.
   share.coordinator.state.topic.segment.bytes: "`segment.bytes` with which `__share_group_state` is created."
   share.coordinator.write.timeout.ms: Time that an acknowledgement may wait for its write to `__share_group_state`.
   fetch.max.bytes: Maximum bytes of records in one fetch response.

@@ -46,6 +46,12 @@ descriptions:
   millrace_disk_free_bytes: Bytes available to the broker on the file system of `log.dirs`.
   millrace_disk_refuses_producers: 1 while Kafka producers are refused because free space is below `millrace.disk.free.limit.bytes`.
   millrace_disk_total_bytes: Size of the file system of `log.dirs`.
+  millrace_group_dead_letters: Dead letters of a group with a failure policy that were neither replayed nor dropped.
+  millrace_group_failure_reports: Records in the group's failure topic that the brokers have not moved on yet.
+  millrace_group_held_records: Records of a share group or an ordered group that are out, wait for a retry or for their key, or are parked.
+  millrace_group_oldest_dead_letter_seconds: Age of the oldest dead letter that was neither replayed nor dropped. 0 without one.
+  millrace_group_parked_keys: Keys of the group that wait for an administrator.
+  millrace_group_retry_records: Records in the group's retry tiers.
   millrace_group_retention_used_ratio: Share of the topic's retention, by time or by size, that the group's oldest unread record has used.
   millrace_group_stalled_seconds: Time for which a partition has had lag and no new commit. 0 while the group is paused.
   millrace_group_time_to_loss_seconds: Time until retention may delete an unread record, if the group commits nothing. Absent without lag.
@@ -162,6 +168,9 @@ descriptions:
   MillraceLedgerHorizonShort: A ledger's receipts cover less than 90 % of its `keep`, for 5 minutes.
   MillraceLedgerStalled: A ledger's unwritten records do not shrink for 5 to 10 minutes.
   MillraceRetentionAtRisk: An unread record has used half of its topic's retention, or `slo.maxRetentionUsedPercent`.
+  MillraceGroupDeadLetterOld: A dead letter of a group is older than 24 hours, or than `slo.maxDeadLetterAge`.
+  MillraceGroupFailureReportsHeld: A group has had failure reports in its failure topic for 5 minutes, and their number has not fallen.
+  MillraceGroupKeysParked: A group has parked keys.
   MillraceGroupStuck: A group with members has lag and no commit on a partition for 10 minutes, or `slo.maxStallTime`.
   MillraceGroupEmpty: A group with an `slo` and without members has lag and no commit for `slo.maxStallTime`.
   MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.
@@ -201,6 +210,10 @@ operator:
     type: gauge
     labels: [cluster, group, namespace, topic]
     meaning: "`spec.slo.maxRetentionUsedPercent` of a `ConsumerGroup`, as a share of 1."
+  millrace_group_slo_dead_letter_seconds:
+    type: gauge
+    labels: [cluster, group, namespace, topic]
+    meaning: "`spec.slo.maxDeadLetterAge` of a `ConsumerGroup`."
   millrace_group_slo_stalled_seconds:
     type: gauge
     labels: [cluster, group, namespace, topic]

@@ -108,3 +108,58 @@ MillraceShareDeadLettersHeld:
     millrace_share_waiting_dead_letters{$main,group="shipping"}: 3x6 | 3x3
     millrace_share_dead_letter_failures_total{$main}: 0+5x6 | 0+5x3
     firing: [6, 12]
+
+MillraceGroupDeadLetterOld:
+  labels: $main,group="billing"
+  fires:
+    millrace_group_oldest_dead_letter_seconds{$main,group="billing"}: 0+60x8
+    millrace_group_slo_dead_letter_seconds{$billing}: 120x8
+    firing: [3, 8]
+  quiet:
+    millrace_group_oldest_dead_letter_seconds{$main,group="billing"}: 90000x8
+    millrace_group_slo_dead_letter_seconds{$billing}: 604800x8
+  recovers:
+    millrace_group_oldest_dead_letter_seconds{$main,group="billing"}: 86400 90000x3 0x5
+    firing: [1, 4]
+  leader moves:
+    millrace_group_oldest_dead_letter_seconds{$main,group="billing"}: 0 90000x3 | 90000x4
+    firing: [1, 10]
+  pod replaced:
+    millrace_group_oldest_dead_letter_seconds{$main,group="billing"}: 300x10
+    millrace_group_slo_dead_letter_seconds{$billing}: 120x4 | 120x3
+    firing: [0, 10]
+
+MillraceGroupKeysParked:
+  labels: $main,group="billing"
+  fires:
+    millrace_group_parked_keys{$main,group="billing"}: _x3 2x5
+    firing: [3, 8]
+  quiet:
+    millrace_group_parked_keys{$main,group="billing"}: 0x10
+  recovers:
+    millrace_group_parked_keys{$main,group="billing"}: 2x4 0x5
+    firing: [0, 4]
+  leader moves:
+    millrace_group_parked_keys{$main,group="billing"}: 0 2x3 | 2x4
+    firing: [1, 10]
+  pod replaced:
+    millrace_group_parked_keys{$main,group="billing"}: 0 2x3 | 2x3
+    firing: [1, 10]
+
+MillraceGroupFailureReportsHeld:
+  labels: $main,group="billing"
+  fires:
+    millrace_group_failure_reports{$main,group="billing"}: 0+3x10
+    firing: [6, 10]
+  # Each scrape sees reports on their way.
+  quiet:
+    millrace_group_failure_reports{$main,group="billing"}: 3 5 2 4 6 1 3 3 2 5 4 6 2
+  recovers:
+    millrace_group_failure_reports{$main,group="billing"}: 3x7 0x6
+    firing: [5, 7]
+  leader moves:
+    millrace_group_failure_reports{$main,group="billing"}: 3x2 | 3x8
+    firing: [5, 12]
+  pod replaced:
+    millrace_group_failure_reports{$main,group="billing"}: 3x6 | 3x3
+    firing: [5, 12]

@@ -1,0 +1,132 @@
+package failures
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// An ordered scene has 900 records of 60 keys in one partition. Every 17th fails twice. Two crash their worker once.
+// Three fail permanently until the fix, which parks 3 keys with 30 records.
+type ordered struct {
+	*scene
+	history
+	produced map[string][]int
+	isFixed  atomic.Bool
+}
+
+func newOrdered(s *scene) *ordered {
+	o := &ordered{scene: s, produced: map[string][]int{}}
+	var deliveries sync.Map
+	s.work(8, o.recorded(func(record *kgo.Record) error {
+		n := number(record)
+		counter, _ := deliveries.LoadOrStore(n, new(atomic.Int32))
+		switch delivery := counter.(*atomic.Int32).Add(1); {
+		case 301 <= n && n <= 303 && !o.isFixed.Load():
+			return errPermanent
+		case (n == 100 || n == 700) && delivery == 1:
+			return errCrash
+		case n%17 == 0 && delivery <= 2:
+			return errTransient
+		}
+		return nil
+	}))
+	return o
+}
+
+func (o *ordered) third(part int) {
+	for _, record := range o.produce(part*300, (part+1)*300, func(n int) string { return ownKey(n % 60) }) {
+		o.produced[string(record.Key)] = append(o.produced[string(record.Key)], number(record))
+	}
+}
+
+func (o *ordered) releaseAndCheck() {
+	o.await("records done", o.count(succeeded), 870)
+	o.awaitCounts(counts{Held: 30, ParkedKeys: 3})
+	o.isFixed.Store(true)
+	o.resolve("release", "--all")
+	o.await("records done", o.count(succeeded), 900)
+	o.awaitCounts(counts{})
+	o.must(checkOrder(o.produced, o.all()))
+}
+
+func (s *scene) resolve(verb string, keys ...string) string {
+	var resolved struct{ Keys, Messages int }
+	s.millrace(&resolved, append([]string{"group", verb, s.name}, keys...)...)
+	return fmt.Sprintf("%d keys, %d records", resolved.Keys, resolved.Messages)
+}
+
+// failFirst starts a worker that rejects the records below `end` while the returned flag is set.
+func (s *scene) failFirst(end int) (*history, *atomic.Bool) {
+	h, isBroken := new(history), new(atomic.Bool)
+	isBroken.Store(true)
+	s.work(1, h.recorded(func(record *kgo.Record) error {
+		if number(record) < end && isBroken.Load() {
+			return errPermanent
+		}
+		return nil
+	}))
+	return h, isBroken
+}
+
+func (s *scene) reasons() (reasons []string) {
+	for _, letter := range s.letters() {
+		reasons = append(reasons, fmt.Sprint(letter.SourcePosition.Offset, " ", letter.Reason))
+	}
+	slices.Sort(reasons)
+	return reasons
+}
+
+func TestParkedKeysAreReleasedSkippedAndDiscarded(t *testing.T) {
+	forBothTypes(t, "park", func(s *scene) {
+		h, isBroken := s.failFirst(3)
+		done := func() any { return h.numbers(succeeded) }
+		s.produce(0, 8, func(n int) string { return ownKey(n % 4) })
+		s.await("records done", done, []int{3, 7})
+		s.awaitCounts(counts{Held: 6, ParkedKeys: 3})
+		var parked struct{ Keys, Records int }
+		s.millrace(&parked, "group", "parked", s.name)
+		s.same("parked", []int{parked.Keys, parked.Records}, []int{3, 6})
+		s.refused("not parked", "group", "release", s.name, "--key", "key-3")
+
+		s.resolve("skip", "--key", "key-1")
+		s.await("records done", done, []int{3, 7, 5})
+		s.same("discarded", s.resolve("discard", "--key", "key-2"), "1 keys, 2 records")
+		isBroken.Store(false)
+		s.same("released", s.resolve("release", "--key", "key-0"), "1 keys, 2 records")
+		s.await("records done", done, []int{3, 7, 5, 0, 4})
+		s.awaitCounts(onlyLetters(3))
+		s.same("letters", s.reasons(), []string{"1 rejected", "2 rejected", "6 discarded"})
+
+		s.millrace(new(job), "dlq", "replay", s.dlq(), "--key", "key-2")
+		s.await("records done", done, []int{3, 7, 5, 0, 4, 2, 6})
+	})
+}
+
+func TestThePartitionStopsAtTheLimitOfParkedKeys(t *testing.T) {
+	forBothTypes(t, "block", func(s *scene) {
+		h, isBroken := s.failFirst(1)
+		s.produce(0, 1, ownKey)
+		s.awaitCounts(counts{Held: 1, ParkedKeys: 1})
+		s.produce(1, 4, func(n int) string { return ownKey(0) + "-other" })
+		s.awaitCounts(counts{Held: 1, ParkedKeys: 1})
+		isBroken.Store(false)
+		s.resolve("release", "--all")
+		s.await("records done", func() any { return h.numbers(succeeded) }, []int{0, 1, 2, 3})
+	})
+}
+
+func TestAKeyPastTheLimitBecomesADeadLetter(t *testing.T) {
+	forBothTypes(t, "overflow", func(s *scene) {
+		h, _ := s.failFirst(2)
+		s.produce(0, 1, ownKey)
+		s.awaitCounts(counts{Held: 1, ParkedKeys: 1})
+		s.produce(1, 3, func(int) string { return "other" })
+		s.await("records done", func() any { return h.numbers(succeeded) }, []int{2})
+		s.same("letters", s.reasons(), []string{"1 rejected"})
+	})
+}
