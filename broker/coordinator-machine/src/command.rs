@@ -28,7 +28,7 @@ pub enum Command {
     /// Commits these offsets where the group has none.
     Start(Vec<super::Goal>),
     /// Commits how far the brokers have fed the group's inbox from these partitions.
-    Follow(Vec<super::Goal>),
+    CommitSource(Vec<super::Goal>),
     /// Time has passed: run the deadlines that are due; answers nothing of its own.
     Elapse,
     /// Drops offsets past their retention, and the group when nothing is left; answers nothing.

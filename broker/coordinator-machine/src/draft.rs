@@ -84,7 +84,7 @@ impl<'a> Draft<'a> {
             | Command::CreateShareGroup
             | Command::Reset(_)
             | Command::Start(_)
-            | Command::Follow(_) => {}
+            | Command::CommitSource(_) => {}
         }
         self.finish()
     }

@@ -182,7 +182,7 @@ impl State {
         first.map(|one| one.record(group, now_ms)).collect()
     }
 
-    pub(crate) fn follow_records(
+    pub(crate) fn source_records(
         &self,
         group: &GroupId,
         goals: &[Goal],

@@ -28,7 +28,7 @@ mod tests;
 pub use crate::letter::Cause;
 pub use acknowledge::{Acknowledgements, Malformed, Refusal};
 pub use acquire::{Acquire, Acquired, Extent};
-pub use feed::Feed;
+pub use feed::{Feed, inbox_producer};
 pub(crate) use handling::backoff_ms;
 pub use handling::{Handling, Key, Park, Tiers};
 pub use held::{Failure, ParkedKey, Resolution};

@@ -43,7 +43,7 @@ pub use config::Config;
 pub use groups::TOPIC as OFFSETS_TOPIC;
 pub use lag::{NAME_PRODUCERS, Report};
 pub use metrics::is_dead_letter;
-pub use offsets::{ResetError, is_start_from};
+pub use offsets::{Existing, ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
 pub use share_hook::ShareState;
 

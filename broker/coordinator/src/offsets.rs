@@ -33,6 +33,13 @@ pub fn is_start_from(text: &str) -> bool {
     share::Reset::parse(text).is_some()
 }
 
+/// What [`Coordinators::commit_for`] does with a commit that the group has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Existing {
+    Keep,
+    Replace,
+}
+
 impl Coordinators {
     /// Without it, no offset is reset and no group gets a start offset.
     pub fn reach_leaders(&self, leaders: Leaders) {
@@ -115,12 +122,25 @@ impl Coordinators {
         )
     }
 
-    /// Commits on a source of the group's inbox, whichever broker coordinates the group. Returns whether that is confirmed.
-    pub async fn follow(&self, group: &str, source: TopicPartition, offset: i64) -> bool {
+    /// Commits in the group's name, whichever broker coordinates it. Returns whether that is confirmed.
+    pub async fn commit_for(
+        &self,
+        group: &str,
+        partition: TopicPartition,
+        offset: i64,
+        existing: Existing,
+    ) -> bool {
         match self.find(group).await {
-            Ok(coordinator) => remote::follow(&self.0.mesh, coordinator, group, source, offset)
-                .await
-                .is_some(),
+            Ok(coordinator) => remote::commit(
+                &self.0.mesh,
+                coordinator,
+                group,
+                partition,
+                offset,
+                existing,
+            )
+            .await
+            .is_some(),
             Err(_) => false,
         }
     }
@@ -177,7 +197,7 @@ impl Coordinators {
         }
     }
 
-    /// Of the named topics, or else of those with a commit.
+    /// Of the named topics, or else of those with a commit. A reset of the group's inbox would skip or repeat retries.
     async fn partitions(
         &self,
         group: &GroupId,
@@ -192,6 +212,8 @@ impl Coordinators {
                     .collect()
             };
             names = self.query(group, look).await.map_err(unavailable)?;
+            let image = self.0.metadata.image();
+            names.retain(|name| !machine::metadata::failure::is_inbox(&image, group, name));
         }
         names.sort_unstable();
         names.dedup();

@@ -11,7 +11,7 @@ use futures::future::BoxFuture;
 use model::{BrokerId, TopicId, TopicPartition};
 
 use super::lag::{Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions};
-use super::{Coordinators, DeleteError, ResetError, Unavailable};
+use super::{Coordinators, DeleteError, Existing, ResetError, Unavailable};
 
 /// First byte of a request.
 const POSITIONS: u8 = 1;
@@ -23,8 +23,8 @@ const DELETE: u8 = 3;
 const COMMITTED: u8 = 4;
 /// A reset of offsets, in JSON.
 const RESET: u8 = 5;
-/// A commit on a source of the group's inbox, in JSON.
-const FOLLOW: u8 = 6;
+/// A commit in the group's name, in JSON.
+const COMMIT: u8 = 6;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
 const DELETED: u8 = 0;
@@ -81,10 +81,10 @@ impl Handler for Server {
                         .unwrap_or_default()
                 })
             }
-            Ok(FOLLOW) => {
+            Ok(COMMIT) => {
                 let coordinators = self.coordinators.clone();
                 Box::pin(async move {
-                    follow_here(&coordinators, &request)
+                    commit_here(&coordinators, &request)
                         .await
                         .unwrap_or_default()
                 })
@@ -211,8 +211,8 @@ pub(super) async fn committed(
     serde_json::from_slice(&answer.ok()?).ok()
 }
 
-async fn follow_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
-    let (group, topic_id, partition, offset): (String, TopicId, i32, i64) =
+async fn commit_here(coordinators: &Coordinators, request: &[u8]) -> Option<Bytes> {
+    let (group, topic_id, partition, offset, replaces): (String, TopicId, i32, i64, bool) =
         serde_json::from_slice(request).ok()?;
     let goal = Goal {
         topic: coordinators
@@ -229,24 +229,38 @@ async fn follow_here(coordinators: &Coordinators, request: &[u8]) -> Option<Byte
         target: Target::Offset(offset),
     };
     coordinators
-        .submit(&group.into(), Command::Follow(vec![goal]))
+        .submit(
+            &group.into(),
+            if replaces {
+                Command::CommitSource(vec![goal])
+            } else {
+                Command::Start(vec![goal])
+            },
+        )
         .await
         .ok()?;
-    Some(Bytes::from_static(&[FOLLOW]))
+    Some(Bytes::from_static(&[COMMIT]))
 }
 
 /// `None` if the commit is not confirmed.
-pub(super) async fn follow(
+pub(super) async fn commit(
     mesh: &Mesh,
     coordinator: BrokerId,
     group: &str,
     source: TopicPartition,
     offset: i64,
+    existing: Existing,
 ) -> Option<()> {
-    let mut request = vec![FOLLOW];
+    let mut request = vec![COMMIT];
     serde_json::to_writer(
         &mut request,
-        &(group, source.topic, source.partition, offset),
+        &(
+            group,
+            source.topic,
+            source.partition,
+            offset,
+            existing == Existing::Replace,
+        ),
     )
     .ok()?;
     let answer = mesh

@@ -1,21 +1,20 @@
 //! Counts the failed records of a group, wherever they are.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{DeadLetterCount, FailureCounts, LetterStore};
 use broker_runtime::clock::wall_ms;
 use machine::metadata::failure::Role;
 use model::{Offset, TopicPartition};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
-use crate::relay::TRIM_EVERY;
 use crate::remote::Call;
 use crate::state::{Session, group_key, store_key};
+use crate::transfer::Transfer;
 use crate::{DeadLetters, Error, partitions, topic};
 
-const COUNT_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const COUNT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl DeadLetters {
     /// `None` without a policy, and while a broker does not answer.
@@ -38,7 +37,7 @@ impl DeadLetters {
         timeout(COUNT_TIMEOUT, counting).await.ok()?
     }
 
-    /// Of a topic. `None` while a broker does not answer.
+    /// Counts the open letters of a topic. `None` while a broker does not answer.
     pub async fn count(&self, name: &str) -> Option<DeadLetterCount> {
         let key = store_key(&LetterStore {
             name: name.to_owned(),
@@ -73,14 +72,22 @@ impl DeadLetters {
                     .into_iter()
                     .flat_map(|topic| partitions(topic)),
             ) {
-                let next = relays
-                    .get(&source)
-                    .map_or(0, |transfer| transfer.next)
-                    .max(self.leaders().ends(source).await?.start.0);
-                *sum += (self.leaders().written(source).await?.0 - next).max(0);
+                *sum += self.unmoved(source, &relays).await?;
             }
         }
         Ok((reports, retries))
+    }
+
+    async fn unmoved(
+        &self,
+        source: TopicPartition,
+        relays: &BTreeMap<TopicPartition, Transfer>,
+    ) -> Result<i64, Error> {
+        let next = relays
+            .get(&source)
+            .map_or(0, |transfer| transfer.next)
+            .max(self.leaders().ends(source).await?.start.0);
+        Ok((self.leaders().log_end(source).await?.0 - next).max(0))
     }
 
     /// Whether the topic has no record. With a group, those that its relay has moved do not count.
@@ -107,11 +114,7 @@ impl DeadLetters {
         let relays = session.look(|scope| scope.relays.clone()).await?;
         let sources = partitions(topic(&self.image(), name)?);
         for source in sources {
-            let next = relays
-                .get(&source)
-                .map_or(0, |transfer| transfer.next)
-                .max(self.leaders().ends(source).await?.start.0);
-            if next < self.leaders().written(source).await?.0 {
+            if self.unmoved(source, &relays).await? > 0 {
                 return Ok(false);
             }
         }
@@ -154,54 +157,5 @@ impl DeadLetters {
             }
         }
         Ok(count)
-    }
-
-    /// Publishes the group's counts, and deletes the records of its inbox that it committed a while ago.
-    pub(crate) async fn watch(&self, group: &Arc<str>) -> Result<(), Error> {
-        let published = self.0.gauges.of(group);
-        let (mut trim_at, mut trim_to) = (Instant::now(), BTreeMap::<TopicPartition, i64>::new());
-        loop {
-            if let Some(counts) = self.counts(group).await {
-                published.set(counts);
-            }
-            if Instant::now() >= trim_at {
-                trim_at = Instant::now() + TRIM_EVERY;
-                let now = self.inbox_commits(group).await;
-                for (partition, before) in std::mem::replace(&mut trim_to, now) {
-                    // A reset may have moved the commit back.
-                    let offset = trim_to.get(&partition).map_or(0, |now| before.min(*now));
-                    let _trimmed = timeout(
-                        COUNT_TIMEOUT,
-                        self.leaders().trim(partition, Offset(offset)),
-                    )
-                    .await;
-                }
-            }
-            sleep(self.0.parts.count_every).await;
-        }
-    }
-
-    async fn inbox_commits(&self, group: &str) -> BTreeMap<TopicPartition, i64> {
-        let image = self.image();
-        let policy = image
-            .failure_policies
-            .get(group)
-            .filter(|policy| !policy.is_share);
-        let Some(inbox) = policy.and_then(|policy| policy.topic(&image, Role::Inbox)) else {
-            return BTreeMap::new();
-        };
-        let commits = self.0.parts.groups.committed(group, &inbox.name).await;
-        commits
-            .into_iter()
-            .map(|(partition, offset)| {
-                (
-                    TopicPartition {
-                        topic: inbox.id,
-                        partition,
-                    },
-                    offset,
-                )
-            })
-            .collect()
     }
 }

@@ -5,18 +5,17 @@ use std::fmt;
 use std::sync::Arc;
 
 use api::admin::LetterAction;
-use broker_contract::Gate;
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::letter::{Facts, Origin};
 use broker_runtime::clock::wall_ms;
-use machine::metadata::contract;
-use machine::metadata::failure::{Role, named};
+use machine::metadata::failure::{Role, group_of_dead_letters, named, partition_for};
 use machine::metadata::image::{Image, Topic};
 use model::batch::Record;
 use model::{Offset, TopicPartition};
 
-use crate::transfer::beside;
-use crate::{DeadLetters, Error, topic};
+use crate::topics::check_writable;
+use crate::{DeadLetters, Error, ShareGroupStatus, topic};
+use broker_coordinator::Unavailable;
 
 const SOURCE_READ_BYTES: usize = 32 << 10;
 const USE_TO: &str = "replay it with --to TOPIC";
@@ -31,7 +30,7 @@ pub(crate) enum Destination {
     Refused(String),
 }
 
-/// Lives for one page or one step, because it keeps what it has learned.
+/// Caches lookups, so it must not outlive one page or one step.
 pub(crate) struct Router<'a> {
     letters: &'a DeadLetters,
     image: Arc<Image>,
@@ -42,30 +41,6 @@ pub(crate) struct Router<'a> {
     shared: BTreeMap<GroupId, Vec<TopicPartition>>,
     /// The last read of a source.
     read: Option<(TopicPartition, BTreeMap<i64, Record>)>,
-}
-
-/// The brokers write in their own name, past the checks that a client's records get.
-///
-/// # Errors
-/// The reason why they must not write to this topic.
-pub fn check_writable(image: &Image, topic: &Topic) -> Result<(), String> {
-    if topic.internal || contract::is_topic(topic.id) {
-        Err(format!("the topic '{}' belongs to the cluster", topic.name))
-    } else if Gate::of_topic(image, topic).is_some() {
-        Err(format!(
-            "the topic '{}' checks its records against a schema or a contract, which dead letters would bypass",
-            topic.name
-        ))
-    } else {
-        Ok(())
-    }
-}
-
-pub(crate) fn owner(image: &Image, dead_letter_topic: &str) -> Option<GroupId> {
-    let mut policies = image.failure_policies.iter();
-    policies
-        .find(|(_, policy)| policy.dead_letter_topic == dead_letter_topic)
-        .map(|(group, _)| group.clone())
 }
 
 impl<'a> Router<'a> {
@@ -85,7 +60,7 @@ impl<'a> Router<'a> {
         }
         Ok(Self {
             letters,
-            owner: owner(&image, store),
+            owner: group_of_dead_letters(&image, store).cloned(),
             image,
             action,
             shared: BTreeMap::new(),
@@ -104,7 +79,7 @@ impl<'a> Router<'a> {
         let again = |to: &Topic, facts: Facts| {
             Destination::Topic(
                 to.name.clone(),
-                beside(to, partition),
+                partition_for(to, partition),
                 facts.stamp(Record {
                     timestamp: wall_ms(),
                     ..letter.clone()
@@ -139,7 +114,7 @@ impl<'a> Router<'a> {
         });
         let is_served_in_place = |origin: &&Origin| {
             policy.is_none_or(|policy| {
-                !policy.feeds_inbox() || policy.sources.contains(&origin.topic)
+                policy.is_share || policy.feeds_inbox() && policy.sources.contains(&origin.topic)
             })
         };
         let mut is_deleted = source.is_none();
@@ -172,7 +147,19 @@ impl<'a> Router<'a> {
 
     async fn has_state(&mut self, group: &GroupId, source: TopicPartition) -> Result<bool, Error> {
         if !self.shared.contains_key(group) {
-            let summaries = self.letters.shares().offsets(group).await?;
+            let shares = self.letters.shares();
+            // A consumer group can have state left from a policy that ordered it. Nothing reads that state.
+            let is_read = self.image.failure_policies.contains_key(group)
+                || shares
+                    .ask_status(group)
+                    .await
+                    .ok_or(Unavailable::NotAvailable)?
+                    != ShareGroupStatus::OtherType;
+            let summaries = if is_read {
+                shares.offsets(group).await?
+            } else {
+                Vec::new()
+            };
             self.shared.insert(
                 group.clone(),
                 summaries.iter().map(|summary| summary.partition).collect(),

@@ -1,4 +1,4 @@
-//! Settles a dead letter whose record already has an open one, and deletes the settled letters at the start of the log.
+//! Settles a dead letter whose record already has an open one.
 //!
 //! A consumer that restarts before its commit reports a record twice. A new leader of a share partition can repeat a letter.
 
@@ -10,7 +10,7 @@ use machine::metadata::failure;
 use model::{Offset, TopicPartition};
 
 use crate::state::{Change, Session};
-use crate::{DeadLetters, Error, destination, partitions};
+use crate::{DeadLetters, Error, partitions};
 
 /// A duplicate is found among at least this many letters before it.
 const WINDOW: i64 = 50_000;
@@ -25,15 +25,15 @@ pub(crate) struct Duplicates {
 
 impl DeadLetters {
     /// Must not run while a job is under way: a letter that the job has sent and not settled yet would hide its next failure.
-    pub(crate) async fn tidy(
+    pub(crate) async fn settle_duplicates(
         &self,
         session: &Session,
         name: &str,
         duplicates: &mut Duplicates,
     ) -> Result<(), Error> {
         let image = self.image();
-        let (Some(group), Some(topic)) = (
-            destination::owner(&image, name),
+        let (Some(_), Some(topic)) = (
+            failure::group_of_dead_letters(&image, name),
             failure::named(&image, name),
         ) else {
             return Ok(());
@@ -90,13 +90,6 @@ impl DeadLetters {
             }
             *next = from;
             seen.retain(|_, offset| *offset >= ends.end.0 - WINDOW && !settled.contains(*offset));
-            let first_open = settled.first_open(ends.start.0).min(ends.end.0);
-            if first_open > ends.start.0 && failure::owner(&image, name) == Some(&group) {
-                self.leaders().trim(partition, Offset(first_open)).await?;
-            }
-            session
-                .change(vec![Change::Prune(partition, ends.start.0)])
-                .await?;
         }
         Ok(())
     }

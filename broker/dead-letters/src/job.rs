@@ -10,7 +10,7 @@ use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
 use model::batch::Record;
 use model::{Offset, TopicPartition};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::destination::{Destination, Router};
 use crate::duplicates::Duplicates;
@@ -129,7 +129,7 @@ impl DeadLetters {
         Ok(())
     }
 
-    /// Runs the jobs of a topic or a queue, and keeps a declared dead-letter topic tidy between them.
+    /// Runs the jobs of a topic or a queue. Returns after the last one, unless a policy has the topic.
     pub(crate) async fn work(&self, store: &LetterStore) -> Result<(), Error> {
         let session = Session::open(&self.0.state, store_key(store)).await?;
         let (mut changes, mut duplicates) =
@@ -142,9 +142,17 @@ impl DeadLetters {
                     .as_ref()
                     .is_none_or(|job| job.shown.state == LetterJobState::Waiting)
             {
-                self.tidy(&session, &store.name, &mut duplicates).await?;
+                self.settle_duplicates(&session, &store.name, &mut duplicates)
+                    .await?;
+                self.trim_letters(&session, &store.name).await?;
             }
             let Some(mut job) = next else {
+                if store.vhost.is_some()
+                    || machine::metadata::failure::group_of_dead_letters(&self.image(), &store.name)
+                        .is_none()
+                {
+                    return Ok(());
+                }
                 let _is_due = timeout(self.0.parts.count_every, changes.changed()).await;
                 continue;
             };
@@ -158,10 +166,7 @@ impl DeadLetters {
                 .await?;
             let ended = match store.vhost {
                 Some(_) => self.run_queue_job(&session, &mut job, is_resumed).await,
-                None => tokio::select! {
-                    ended = self.run_topic_job(&session, &mut job) => ended,
-                    cancelled = self.cancelled(&session, &id) => cancelled,
-                },
+                None => self.run_topic_job(&session, &mut job).await,
             };
             job.shown.state = match ended {
                 Ok(()) => LetterJobState::Done,
@@ -177,7 +182,13 @@ impl DeadLetters {
         }
     }
 
-    async fn cancelled(&self, session: &Session, id: &str) -> Result<(), Error> {
+    /// Waits until `due`, and returns whether the job is cancelled. A step that has begun always runs to its end.
+    async fn is_cancelled_by(
+        &self,
+        session: &Session,
+        id: &str,
+        due: Instant,
+    ) -> Result<bool, Error> {
         let mut changes = self.0.jobs_changed.subscribe();
         loop {
             let id = id.to_owned();
@@ -189,10 +200,11 @@ impl DeadLetters {
                 })
                 .await?
             {
-                return Ok(());
+                return Ok(true);
             }
-            // This broker holds the sender.
-            let _open = changes.changed().await;
+            if timeout_at(due, changes.changed()).await.is_err() {
+                return Ok(false);
+            }
         }
     }
 
@@ -231,7 +243,9 @@ impl DeadLetters {
                 offsets.end.min(job.transfer.limit()),
                 letters_max,
             );
-            sleep_until(due).await;
+            if self.is_cancelled_by(session, &job.shown.id, due).await? {
+                break;
+            }
             due = due.max(Instant::now())
                 + spec.rate.map_or(Duration::ZERO, |rate| {
                     Duration::from_secs_f64(selected.letters.len() as f64 / rate)
@@ -281,7 +295,14 @@ impl DeadLetters {
             }
         }
         for ((group, source), offsets) in in_place {
-            self.shares().reopen(&group, source, offsets).await?;
+            self.shares()
+                .reopen(&group, source, offsets)
+                .await
+                .map_err(|_| {
+                    Error::NotAnswered(format!(
+                        "the group '{group}' holds too many records, or its partition has no leader"
+                    ))
+                })?;
         }
         let done: Vec<i64> = selected
             .letters

@@ -24,7 +24,9 @@ mod search;
 mod settled;
 mod state;
 mod supervisor;
+mod topics;
 mod transfer;
+mod upkeep;
 mod view;
 
 use std::sync::Arc;
@@ -47,9 +49,9 @@ use tokio_util::sync::CancellationToken;
 
 pub use broker_coordinator_machine::ShareGroupStatus;
 
-pub use self::destination::check_writable;
 use self::metrics::Gauges;
 use self::state::State;
+pub use self::topics::{check_writable, has_dead_letters};
 
 pub struct Parts {
     pub metadata: metadata::Handle,

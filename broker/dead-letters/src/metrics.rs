@@ -26,7 +26,7 @@ const GAUGES: [Gauge; 6] = [
     ),
     (
         "held_records",
-        "Records that are out, wait for a retry or for their key, or are parked.",
+        "Records that are in flight, wait for a retry or for their key, or are parked.",
         |counts| counts.held as f64,
     ),
     (

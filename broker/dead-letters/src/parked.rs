@@ -72,9 +72,14 @@ impl DeadLetters {
     }
 
     async fn with_parked_keys(&self, group: &GroupId) -> Result<Vec<TopicPartition>, Error> {
-        if !self.image().failure_policies.contains_key(group) {
+        if self
+            .image()
+            .failure_policies
+            .get(group)
+            .is_none_or(|policy| policy.park.is_none())
+        {
             return Err(Error::Invalid(format!(
-                "the group '{group}' parks no keys; set spec.park in its ConsumerGroup"
+                "no ConsumerGroup with spec.park has the group '{group}'"
             )));
         }
         let held = self.shares().held(group).await?;

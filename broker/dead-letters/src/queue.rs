@@ -16,7 +16,7 @@ use machine::metadata::image::Queue;
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
-use crate::search::Room;
+use crate::search::PageBudget;
 use crate::state::{Change, Job, Session};
 use crate::view::{self, Detail};
 use crate::{DeadLetters, Error};
@@ -67,7 +67,7 @@ impl DeadLetters {
         &self,
         store: &LetterStore,
         search: &LetterSearch,
-        mut room: Room,
+        mut budget: PageBudget,
     ) -> Result<LetterPage, Error> {
         let (queue, filter) = (self.queue(store)?, &search.filter);
         search
@@ -105,7 +105,7 @@ impl DeadLetters {
                 error => Error::Invalid(error.to_string()),
             })?;
             for shown in &messages {
-                if room.is_used_up() {
+                if budget.is_used_up() {
                     return Ok(LetterPage {
                         next: Some(LetterPosition {
                             partition: 0,
@@ -141,7 +141,7 @@ impl DeadLetters {
                         letter.refusal = Some(format!("the queue '{source}' does not exist"))
                     }
                 }
-                room.take(if search.contents {
+                budget.take(if search.contents {
                     shown.message.size()
                 } else {
                     0

@@ -6,14 +6,14 @@ use broker_coordinator_machine::letter::{Facts, Route, route};
 use broker_partition::leaders::Run;
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
-use machine::metadata::failure::{Policy, Role};
+use machine::metadata::failure::{Policy, Role, partition_for};
 use machine::metadata::image::Image;
 use model::batch::Record;
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::state::{Change, Session, group_key};
-use crate::transfer::{Outgoing, STEP_BYTES_MAX, STEP_RECORDS_MAX, beside};
+use crate::transfer::{Outgoing, STEP_BYTES_MAX, STEP_RECORDS_MAX};
 use crate::{DeadLetters, Error, topic};
 
 /// A record that was moved is deleted after one to two such periods. The leaders that feed an inbox read reports too.
@@ -127,7 +127,7 @@ fn forward(
         ..record
     };
     Ok(Some((
-        beside(topic(image, &policy.name(role))?, partition),
+        partition_for(topic(image, &policy.name(role))?, partition),
         if is_tier { record } else { facts.stamp(record) },
     )))
 }

@@ -19,14 +19,14 @@ const PAGE_BYTES: usize = 1 << 20;
 const PAGE_TIME: Duration = Duration::from_secs(3);
 const QUEUE_REASONS: [&str; 4] = ["rejected", "delivery_limit", "expired", "maxlen"];
 
-/// The room that a page has left.
-pub(crate) struct Room {
+/// The budget that a page has left.
+pub(crate) struct PageBudget {
     letters: u32,
     bytes: usize,
     until: Instant,
 }
 
-impl Room {
+impl PageBudget {
     pub(crate) fn take(&mut self, bytes: usize) {
         (self.letters, self.bytes) = (self.letters - 1, self.bytes.saturating_sub(bytes));
     }
@@ -74,14 +74,14 @@ impl DeadLetters {
                 "a page has 1 to {LETTERS_MAX} letters"
             )));
         }
-        let room = Room {
+        let budget = PageBudget {
             letters,
             bytes: PAGE_BYTES,
             until: Instant::now() + PAGE_TIME,
         };
         let mut page = match store.vhost {
-            Some(_) => self.search_queue(store, search, room).await?,
-            None => self.search_topic(store, search, room).await?,
+            Some(_) => self.search_queue(store, search, budget).await?,
+            None => self.search_topic(store, search, budget).await?,
         };
         if !search.contents {
             page.letters
@@ -95,7 +95,7 @@ impl DeadLetters {
         &self,
         store: &LetterStore,
         search: &LetterSearch,
-        mut room: Room,
+        mut budget: PageBudget,
     ) -> Result<LetterPage, Error> {
         let (filter, all) = (
             &search.filter,
@@ -142,7 +142,7 @@ impl DeadLetters {
                 for record in
                     run.filter(|record| record.offset.0 < end && !settled.contains(record.offset.0))
                 {
-                    if room.is_used_up() {
+                    if budget.is_used_up() {
                         return Ok(LetterPage {
                             next: Some(LetterPosition {
                                 partition: number,
@@ -161,7 +161,7 @@ impl DeadLetters {
                             destination => letter.destination = Some(destination.to_string()),
                         }
                     }
-                    room.take(
+                    budget.take(
                         size_bytes(&record)
                             - if search.contents {
                                 0
@@ -187,7 +187,11 @@ impl DeadLetters {
                 "the topic '{}' belongs to the cluster",
                 found.name
             ))),
-            false => Ok(found),
+            false if crate::has_dead_letters(&self.image(), &found.name) => Ok(found),
+            false => Err(Error::Invalid(format!(
+                "'{}' is not a dead-letter topic; millrace dlq list shows those, and the topic config millrace.dead.letter=true adds one",
+                found.name
+            ))),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::LetterStore;
+use broker_coordinator::Unavailable;
 use broker_coordinator::runtime::Runtime;
 use machine::metadata::failure::Role;
 use machine::metadata::image::Image;
@@ -52,7 +53,8 @@ impl DeadLetters {
         loop {
             let wanted = self.wanted().await;
             running.retain(|task, handle| {
-                if !wanted.contains(task) {
+                // A job that is aborted could leave letters sent and still open. That task ends by itself.
+                if !wanted.contains(task) && !matches!(task, Task::Jobs(_)) {
                     handle.abort();
                 }
                 // A task that is still stopping keeps its place, so that no two of one kind run at once.
@@ -120,7 +122,11 @@ impl DeadLetters {
                 Task::Jobs(store) => self.work(store).await,
             };
             match ended {
-                Ok(()) | Err(Error::Unavailable(_)) => (pause, logged) = (RETRY_MIN, None),
+                // The supervisor starts the task again if this broker still needs it.
+                Ok(()) | Err(Error::Unavailable(Unavailable::NotCoordinator)) => return,
+                Err(Error::Unavailable(Unavailable::Loading)) => {
+                    (pause, logged) = (RETRY_MIN, None)
+                }
                 Err(error) => {
                     if logged.replace(error.to_string()) != logged {
                         tracing::warn!(?task, %error, "failed records cannot be moved; retrying");

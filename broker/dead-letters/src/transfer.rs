@@ -39,14 +39,20 @@ impl Transfer {
 
     /// The caller stores the result before it calls [`Self::send`].
     pub(crate) async fn begin(&mut self, leaders: &Leaders, outgoing: &Outgoing, end: i64) {
-        let pending = Some((end, outgoing.digest()));
-        if self.pending != pending {
-            self.pending = pending;
-            self.producer = match self.producer {
-                Some((id, epoch)) if epoch < i16::MAX - 1 => Some((id, epoch + 1)),
-                _ => Some((leaders.producer_id().await, 0)),
-            };
+        if !self.plan((end, outgoing.digest())) {
+            self.producer = Some((leaders.producer_id().await, 0));
         }
+    }
+
+    /// Returns false if the step needs a new producer id.
+    fn plan(&mut self, step: (i64, u64)) -> bool {
+        if self.pending.replace(step) != Some(step) {
+            self.producer = self
+                .producer
+                .filter(|(_, epoch)| *epoch < i16::MAX - 1)
+                .map(|(id, epoch)| (id, epoch + 1));
+        }
+        self.producer.is_some()
     }
 
     /// Returns the refusals, each with the source offsets that it concerns.
@@ -97,13 +103,23 @@ impl Outgoing {
     }
 }
 
-/// The partition of `topic` with the number of the record's first partition, so that a key stays in one partition.
-pub(crate) fn beside(topic: &machine::metadata::image::Topic, partition: i32) -> TopicPartition {
-    let count = i32::try_from(topic.partitions.len())
-        .unwrap_or(i32::MAX)
-        .max(1);
-    TopicPartition {
-        topic: topic.id,
-        partition: partition.rem_euclid(count),
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_same_step_keeps_its_epoch() {
+        let mut transfer = Transfer::default();
+        assert!(!transfer.plan((10, 1)));
+        transfer.producer = Some((7, 0));
+        let mut epochs = Vec::new();
+        for step in [(10, 1), (10, 2), (10, 2), (9, 2)] {
+            assert!(transfer.plan(step));
+            epochs.extend(transfer.producer.map(|(_, epoch)| epoch));
+        }
+        assert_eq!((epochs, transfer.limit()), (vec![0, 1, 1, 2], 9));
+        transfer.finish(9);
+        transfer.producer = Some((7, i16::MAX - 1));
+        assert!(!transfer.plan((20, 3)));
     }
 }

@@ -115,7 +115,11 @@ impl Leaders {
     ///
     /// # Errors
     /// [`Refused`]; nothing was written then.
-    pub async fn place(&self, partition: TopicPartition, batch: Bytes) -> Result<Offset, Refused> {
+    pub async fn append_located(
+        &self,
+        partition: TopicPartition,
+        batch: Bytes,
+    ) -> Result<Offset, Refused> {
         match self.ask(partition, Question::Place(batch)).await? {
             Answer::Found(offset) => Ok(offset),
             Answer::Refused(why) => Err(Refused::Batch(why)),
@@ -127,7 +131,7 @@ impl Leaders {
     ///
     /// # Errors
     /// [`Gone`].
-    pub async fn written(&self, partition: TopicPartition) -> Result<Offset, Gone> {
+    pub async fn log_end(&self, partition: TopicPartition) -> Result<Offset, Gone> {
         loop {
             if let Answer::Found(end) = self.ask(partition, Question::Written).await? {
                 return Ok(end);

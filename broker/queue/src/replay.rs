@@ -20,7 +20,7 @@ use super::{Error, Outcome, Queues, Reason};
 
 /// Letters under way at a time.
 const UNDER_WAY_MAX: usize = 256;
-/// From this pause between two letters on, each is confirmed before the next.
+/// At this pause between two letters or a longer one, the replay waits for each confirm.
 const SLOW: Duration = Duration::from_millis(20);
 /// Examples of a report.
 const SHOWN_MAX: usize = 20;

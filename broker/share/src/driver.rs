@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use broker_coordinator_machine::ShareGroupStatus;
 use broker_coordinator_machine::share::{
-    Command, Fence, Page, Reply, Reset, SharePartition, Stored,
+    Command, Fence, Page, Reply, Reset, SharePartition, Stored, inbox_producer,
 };
 use broker_partition::Role;
 use broker_partition::leaders::Gone;
@@ -53,7 +53,7 @@ pub(crate) async fn run(shares: Shares, hosted: Arc<Hosted>) {
 
 async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
     let is_fed = inbox::policy(shares, hosted).is_some();
-    let (fence, stored) = open(shares, hosted, is_fed).await?;
+    let (fence, stored, created_ms) = open(shares, hosted, is_fed).await?;
     let mut writer = Writer {
         shares,
         hosted,
@@ -84,16 +84,27 @@ async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
         shares.0.clock.now_ms(),
     );
     hosted.serve(partition);
+    let producer = inbox_producer(
+        &hosted.group,
+        hosted.partition,
+        created_ms,
+        fence.state_epoch,
+    );
     tokio::select! {
         written = writer.follow() => written,
         () = expire_locks(shares, hosted) => Ok(()),
         () = dead_letters::forward(shares, hosted) => Ok(()),
-        fed = inbox::feed(shares, hosted), if is_fed => fed,
+        fed = inbox::feed(shares, hosted, producer), if is_fed => fed,
+        () = inbox::wanted(shares, hosted), if !is_fed => Err(Error::Unloaded),
     }
 }
 
 /// Becomes the writer. State is created only for a share group that has members, and for the inbox of a consumer group.
-async fn open(shares: &Shares, hosted: &Hosted, is_fed: bool) -> Result<(Fence, Stored), Error> {
+async fn open(
+    shares: &Shares,
+    hosted: &Hosted,
+    is_fed: bool,
+) -> Result<(Fence, Stored, i64), Error> {
     let (partition, leader_epoch) = (hosted.partition, hosted.leader_epoch);
     let mut topic_partitions = None;
     loop {
@@ -103,7 +114,7 @@ async fn open(shares: &Shares, hosted: &Hosted, is_fed: bool) -> Result<(Fence, 
             topic_partitions,
         };
         match shares.ask_ledger(&hosted.group, command).await {
-            Ok(Reply::Opened(fence, stored)) => return Ok((fence, stored)),
+            Ok(Reply::Opened(fence, stored, created_ms)) => return Ok((fence, stored, created_ms)),
             Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
             Ok(_) => match shares.ask_status(&hosted.group).await {
                 Some(status) if is_fed || status == ShareGroupStatus::HasMembers => {

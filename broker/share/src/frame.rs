@@ -299,7 +299,7 @@ impl Field for Reply {
     fn put(&self, out: &mut BytesMut) {
         match self {
             Self::Done => put!(out: 0_i8),
-            Self::Opened(fence, stored) => put!(out: 1_i8, fence, stored),
+            Self::Opened(fence, stored, created_ms) => put!(out: 1_i8, fence, stored, created_ms),
             Self::Absent => put!(out: 2_i8),
             Self::FencedLeader => put!(out: 3_i8),
             Self::FencedState => put!(out: 4_i8),
@@ -312,7 +312,7 @@ impl Field for Reply {
     fn get(bytes: &mut Bytes) -> Option<Self> {
         Some(match get::<i8>(bytes)? {
             0 => Self::Done,
-            1 => Self::Opened(get(bytes)?, get(bytes)?),
+            1 => Self::Opened(get(bytes)?, get(bytes)?, get(bytes)?),
             2 => Self::Absent,
             3 => Self::FencedLeader,
             4 => Self::FencedState,
@@ -405,7 +405,7 @@ mod tests {
             start,
             complete: 1,
         };
-        let opened = Reply::Opened(fence, stored);
+        let opened = Reply::Opened(fence, stored, 1_000);
         for reply in [
             Reply::Done,
             opened,

@@ -10,14 +10,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use broker_coordinator::Existing;
 use broker_coordinator_machine::MemberId;
 use broker_coordinator_machine::letter::{Facts, Origin, Report};
 use broker_coordinator_machine::share::{Failure, Feed};
 use broker_partition::leaders::{Gone, Refused};
-use machine::metadata::failure::{Policy, Role, named};
+use machine::metadata::failure::{Policy, Role, named, partition_for};
 use model::batch::{Builder, Record};
 use model::{Offset, TopicPartition};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::hosted::Hosted;
 use crate::{Cursor, Error, Inner, Settings, Shares};
@@ -43,8 +44,9 @@ struct Feeder<'a> {
     /// The next offset to read in each partition of the failure topic.
     reports: BTreeMap<TopicPartition, Offset>,
     feed: Feed,
-    /// The producer id, and its next sequence.
-    producer: (i64, i32),
+    /// The id and the epoch.
+    producer: (i64, i16),
+    sequence: i32,
     /// The last commit on the source.
     followed: Option<i64>,
 }
@@ -102,7 +104,21 @@ pub(crate) async fn supervise(inner: Weak<Inner>) {
     }
 }
 
-/// The group's policy, if it has the share partition feed its inbox.
+/// Returns when a policy orders this partition's topic.
+pub(crate) async fn wanted(shares: &Shares, hosted: &Hosted) {
+    let mut images = shares.0.metadata.watch();
+    loop {
+        let has_policy = images
+            .borrow_and_update()
+            .failure_policies
+            .contains_key(&hosted.group);
+        if has_policy && policy(shares, hosted).is_some() || images.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Returns the group's policy if this partition feeds the group's inbox.
 pub(crate) fn policy(shares: &Shares, hosted: &Hosted) -> Option<Arc<Policy>> {
     shares
         .settings(&hosted.group)
@@ -140,14 +156,23 @@ fn source_name(shares: &Shares, hosted: &Hosted) -> Option<Arc<str>> {
 }
 
 /// Ends the share partition when it cannot go on. The next one delivers the undecided records again.
-pub(crate) async fn feed(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
+pub(crate) async fn feed(
+    shares: &Shares,
+    hosted: &Arc<Hosted>,
+    producer: (i64, i16),
+) -> Result<(), Error> {
     let replica = shares
         .0
         .roster
         .get(hosted.partition)
         .ok_or(Error::NotLeader)?;
     let mut cursor = Cursor::pinned(shares.clone(), hosted.clone(), replica);
-    let fed = async { Feeder::new(shares, hosted).await?.run(&mut cursor).await };
+    let fed = async {
+        Feeder::new(shares, hosted, producer)
+            .await?
+            .run(&mut cursor)
+            .await
+    };
     match fed.await {
         Ok(()) => {}
         Err(Stop::Share(Error::NotLeader | Error::Unloaded)) => {}
@@ -160,15 +185,17 @@ pub(crate) async fn feed(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Er
 }
 
 impl<'a> Feeder<'a> {
-    async fn new(shares: &'a Shares, hosted: &'a Hosted) -> Result<Self, Stop> {
+    async fn new(
+        shares: &'a Shares,
+        hosted: &'a Hosted,
+        producer: (i64, i16),
+    ) -> Result<Self, Stop> {
         let (policy, image) = (
             policy(shares, hosted).ok_or(Error::Unloaded)?,
             shares.0.metadata.image(),
         );
         let inbox = policy.topic(&image, Role::Inbox).ok_or(Stop::Missing)?;
-        let partitions = i32::try_from(inbox.partitions.len())
-            .unwrap_or(i32::MAX)
-            .max(1);
+
         let mut feeder = Self {
             shares,
             hosted,
@@ -176,14 +203,12 @@ impl<'a> Feeder<'a> {
             source: source_name(shares, hosted).ok_or(Error::NotLeader)?,
             inbox: (
                 inbox.name.clone(),
-                TopicPartition {
-                    topic: inbox.id,
-                    partition: hosted.partition.partition % partitions,
-                },
+                partition_for(inbox, hosted.partition.partition),
             ),
             reports: BTreeMap::new(),
             feed: Feed::default(),
-            producer: (shares.0.leaders.producer_id().await, 0),
+            producer,
+            sequence: 0,
             followed: None,
         };
         for partition in feeder.failure_partitions(&policy)? {
@@ -194,9 +219,9 @@ impl<'a> Feeder<'a> {
         Ok(feeder)
     }
 
-    /// Returns when the group no longer wants the records in its inbox.
+    /// Returns when the policy no longer orders this topic.
     async fn run(&mut self, cursor: &mut Cursor) -> Result<(), Stop> {
-        let (mut pause, mut upkeep_at) = (PAUSE_MIN, Instant::now());
+        let (mut pause, mut upkeep_at, mut decide_at) = (PAUSE_MIN, Instant::now(), Instant::now());
         loop {
             let settings = self.shares.settings(&self.hosted.group);
             let Some(policy) = settings.feeding(&self.source) else {
@@ -209,7 +234,9 @@ impl<'a> Feeder<'a> {
             if has_sent {
                 self.send(records).await?;
             }
-            let has_decided = self.decide(&settings, policy).await?;
+            // Each append to the source wakes this loop, and must not cost a call to the coordinator.
+            let is_due = Instant::now() >= decide_at;
+            let has_decided = is_due && self.decide(&settings, policy).await?;
             if Instant::now() >= upkeep_at {
                 self.read_reports(&settings, policy, false).await?;
                 self.follow().await?;
@@ -220,20 +247,23 @@ impl<'a> Feeder<'a> {
             pause = match (has_sent || has_decided, is_idle) {
                 (true, _) => PAUSE_MIN,
                 (false, true) => PAUSE_IDLE,
-                (false, false) => (pause * 5 / 4).min(PAUSE_MAX),
+                (false, false) if is_due => (pause * 5 / 4).min(PAUSE_MAX),
+                (false, false) => pause,
             };
+            let next = Instant::now() + pause;
+            decide_at = if is_due { next } else { decide_at.min(next) };
             if !has_sent {
                 tokio::select! {
                     () = cursor.changed() => {}
-                    () = sleep(pause) => {}
+                    () = sleep_until(decide_at) => {}
                 }
             }
         }
     }
 
     async fn send(&mut self, records: Vec<(Record, i16)>) -> Result<(), Stop> {
-        let (id, sequence) = self.producer;
-        let mut builder = Builder::default().producer(id, 0, sequence);
+        let (id, epoch) = self.producer;
+        let mut builder = Builder::default().producer(id, epoch, self.sequence);
         let offsets: Vec<i64> = records.iter().map(|(record, _)| record.offset.0).collect();
         for (record, deliveries) in records {
             let facts = Facts {
@@ -249,11 +279,16 @@ impl<'a> Feeder<'a> {
             };
             builder.push_record(&facts.stamp(record));
         }
-        self.producer.1 = sequence.wrapping_add(builder.len() as i32) & i32::MAX;
+        self.sequence = self.sequence.wrapping_add(builder.len() as i32) & i32::MAX;
         let Some(batch) = builder.build() else {
             return Ok(());
         };
-        let first = self.shares.0.leaders.place(self.inbox.1, batch).await?;
+        let first = self
+            .shares
+            .0
+            .leaders
+            .append_located(self.inbox.1, batch)
+            .await?;
         (first.0..)
             .zip(offsets)
             .for_each(|(inbox_offset, offset)| self.feed.sent(inbox_offset, offset));
@@ -281,6 +316,10 @@ impl<'a> Feeder<'a> {
         let Some(committed) = committed.flatten().filter(|committed| *committed > first) else {
             return Ok(false);
         };
+        // The commit of an inbox that was deleted, or a reset past the end, says nothing about these records.
+        if committed > self.shares.0.leaders.log_end(*inbox).await?.0 {
+            return Ok(false);
+        }
         self.read_reports(settings, policy, true).await?;
         let (decided, now_ms) = (self.feed.decide(committed), self.shares.0.clock.now_ms());
         self.hosted.change(|partition| {
@@ -301,7 +340,7 @@ impl<'a> Feeder<'a> {
         let leaders = &self.shares.0.leaders;
         for partition in self.failure_partitions(policy)? {
             let mut next = self.reports.get(&partition).copied().unwrap_or_default();
-            let mut end = leaders.written(partition).await?;
+            let mut end = leaders.log_end(partition).await?;
             while next < end {
                 let run = leaders.read(partition, next, READ_BYTES).await?;
                 if run.first_offset() > next && leaders.ends(partition).await?.start > next {
@@ -311,7 +350,7 @@ impl<'a> Feeder<'a> {
                     break;
                 } else if run.is_at_end() {
                     sleep(PAUSE_MIN * 5).await;
-                    end = end.min(leaders.written(partition).await?);
+                    end = end.min(leaders.log_end(partition).await?);
                 }
                 next = run.next_offset();
                 run.for_each(|record| self.note(&record, settings));
@@ -330,13 +369,11 @@ impl<'a> Feeder<'a> {
         else {
             return;
         };
-        let is_late = self.feed.report(
-            source.offset,
-            Failure {
-                is_permanent: report.is_permanent,
-                error: report.error,
-            },
-        );
+        let failure = Failure {
+            is_permanent: report.is_permanent,
+            error: report.error,
+        };
+        let is_late = self.feed.report(source.offset, failure.clone());
         let facts = Facts::of(record);
         let is_own = |origin: &Origin| {
             *origin.topic == *self.source && origin.partition == self.hosted.partition.partition
@@ -345,10 +382,20 @@ impl<'a> Feeder<'a> {
             .origin
             .filter(|origin| is_late && facts.is_ordered && is_own(origin))
         {
-            tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; the record is delivered again, out of order");
-            // A record that is busy is on its way to the dead-letter topic.
-            let _busy = self.hosted.change(|partition| {
-                partition.reopen(&[(origin.offset, settings.key(record.key.as_deref()))])
+            tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
+            let (key, deliveries) = (
+                settings.key(record.key.as_deref()),
+                facts.attempts.unwrap_or(0).max(0).saturating_add(1),
+            );
+            let now_ms = self.shares.0.clock.now_ms();
+            self.hosted.change(|partition| {
+                partition.fail_late(
+                    (origin.offset, key),
+                    deliveries,
+                    failure,
+                    &settings.rules,
+                    now_ms,
+                )
             });
         }
     }
@@ -364,7 +411,12 @@ impl<'a> Feeder<'a> {
                 .shares
                 .0
                 .groups
-                .follow(&self.hosted.group, self.hosted.partition, first)
+                .commit_for(
+                    &self.hosted.group,
+                    self.hosted.partition,
+                    first,
+                    Existing::Replace,
+                )
                 .await
             {
                 self.followed = Some(first);

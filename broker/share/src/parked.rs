@@ -77,7 +77,7 @@ impl Shares {
     /// Delivers finished records to the group again.
     ///
     /// # Errors
-    /// As [`Self::parked`], and while the dead letter of one of them is being written. The request may have taken effect.
+    /// As [`Self::parked`], and while the partition is [`share::Busy`]. The request may have taken effect.
     pub async fn reopen(
         &self,
         group: &GroupId,
@@ -136,7 +136,11 @@ impl Shares {
                 let keys = self
                     .keys(&replica, offsets, |key| settings.key(key))
                     .await?;
-                serde_json::to_vec(&hosted.change(|partition| partition.reopen(&keys))?.ok()?)
+                serde_json::to_vec(
+                    &hosted
+                        .change(|partition| partition.reopen(&keys, &settings.rules))?
+                        .ok()?,
+                )
             }
         };
         let written = hosted.written(hosted.look(SharePartition::version)?);

@@ -48,7 +48,7 @@ descriptions:
   millrace_disk_total_bytes: Size of the file system of `log.dirs`.
   millrace_group_dead_letters: Dead letters of a group with a failure policy that were neither replayed nor dropped.
   millrace_group_failure_reports: Records in the group's failure topic that the brokers have not moved on yet.
-  millrace_group_held_records: Records of a share group or an ordered group that are out, wait for a retry or for their key, or are parked.
+  millrace_group_held_records: Records of a share group or an ordered group that are in flight, wait for a retry or for their key, or are parked.
   millrace_group_oldest_dead_letter_seconds: Age of the oldest dead letter that was neither replayed nor dropped. 0 without one.
   millrace_group_parked_keys: Keys of the group that wait for an administrator.
   millrace_group_retry_records: Records in the group's retry tiers.

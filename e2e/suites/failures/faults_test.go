@@ -58,7 +58,7 @@ func TestNothingIsLostOrReorderedWhileBrokersAreKilled(t *testing.T) {
 			poisons[i].third(broker)
 			orders[i].third(broker)
 		}
-		// The kill meets records that are out, and records in the tiers.
+		// The kill meets records in flight, and records in the tiers.
 		for _, p := range poisons {
 			p.await("a failure in this third", func() any { return slices.Max(append(p.numbers(failed), -1)) >= broker*1000/3 }, true)
 		}
@@ -74,7 +74,7 @@ func TestNothingIsLostOrReorderedWhileBrokersAreKilled(t *testing.T) {
 
 func TestAReplayOutlivesAllBrokersAndSendsOnce(t *testing.T) {
 	s := newScene(t, "restarted")
-	s.bury(s.produce(0, 60, ownKey)...)
+	s.reportPermanent(s.produce(0, 60, ownKey)...)
 	replay := []string{"dlq", "replay", s.dlq(), "--id", "fix", "--rate", "20"}
 	s.millrace(new(job), append(replay, "--detach")...)
 	var jobs []job
@@ -85,7 +85,7 @@ func TestAReplayOutlivesAllBrokersAndSendsOnce(t *testing.T) {
 	s.await("the job", func() any { _ = decoded(&jobs, "dlq", "jobs", s.dlq()); return jobs }, []job{{State: "done", Done: 60}})
 	s.awaitHealth()
 
-	s.bury(s.produce(60, 61, ownKey)...)
+	s.reportPermanent(s.produce(60, 61, ownKey)...)
 	s.millrace(new(job), replay...)
 	s.same("letters", s.reasons(), []string{"60 rejected"})
 	inbox := s.read(s.name + ".inbox")
@@ -125,8 +125,8 @@ func TestADeadLetterTopicBelowItsMinimumISRLosesNothing(t *testing.T) {
 	reports.awaitHealth()
 }
 
-// bury reports the records as failed for good, and waits for their dead letters.
-func (s *scene) bury(records ...*kgo.Record) {
+// reportPermanent reports the records as failed for good, and waits for their dead letters.
+func (s *scene) reportPermanent(records ...*kgo.Record) {
 	s.await("counts", func() any { return s.counts() != nil }, true)
 	before := len(s.letters())
 	for _, record := range records {

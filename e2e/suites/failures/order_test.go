@@ -130,3 +130,20 @@ func TestAKeyPastTheLimitBecomesADeadLetter(t *testing.T) {
 		s.same("letters", s.reasons(), []string{"1 rejected"})
 	})
 }
+
+func TestAConsumerThatCommitsBeforeItReportsUsesUpTheAttempts(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "late-consumer")
+	s.produce(0, 1, ownKey)
+	member := s.client(s.subscription()...)
+	for range 3 {
+		fetches := member.PollRecords(s.ctx, 1)
+		s.must(fetches.Err())
+		s.must(member.CommitUncommittedOffsets(s.ctx))
+		member.AllowRebalance()
+		s.awaitCounts(counts{})
+		s.must(member.ProduceSync(s.ctx, s.report(fetches.Records()[0], errTransient)).FirstErr())
+	}
+	s.awaitCounts(onlyLetters(1))
+	s.same("attempts", s.letters()[0].Attempts, 3)
+}

@@ -27,7 +27,7 @@ func (s *scene) job(arguments ...string) (ended job) {
 func TestTheVerbsOnATopic(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, "verbs")
-	s.bury(s.produce(0, 6, ownKey)...)
+	s.reportPermanent(s.produce(0, 6, ownKey)...)
 	s.prints("verbs.dlq", "dlq", "list")
 	s.prints("no such customer", "dlq", "list", s.dlq())
 	s.prints("trace-2", "dlq", "show", s.dlq(), "0:2")
@@ -40,6 +40,7 @@ func TestTheVerbsOnATopic(t *testing.T) {
 	s.prints("verbs.inbox", "dlq", "replay", s.dlq(), "--dry-run")
 	s.refused("--all", "dlq", "drop", s.dlq())
 	s.refused("no topic or queue", "dlq", "list", "absent")
+	s.refused("not a dead-letter topic", "dlq", "drop", s.name, "--all")
 	s.same("letters", len(s.letters()), 6)
 
 	s.same("drop", s.job("drop", s.dlq(), "--key", "key-1").Done, 1)
@@ -49,6 +50,15 @@ func TestTheVerbsOnATopic(t *testing.T) {
 	inbox := s.read(s.name + ".inbox")
 	s.same("the inbox", []any{len(inbox), string(inbox[1].Key), header(inbox[1], "trace")}, []any{2, "key-2", "trace-2"})
 	s.same("the last record of the source", number(s.read(s.name)[6]), 3)
+
+	s.await("the lag of an inbox that no member reads", func() any {
+		var group struct {
+			Lag int `json:"lag_records"`
+		}
+		_ = decoded(&group, "group", "show", s.name)
+		return group.Lag
+	}, 2)
+	s.refused("no committed offset", "group", "seek", s.name, "--to", "latest")
 
 	s.job("replay", s.dlq(), "--rate", "0.001", "--id", "slow", "--detach")
 	s.refused("slow", "dlq", "drop", s.dlq(), "--all", "--id", "slow")
@@ -125,4 +135,19 @@ func TestTheVerbsOnAQueue(t *testing.T) {
 	}
 	s.await("letters", count, 1)
 	s.prints("fourth", "dlq", "show", s.dlq())
+
+	// After the cancel, each letter is in exactly one of the two queues.
+	for range 99 {
+		s.must(channel.Publish("", s.name, false, false, amqp.Publishing{}))
+		s.must(take().Reject(false))
+	}
+	s.await("letters", count, 100)
+	s.job("replay", s.dlq(), "--rate", "60", "--id", "slow", "--detach")
+	take()
+	s.prints("cancelled", "dlq", "cancel", s.dlq(), "slow")
+	rest := s.job("drop", s.dlq(), "--from", "absent")
+	s.same("letters that the next job drops", rest.Done, 0)
+	var jobs []job
+	s.millrace(&jobs, "dlq", "jobs", s.dlq())
+	s.same("replayed and open letters", jobs[2].Done+count().(int), 100)
 }

@@ -193,7 +193,7 @@ fn subscription(failures: &GroupFailures, group: Option<&Group>) -> Finding {
             Some(false),
             "TypeMismatch",
             format!(
-                "the clients form a {} group, which spec.type does not say",
+                "the clients form a {} group, but spec.type names another type",
                 group.summary.kind
             ),
         ),

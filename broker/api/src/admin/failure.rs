@@ -52,7 +52,7 @@ pub struct FailureCounts {
     pub reports: i64,
     /// Records in the tiers.
     pub retries: i64,
-    /// Records that are out, wait for a retry or for their key, or are parked.
+    /// Records that are in flight, wait for a retry or for their key, or are parked.
     pub held: i64,
     pub parked_keys: i64,
     pub dead_letters: DeadLetterCount,

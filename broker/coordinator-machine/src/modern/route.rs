@@ -109,10 +109,10 @@ impl Route<'_> {
                 );
                 Some(Reply::Start)
             }
-            (_, Command::Follow(goals)) => {
+            (_, Command::CommitSource(goals)) => {
                 self.write(
                     self.state
-                        .follow_records(self.id, &goals, self.context.now_ms),
+                        .source_records(self.id, &goals, self.context.now_ms),
                 );
                 Some(Reply::Start)
             }

@@ -4,6 +4,10 @@
 //! all reports until then are read. Reports that the consumer repeats before its commit count once.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::Hasher;
+
+use model::TopicPartition;
+use siphasher::sip::SipHasher13;
 
 use super::held::Failure;
 
@@ -18,6 +22,31 @@ pub struct Feed {
     failed: BTreeSet<i64>,
     /// Reports of earlier offsets belong to an earlier leader, or are forgotten.
     known_from: Option<i64>,
+}
+
+/// The producer id and epoch with which a share partition writes to the inbox. A later writer has a higher epoch, so its
+/// first batch fences the earlier ones. The id is far above those that the controller hands out.
+pub fn inbox_producer(
+    group: &str,
+    source: TopicPartition,
+    created_ms: i64,
+    state_epoch: i32,
+) -> (i64, i16) {
+    let epochs = i32::from(i16::MAX);
+    let mut hasher = SipHasher13::new();
+    hasher.write(group.as_bytes());
+    hasher.write(source.topic.0.as_bytes());
+    for number in [
+        source.partition.into(),
+        created_ms,
+        state_epoch.div_euclid(epochs).into(),
+    ] {
+        hasher.write(&i64::to_be_bytes(number));
+    }
+    (
+        (hasher.finish() >> 2).cast_signed() | 1 << 62,
+        i16::try_from(state_epoch.rem_euclid(epochs)).unwrap_or(0),
+    )
 }
 
 impl Feed {
@@ -62,6 +91,21 @@ impl Feed {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_later_writer_keeps_the_producer_id_until_the_state_or_the_epochs_start_again() {
+        let source = TopicPartition {
+            topic: model::TopicId::default(),
+            partition: 0,
+        };
+        let of = |created_ms, state_epoch| inbox_producer("g", source, created_ms, state_epoch);
+        let id = of(5, 0).0;
+        assert!(id >= 1 << 62);
+        assert_eq!([of(5, 1), of(5, 32_766)], [(id, 1), (id, 32_766)]);
+        for (other, epoch) in [of(6, 0), of(5, 32_767)] {
+            assert_eq!((other == id, epoch), (false, 0));
+        }
+    }
 
     #[test]
     fn a_repeated_report_counts_once_and_a_late_one_is_noticed_once() {

@@ -219,6 +219,10 @@ impl Held {
         chosen.len() as u64
     }
 
+    pub(super) fn has_long_waits(&self) -> bool {
+        !self.waiting.is_empty() || !self.parked.is_empty()
+    }
+
     pub(super) fn deadline_ms(&self) -> Option<i64> {
         let due_ms = self.waiting.first().map(|(due_ms, _)| *due_ms);
         due_ms.into_iter().chain(self.lock_deadline_ms).min()
@@ -243,10 +247,11 @@ impl Held {
             && due_ms <= now_ms
         {
             self.waiting.pop_first();
-            // The stored form stays, because it says the same.
+            // No write is needed: a due time in the past also loads as ready.
             if let Some(entry) = self.pages.get_mut(offset) {
                 entry.stage = Stage::Queued;
-                self.ready.insert(offset);
+                let entry = *entry;
+                self.index(offset, entry);
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::MemberId;
 /// Records that one read adds at most.
 const ADMITTED_MAX: usize = 2_000;
 
-/// A dead letter of one of the records is being written.
+/// A dead letter of one of the records is being written, or the partition holds too many records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Busy;
 
@@ -47,22 +47,24 @@ impl SharePartition {
     }
 
     /// The number of records that [`Self::admit`] takes now. It is 0 while a dead letter is far behind.
-    pub fn make_room(&mut self, rules: &Rules) -> usize {
+    pub fn enforce_limits(&mut self, rules: &Rules) -> usize {
         let is_stalled = self
             .held
             .dead
             .first()
             .is_some_and(|first| self.end - first >= rules.in_flight_max);
-        if is_stalled {
+        // Without a policy the held records run out, and fetches then send whole batches again.
+        let is_draining = rules.handling.is_none() && !self.held.has_long_waits();
+        if is_stalled || is_draining {
             0
         } else {
-            self.held.make_room(rules).min(ADMITTED_MAX)
+            self.held.enforce_limits(rules).min(ADMITTED_MAX)
         }
     }
 
     /// Holds the deliverable records of `read`, given in order. `read` begins at an earlier result of [`Self::next_offset`].
     pub fn admit(&mut self, mut read: Range<i64>, records: &[(i64, Key)], rules: &Rules) {
-        let mut room = self.make_room(rules);
+        let mut room = self.enforce_limits(rules);
         for &(offset, key) in records.iter().filter(|(offset, _)| *offset >= read.start) {
             let deliveries = match self.runs.within(offset..offset + 1).next() {
                 Some((_, delivery)) if delivery.phase == Phase::Available => delivery.count,
@@ -130,7 +132,7 @@ impl SharePartition {
     ///
     /// # Errors
     /// [`Busy`]. Nothing has changed.
-    pub fn reopen(&mut self, records: &[(i64, Key)]) -> Result<(), Busy> {
+    pub fn reopen(&mut self, records: &[(i64, Key)], rules: &Rules) -> Result<(), Busy> {
         let is_dying = |offset: i64| {
             self.held
                 .pages
@@ -142,7 +144,9 @@ impl SharePartition {
                     })
                     .is_empty()
         };
-        if records.iter().any(|(offset, _)| is_dying(*offset)) {
+        // New records fill at most half of this, so parked keys alone do not block a replay.
+        let is_full = self.held.pages.len() >= rules.handling().held_max.saturating_mul(2);
+        if is_full || records.iter().any(|(offset, _)| is_dying(*offset)) {
             return Err(Busy);
         }
         for &(offset, key) in records {
@@ -151,6 +155,22 @@ impl SharePartition {
             }
         }
         Ok(())
+    }
+
+    /// Takes back the success of a delivery whose failure was reported after its commit.
+    pub fn fail_late(
+        &mut self,
+        (offset, key): (i64, Key),
+        deliveries: i16,
+        failure: Failure,
+        rules: &Rules,
+        now_ms: i64,
+    ) {
+        if self.has_left_runs(offset) && self.held.pages.get(offset).is_none() {
+            self.held.now_ms = now_ms;
+            self.held.insert(offset, key, deliveries);
+            self.held.fail(offset, failure, rules, &mut self.tally);
+        }
     }
 
     /// The pages that have changed since the last call. The caller writes them, and then calls [`Self::end_write`].

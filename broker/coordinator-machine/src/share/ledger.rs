@@ -79,7 +79,8 @@ pub enum Command {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
     Done,
-    Opened(Fence, Stored),
+    /// With the time at which the state was created.
+    Opened(Fence, Stored, i64),
     /// The group has no state for the partition.
     Absent,
     /// The partition has a later leader.
@@ -163,7 +164,7 @@ impl Ledger {
                 };
                 let mut entry = next_epoch(known(partition), stored.clone(), now_ms);
                 entry.fence.leader_epoch = leader_epoch;
-                let reply = Reply::Opened(entry.fence, stored);
+                let reply = Reply::Opened(entry.fence, stored, entry.created_ms);
                 records.push(record(partition, entry));
                 (records, reply)
             }

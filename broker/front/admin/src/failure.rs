@@ -70,6 +70,27 @@ pub(super) async fn put(
     if before.is_none() {
         check_type(&api, &id, &policy).await?;
     }
+    if before
+        .as_deref()
+        .is_some_and(|before| before.park.is_some())
+        && policy.park.is_none()
+    {
+        let keys = api
+            .parts
+            .dead_letters
+            .parked(&id)
+            .await
+            .map_err(Failure)?
+            .keys;
+        if keys > 0 {
+            return Err(Failure::new(
+                ErrorCode::InUse,
+                format!(
+                    "{keys} keys are parked; release, skip or discard them before park is removed"
+                ),
+            ));
+        }
+    }
     topics::provide(&api, &id, &policy).await?;
     let fed_before = before.as_deref().is_some_and(Policy::feeds_inbox);
     // The inbox begins at the group's commits, and not where an earlier policy stopped.

@@ -5,7 +5,7 @@ use api::admin::{
 };
 use axum::Json;
 use axum::extract::{Path, State};
-use broker_coordinator::is_dead_letter;
+use broker_dead_letters::has_dead_letters;
 use futures::stream::{self, StreamExt as _};
 use serde::Deserialize;
 
@@ -30,7 +30,7 @@ pub(super) async fn topics(State(api): State<Api>) -> Result<Json<Vec<DeadLetter
     let names = image
         .topic_names
         .keys()
-        .filter(|name| groups.contains_key(&***name) || is_dead_letter(&image, name));
+        .filter(|name| has_dead_letters(&image, name));
     let counting: Vec<_> = names
         .map(|name| {
             count(

@@ -191,6 +191,25 @@ pub fn owner<'a>(image: &'a Image, topic: &str) -> Option<&'a str> {
     Some(&**owner).filter(|owner| !owner.is_empty())
 }
 
+/// The partition of `topic` for a record of the source partition `source`. A key thereby stays in one partition.
+pub fn partition_for(topic: &Topic, source: i32) -> model::TopicPartition {
+    let count = i32::try_from(topic.partitions.len())
+        .unwrap_or(i32::MAX)
+        .max(1);
+    model::TopicPartition {
+        topic: topic.id,
+        partition: source.rem_euclid(count),
+    }
+}
+
+/// The group whose policy has this dead-letter topic.
+pub fn group_of_dead_letters<'a>(image: &'a Image, topic: &str) -> Option<&'a Arc<str>> {
+    let mut policies = image.failure_policies.iter();
+    policies
+        .find(|(_, policy)| policy.dead_letter_topic == topic)
+        .map(|(group, _)| group)
+}
+
 pub fn is_inbox(image: &Image, group: &str, topic: &str) -> bool {
     let policy = image.failure_policies.get(group);
     policy.is_some_and(|policy| !policy.is_share && policy.name(Role::Inbox) == topic)

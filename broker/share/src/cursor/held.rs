@@ -121,7 +121,7 @@ impl Cursor {
         let is_needed = || {
             let needed = hosted.change(|partition| {
                 partition.follow_log_start(log_start);
-                partition.ready_records() < wanted && partition.make_room(rules) > 0
+                partition.ready_records() < wanted && partition.enforce_limits(rules) > 0
             });
             needed == Some(true)
         };

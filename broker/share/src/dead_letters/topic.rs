@@ -49,13 +49,10 @@ pub(super) fn declared(
     source_partition: i32,
 ) -> Result<TopicPartition, Undeliverable> {
     let topic = machine::metadata::failure::named(image, name).ok_or(Undeliverable::Deleted)?;
-    let partitions = i32::try_from(topic.partitions.len())
-        .unwrap_or(i32::MAX)
-        .max(1);
-    Ok(TopicPartition {
-        topic: topic.id,
-        partition: source_partition % partitions,
-    })
+    Ok(machine::metadata::failure::partition_for(
+        topic,
+        source_partition,
+    ))
 }
 
 async fn create(shares: &Shares, image: &Image, name: &str) -> Result<(), Undeliverable> {

@@ -81,7 +81,7 @@ impl Held {
     }
 
     /// The number of further records that may be held. Applies the policy at the limit.
-    pub(in crate::share) fn make_room(&mut self, rules: &Rules) -> usize {
+    pub(in crate::share) fn enforce_limits(&mut self, rules: &Rules) -> usize {
         let handling = rules.handling();
         let room = handling.held_max.saturating_sub(self.pages.len());
         match handling.park {

@@ -65,7 +65,7 @@ impl Group {
             leader_epoch: model::Epoch(0),
             topic_partitions: None,
         };
-        let (Reply::Opened(fence, stored), Reply::Pages(pages)) =
+        let (Reply::Opened(fence, stored, _), Reply::Pages(pages)) =
             (self.ask(open), self.ask(Command::ReadPages(place(0), 0)))
         else {
             panic!()
@@ -308,16 +308,16 @@ fn an_answer_after_the_end_of_its_lock_is_refused_below_the_start_of_the_runs() 
 }
 
 #[test]
-fn a_replay_waits_for_the_dead_letter_and_for_the_record_of_its_key_that_is_out() {
+fn a_replay_waits_for_the_dead_letter_and_for_the_record_of_its_key_in_flight() {
     let mut group = Group::new(b"aaa", rules(None, 99));
     group.fetch("a", 1);
     group.answer(&[0], REJECT);
     let replayed = [(0, group.key(0))];
-    assert_eq!(group.partition.reopen(&replayed), Err(Busy));
+    assert_eq!(group.partition.reopen(&replayed, &group.rules), Err(Busy));
     group.write_letters();
     assert_eq!(group.fetch("a", 9), [1]);
-    group.partition.reopen(&replayed).unwrap();
-    group.partition.reopen(&replayed).unwrap();
+    group.partition.reopen(&replayed, &group.rules).unwrap();
+    group.partition.reopen(&replayed, &group.rules).unwrap();
     assert_eq!(group.fetch("a", 9), []);
     group.answer(&[1], ACCEPT);
     assert_eq!(group.drain(), [0, 2]);
@@ -421,4 +421,36 @@ fn under_random_failures_and_torn_writes_no_key_goes_back_and_no_record_is_lost(
         }
         assert!(ended.iter().all(|ended| *ended), "seed {seed}");
     }
+}
+
+#[test]
+fn a_replay_waits_while_the_partition_holds_twice_its_limit() {
+    let mut group = Group::new(b"abc", rules(None, 1));
+    assert_eq!(group.drain(), [0, 1, 2]);
+    let replies = [0, 1, 2].map(|offset| {
+        group
+            .partition
+            .reopen(&[(offset, group.key(offset))], &group.rules)
+    });
+    assert_eq!(replies, [Ok(()), Ok(()), Err(Busy)]);
+    assert_eq!(group.drain(), [0, 1]);
+}
+
+#[test]
+fn a_failure_that_is_reported_late_waits_and_counts_as_an_attempt() {
+    let mut group = Group::new(b"ab", rules(None, 99));
+    assert_eq!(group.drain(), [0, 1]);
+    for (offset, deliveries) in [(0, 1), (1, 3)] {
+        group.partition.fail_late(
+            (offset, group.key(offset)),
+            deliveries,
+            Failure::default(),
+            &group.rules,
+            0,
+        );
+    }
+    assert_eq!(group.write_letters(), [(1, Cause::DeliveryLimit)]);
+    assert_eq!(group.fetch("a", 9), []);
+    group.now_ms = 100;
+    assert_eq!(group.fetch("a", 9), [0]);
 }

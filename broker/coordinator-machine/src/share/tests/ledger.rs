@@ -19,7 +19,7 @@ fn open(ledger: &mut Ledger, epoch: i32) -> (Fence, i64) {
             topic_partitions: Some(1),
         },
     ) {
-        Reply::Opened(fence, stored) => (fence, stored.start),
+        Reply::Opened(fence, stored, _) => (fence, stored.start),
         other => panic!("{other:?}"),
     }
 }
@@ -100,7 +100,7 @@ fn a_partition_that_is_added_later_starts_at_its_first_record() {
             topic_partitions: Some(count),
         };
         match run(&mut ledger, command) {
-            Reply::Opened(_, stored) => stored.start,
+            Reply::Opened(_, stored, _) => stored.start,
             other => panic!("{other:?}"),
         }
     });

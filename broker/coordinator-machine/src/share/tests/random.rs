@@ -273,7 +273,7 @@ impl World {
     /// The same leader loads the state again, or a new leader does.
     fn elect(&mut self) {
         let leader_epoch = Epoch(self.fence.leader_epoch.0 + self.dice.below(2) as i32);
-        let Reply::Opened(fence, stored) = self.run(Command::Open {
+        let Reply::Opened(fence, stored, _) = self.run(Command::Open {
             partition: place(0),
             leader_epoch,
             topic_partitions: None,

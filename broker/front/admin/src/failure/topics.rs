@@ -34,14 +34,7 @@ pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(
         let name = policy.name(role);
         let mut configs = configs(group, policy, role);
         let Some(topic) = named(&image, &name) else {
-            configs.push(("min.insync.replicas", shape.in_sync_min.to_string()));
-            configs.extend(
-                [
-                    ("max.message.bytes", MESSAGE_BYTES_MAX),
-                    ("segment.bytes", SEGMENT_BYTES),
-                ]
-                .map(|(key, bytes)| (key, bytes.to_string())),
-            );
+            configs.extend(initial_configs(&shape));
             let partitions = if role == Role::Inbox {
                 shape.partitions
             } else {
@@ -71,7 +64,23 @@ pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(
                 continue;
             }
             check_unused(api, &image, topic).await?;
-            configs.push(("max.message.bytes", MESSAGE_BYTES_MAX.to_string()));
+            if topic
+                .partitions
+                .iter()
+                .any(|partition| partition.replicas.len() < shape.replicas)
+            {
+                return Err(invalid(format!(
+                    "the topic '{name}' exists with fewer replicas than its source; delete it"
+                )));
+            }
+            configs.extend(initial_configs(&shape));
+            if role == Role::Inbox && topic.partitions.len() < shape.partitions {
+                commands.push(Command::CreatePartitions {
+                    topic: topic.id,
+                    count: i32::try_from(shape.partitions).unwrap_or(i32::MAX),
+                    assignments: Vec::new(),
+                });
+            }
         }
         let resource = ConfigResource::Topic(topic.name.clone());
         let have = image.configs.get(&resource);
@@ -150,6 +159,16 @@ fn configs(group: &str, policy: &Policy, role: Role) -> Vec<(&'static str, Strin
     configs
 }
 
+/// Set once, so that an administrator can change them.
+fn initial_configs(shape: &Shape) -> [(&'static str, String); 3] {
+    [
+        ("min.insync.replicas", shape.in_sync_min),
+        ("max.message.bytes", MESSAGE_BYTES_MAX),
+        ("segment.bytes", SEGMENT_BYTES),
+    ]
+    .map(|(key, value)| (key, value.to_string()))
+}
+
 fn shape(api: &Api, image: &Image, policy: &Policy) -> Result<Shape, Failure> {
     let mut shape = Shape {
         partitions: 1,
@@ -187,7 +206,7 @@ async fn check_unused(api: &Api, image: &Image, topic: &Topic) -> Result<(), Fai
         return Ok(());
     }
     Err(invalid(format!(
-        "the topic '{}' is in use; choose another topic prefix, or give the topic to the group with the config {OWNER}",
+        "the topic '{}' is in use; choose another topic prefix, or set the topic's config {OWNER} to the group's id",
         topic.name
     )))
 }

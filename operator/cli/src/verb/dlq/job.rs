@@ -95,6 +95,10 @@ impl Args {
                 job.refused,
                 known(why.as_ref())
             ),
+            (LetterJobState::Done, _) if job.done == 0 => {
+                note("no open letter was selected");
+                Ok(())
+            }
             _ => Ok(()),
         }
     }
