@@ -68,7 +68,8 @@ pub struct Facts {
     pub error: Option<String>,
     /// Set in a dead letter only.
     pub cause: Option<Cause>,
-    pub is_ordered: bool,
+    /// In the inbox of an ordered group: the id of the source topic.
+    pub ordered_in: Option<String>,
 }
 
 impl Cause {
@@ -123,7 +124,7 @@ impl Facts {
             group: text(record, GROUP),
             attempts: number(record, ATTEMPTS),
             cause: Cause::ALL.into_iter().find(is_named),
-            is_ordered: last(record, ORDERED).is_some(),
+            ordered_in: text(record, ORDERED),
             error,
         }
     }
@@ -146,7 +147,7 @@ impl Facts {
             (ATTEMPTS, self.attempts.map(|attempts| attempts.to_string())),
             (MESSAGE, error.map(str::to_owned)),
             (REASON, self.cause.map(|cause| cause.name().to_owned())),
-            (ORDERED, self.is_ordered.then(|| "true".to_owned())),
+            (ORDERED, self.ordered_in.clone()),
         ];
         let present = headers
             .into_iter()

@@ -1,12 +1,13 @@
 //! Moves the records of one partition of a group's failure topic, or of a retry tier.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use broker_coordinator_machine::letter::{Facts, Route, route};
 use broker_partition::leaders::Run;
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
-use machine::metadata::failure::{Policy, Role, partition_for};
+use machine::metadata::failure::{Policy, Role, named, partition_for};
 use machine::metadata::image::Image;
 use model::batch::Record;
 use model::{Offset, TopicPartition};
@@ -14,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::state::{Change, Session, group_key};
 use crate::transfer::{Outgoing, STEP_BYTES_MAX, STEP_RECORDS_MAX};
-use crate::{DeadLetters, Error, topic};
+use crate::{DeadLetters, Error, partitions, topic};
 
 /// A record that was moved is deleted after one to two such periods. The leaders that feed an inbox read reports too.
 pub(crate) const TRIM_EVERY: Duration = Duration::from_secs(600);
@@ -56,10 +57,13 @@ impl DeadLetters {
                 return Ok(());
             };
             let (records, end) = step(&mut run, transfer.limit());
-            let mut outgoing = Outgoing::default();
+            let (mut outgoing, starts) = (
+                Outgoing::default(),
+                self.source_starts(&image, policy, &records).await,
+            );
             for record in records {
                 if let Some((destination, record)) =
-                    forward(&image, group, policy, record, is_tier)?
+                    forward(&image, group, policy, record, is_tier, &starts)?
                 {
                     outgoing.add(destination, record);
                 }
@@ -79,6 +83,38 @@ impl DeadLetters {
                 .await?;
         }
     }
+
+    /// The log start of each source partition from which an ordered group has got one of these records.
+    async fn source_starts(
+        &self,
+        image: &Image,
+        policy: &Policy,
+        records: &[Record],
+    ) -> BTreeMap<TopicPartition, i64> {
+        let mut starts = BTreeMap::new();
+        for record in records.iter().filter(|_| policy.feeds_inbox()) {
+            if let Some((source, _)) = held_in(image, policy, &Facts::of(record))
+                && !starts.contains_key(&source)
+                && let Ok(ends) = self.leaders().ends(source).await
+            {
+                starts.insert(source, ends.start.0);
+            }
+        }
+        starts
+    }
+}
+
+/// The place of an ordered record, if the policy still orders its topic and that topic was not created again.
+fn held_in(image: &Image, policy: &Policy, facts: &Facts) -> Option<(TopicPartition, i64)> {
+    let origin = facts
+        .origin
+        .as_ref()
+        .filter(|origin| policy.sources.contains(&origin.topic))?;
+    let source = named(image, &origin.topic)
+        .filter(|topic| facts.ordered_in == Some(topic.id.to_string()))?;
+    partitions(source)
+        .find(|of| of.partition == origin.partition)
+        .zip(Some(origin.offset))
 }
 
 /// The records of one step, and the offset after them.
@@ -105,6 +141,7 @@ fn forward(
     policy: &Policy,
     record: Record,
     is_tier: bool,
+    starts: &BTreeMap<TopicPartition, i64>,
 ) -> Result<Option<(TopicPartition, Record)>, Error> {
     let (role, facts) = match is_tier {
         true => (Role::Inbox, Facts::of(&record)),
@@ -114,6 +151,11 @@ fn forward(
             &policy.name(Role::Inbox),
             &policy.tiers_ms,
             policy.attempts_max,
+            |facts| {
+                held_in(image, policy, facts).is_some_and(|(source, offset)| {
+                    starts.get(&source).is_some_and(|start| *start <= offset)
+                })
+            },
         ) {
             Route::Retry(0, facts) => (Role::Inbox, facts),
             Route::Retry(delay_ms, facts) => (Role::Tier(delay_ms), facts),

@@ -274,7 +274,7 @@ impl<'a> Feeder<'a> {
                 }),
                 group: Some(self.hosted.group.to_string()),
                 attempts: Some(deliveries - 1),
-                is_ordered: true,
+                ordered_in: Some(self.hosted.partition.topic.to_string()),
                 ..Facts::default()
             };
             builder.push_record(&facts.stamp(record));
@@ -380,7 +380,7 @@ impl<'a> Feeder<'a> {
         };
         if let Some(origin) = facts
             .origin
-            .filter(|origin| is_late && facts.is_ordered && is_own(origin))
+            .filter(|origin| is_late && facts.ordered_in.is_some() && is_own(origin))
         {
             tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
             let (key, deliveries) = (

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -146,4 +147,19 @@ func TestAConsumerThatCommitsBeforeItReportsUsesUpTheAttempts(t *testing.T) {
 	}
 	s.awaitCounts(onlyLetters(1))
 	s.same("attempts", s.letters()[0].Attempts, 3)
+}
+
+func TestARecordThatIsDeletedWhileItIsInTheInboxBecomesADeadLetter(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "deleted-consumer")
+	s.produce(0, 1, ownKey)
+	s.await("records in the inbox", func() any { return len(s.read(s.name + ".inbox")) }, 1)
+	var before kadm.Offsets
+	before.AddOffset(s.name, 0, 1, -1)
+	deleted, err := kadm.NewClient(s.producer).DeleteRecords(s.ctx, before)
+	s.must(err)
+	s.must(deleted.Error())
+	s.work(1, func(*kgo.Record) error { return errTransient })
+	s.awaitCounts(onlyLetters(1))
+	s.same("letters", s.reasons(), []string{"0 delivery_limit"})
 }

@@ -64,12 +64,15 @@ fn parse(source: &str) -> Option<Origin> {
 }
 
 /// Counts the attempt, and chooses a tier or the dead-letter topic.
+///
+/// `is_held` tells whether the leader of the source partition still has the record of a retry. If not, the report is the only copy.
 pub fn route(
     record: &Record,
     group: &str,
     inbox: &str,
     tiers_ms: &[i64],
     attempts_max: i16,
+    is_held: impl Fn(&Facts) -> bool,
 ) -> Route {
     let (report, earlier) = (Report::of(record), Facts::own(record));
     // Headers that an application has copied to another topic say nothing about this group's attempts.
@@ -85,7 +88,7 @@ pub fn route(
         ..Facts::default()
     };
     let attempts = match report.source {
-        Some(source) if is_retry && earlier.is_ordered && source.topic == inbox => {
+        Some(source) if is_retry && source.topic == inbox && is_held(&earlier) => {
             return Route::Ordered;
         }
         Some(_) if is_retry => {

@@ -22,7 +22,9 @@ fn order() -> Record {
 }
 
 fn routed(record: &Record) -> Route {
-    route(record, "billing", "billing.inbox", &TIERS_MS, 4)
+    route(record, "billing", "billing.inbox", &TIERS_MS, 4, |facts| {
+        facts.ordered_in.is_some()
+    })
 }
 
 fn origin() -> Option<Origin> {
@@ -129,7 +131,7 @@ fn headers_that_were_copied_to_another_topic_count_no_attempt() {
         origin: origin(),
         group: Some("billing".into()),
         attempts: Some(3),
-        is_ordered: true,
+        ordered_in: Some("id".into()),
         ..Facts::default()
     }
     .stamp(order());

@@ -120,7 +120,7 @@ pub(super) fn build_whole(
             attempts: Some(letter.deliveries),
             error: error_of(letter.offset),
             cause: Some(letter.cause),
-            is_ordered: false,
+            ordered_in: None,
         };
         let record = facts.stamp(Record {
             timestamp: now_ms,

@@ -14,8 +14,8 @@ use super::unanswered;
 use crate::Api;
 use crate::error::Failure;
 
-/// The brokers write records uncompressed, and add headers.
-const MESSAGE_BYTES_MAX: usize = 64 << 20;
+/// The brokers write records uncompressed, and add headers. A compressed record may inflate to 64 MiB.
+const MESSAGE_BYTES_MAX: usize = 65 << 20;
 /// Only whole segments leave the disk.
 const SEGMENT_BYTES: usize = 64 << 20;
 
@@ -55,7 +55,17 @@ pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(
             continue;
         };
         check_writable(&image, topic).map_err(invalid)?;
+        let cleanup = image
+            .configs
+            .get(&ConfigResource::Topic(topic.name.clone()))
+            .and_then(|configs| configs.get("cleanup.policy"));
+        let is_compacted = cleanup.is_some_and(|cleanup| cleanup.contains("compact"));
         if owner(&image, &name) != Some(group) {
+            if role == Role::DeadLetters && is_compacted {
+                return Err(invalid(format!(
+                    "the topic '{name}' is compacted, and would keep only the last dead letter of each key; choose another"
+                )));
+            }
             if role == Role::DeadLetters && policy.dead_letter_retention_ms.is_some() {
                 return Err(invalid(format!(
                     "the topic '{name}' was not created for this group; set its retention on the topic"
