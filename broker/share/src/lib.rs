@@ -15,6 +15,7 @@
 
 mod cursor;
 mod dead_letters;
+mod decoded;
 mod driver;
 mod frame;
 mod hosted;
@@ -117,6 +118,7 @@ struct Inner {
     clock: Clock,
     sessions: Mutex<Sessions<CancellationToken>>,
     hosted: RwLock<HashMap<(GroupId, TopicPartition), Arc<Hosted>>>,
+    decoded: decoded::Decoded,
     metrics: Metrics,
 }
 
@@ -141,6 +143,7 @@ impl Shares {
                 config.setting_or("group.share.max.share.sessions", 2_000),
             )),
             hosted: RwLock::default(),
+            decoded: decoded::Decoded::default(),
             metrics: Metrics::default(),
             config,
             metadata,

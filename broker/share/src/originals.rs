@@ -6,6 +6,7 @@ use broker_partition::{Handle, Limit, Read, ReadError};
 use model::Offset;
 use model::batch::{self, Record};
 
+use crate::decoded::{Decoded, weight};
 use crate::{Error, Shares};
 
 /// Bytes of one read of the log, unless its first batch is larger.
@@ -25,21 +26,47 @@ impl Shares {
         offsets: Vec<i64>,
         bytes_max: usize,
     ) -> Result<(usize, Originals), Error> {
-        let replica = replica.clone();
+        let (replica, shares) = (replica.clone(), self.clone());
         let reading = self
             .0
             .roster
             .readers()
-            .run(move || read(&replica, &offsets, bytes_max));
+            .run(move || read(&replica, &shares.0.decoded, &offsets, bytes_max));
         reading.await.ok_or(Error::NotLeader)?
     }
 }
 
-fn read(replica: &Handle, offsets: &[i64], bytes_max: usize) -> Result<(usize, Originals), Error> {
+fn read(
+    replica: &Handle,
+    decoded: &Decoded,
+    offsets: &[i64],
+    bytes_max: usize,
+) -> Result<(usize, Originals), Error> {
     let storage = |error: &dyn std::error::Error| Error::Storage(error.to_string());
     let (mut found, mut covered) = (Originals::new(), 0);
     let (mut bytes, mut decoded_bytes) = (0, 0);
+    let log = (replica.partition(), replica.status().leader_epoch);
     while let Some(&offset) = offsets.get(covered) {
+        if let Some((next, records)) = decoded.find(log, offset) {
+            for &offset in offsets[covered..]
+                .iter()
+                .take_while(|offset| **offset < next)
+            {
+                if let Some(record) = records
+                    .binary_search_by_key(&offset, |record| record.offset.0)
+                    .ok()
+                    .and_then(|index| records.get(index))
+                {
+                    bytes += size_bytes(record);
+                    if bytes > bytes_max && !found.is_empty() {
+                        return Ok((covered, found));
+                    }
+                    found.insert(offset, record.clone());
+                }
+                covered += 1;
+            }
+            continue;
+        }
         let read = Read {
             offset: Offset(offset),
             max_bytes: READ_BYTES,
@@ -69,6 +96,16 @@ fn read(replica: &Handle, offsets: &[i64], bytes_max: usize) -> Result<(usize, O
                 let Some(&last) = wanted.last() else { continue };
                 let records = broker_partition::records(&batch).map_err(|error| storage(&error))?;
                 decoded_bytes += records.payload_len();
+                let spanned = batch.header.base_offset.0..next;
+                if let Some(weight) = weight(&spanned, records.payload_len())
+                    .filter(|_| wanted.len() as i64 * 2 < next - spanned.start)
+                {
+                    let all = records
+                        .clone()
+                        .collect::<Result<_, _>>()
+                        .map_err(|error| storage(&error))?;
+                    decoded.keep(log, spanned, all, weight);
+                }
                 for record in records {
                     let record = record.map_err(|error| storage(&error))?;
                     let offset = record.offset.0;

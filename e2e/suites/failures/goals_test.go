@@ -58,7 +58,7 @@ func TestMeasureAMillionHeldRecords(t *testing.T) {
 		name         string
 		keys, parked int
 		failure      error
-	}{{"parked", 1_000, 1_000, errPermanent}, {"waiting", 1_000_000, 0, errTransient}} {
+	}{{"parked", 1_000, 1_000, errPermanent}, {"waiting", 1_000_000, 0, errTransient}, {"waiting-ordered", 1_000_000, 0, errTransient}} {
 		s := newMeasurement(t, fmt.Sprintf("measured-%s-share", of.name))
 		for first := 0; first < 1_000_000; first += 50_000 {
 			s.produce(first, first+50_000, func(n int) string { return ownKey(n % of.keys) })
