@@ -46,11 +46,7 @@ def reconcile(member_ledgers, cancelled_ledger):
     report.line("messages in the queue that no flight stands for", len(worked - cancelled), 0)
 
     dead = {place for place, (_, _, fate) in records.items() if fate == "dead"}
-    # The brokers write a dead letter a moment after its report.
-    deadline = time.monotonic() + 120
-    letters, uncaused = read_dead_letters()
-    while dead - letters and time.monotonic() < deadline:
-        letters, uncaused = read_dead_letters()
+    letters, uncaused = await_dead_letters(dead)
     report.line("dead letters, one for each bad flight", len(letters & dead), len(dead))
     report.line("dead letters that no bad flight stands for", len(letters - dead), 0)
     report.line("dead letters without a cause", uncaused, 0)
@@ -95,11 +91,25 @@ def read_cancelled(ledger):
     return seen, again
 
 
+def await_dead_letters(wanted: set[tuple[int, int]]) -> tuple[set[tuple[int, int]], int]:
+    """The brokers write a dead letter a moment after its report, and one of them may be restarting."""
+    deadline = time.monotonic() + 120
+    while True:
+        try:
+            letters, uncaused = read_dead_letters()
+            if wanted <= letters or time.monotonic() > deadline:
+                return letters, uncaused
+        except confluent_kafka.KafkaException:
+            if time.monotonic() > deadline:
+                raise
+
+
 def read_dead_letters():
     """Sources (partition, offset) of all dead letters, and how many carry no cause."""
     consumer = confluent_kafka.Consumer({
         "bootstrap.servers": os.environ["KAFKA"],
         "group.id": "flights-reconciliation",
+        "socket.connection.setup.timeout.ms": 5_000,
         "enable.auto.commit": False,
     })
     partitions = consumer.list_topics(flights.DEAD_LETTERS, 30).topics[flights.DEAD_LETTERS].partitions
