@@ -58,15 +58,10 @@ def running() -> Iterator[None]:
         copier.abort_transaction(DEADLINE_S)
 
 
-def hold_share_dead_letter() -> None:
-    """A share group rejects a record, and its dead-letter topic does not exist."""
-    settings = {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.absent"}
-    entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in settings.items()]
-    group = ConfigResource(ConfigResource.Type.GROUP, "shipping", incremental_configs=entries)
-    admin = AdminClient(dict(KAFKA))
-    admin.incremental_alter_configs([group])[group].result()
-    with confluent_kafka.ShareConsumer({**KAFKA, "group.id": "shipping", "share.acknowledgement.mode": "explicit"}) as member:
-        member.subscribe(["orders.dlq"])
+def reject_records(group: str, topic: str) -> None:
+    """A member of the share group rejects the first records that it receives."""
+    with confluent_kafka.ShareConsumer({**KAFKA, "group.id": group, "share.acknowledgement.mode": "explicit"}) as member:
+        member.subscribe([topic])
 
         def reject() -> list[str]:
             records = list(member.poll(0.1))
@@ -76,6 +71,16 @@ def hold_share_dead_letter() -> None:
 
         await_none(reject)
         member.commit_sync()
+
+
+def hold_share_dead_letter() -> None:
+    """A share group rejects a record, and its dead-letter topic does not exist."""
+    settings = {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.absent"}
+    entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in settings.items()]
+    group = ConfigResource(ConfigResource.Type.GROUP, "shipping", incremental_configs=entries)
+    admin = AdminClient(dict(KAFKA))
+    admin.incremental_alter_configs([group])[group].result()
+    reject_records("shipping", "orders.dlq")
     await_data('millrace_share_waiting_dead_letters{group="shipping"} > 0')
 
 
@@ -88,19 +93,12 @@ def fail_records() -> None:
     declare_failures(ADMIN_PORTS[0], "accounts", "bills", share=True, ordered=True, park={"max_keys": 10, "dead_letter_at_limit": False})
     producer = confluent_kafka.Producer({**KAFKA})
     producer.produce("invoices.failed", b"bill", headers={"millrace-source": "bills:0:0", "millrace-error": "no such customer"})
-    with confluent_kafka.ShareConsumer({**KAFKA, "group.id": "accounts", "share.acknowledgement.mode": "explicit"}) as member:
-        member.subscribe(["bills"])
-
-        def reject() -> list[str]:
-            producer.produce("bills", b"bill", key=b"4711")
-            assert producer.flush(DEADLINE_S) == 0
-            records = list(member.poll(0.1))
-            for record in records:
-                member.acknowledge(record, confluent_kafka.AcknowledgeType.REJECT)
-            return [] if records else ["the share group has received no record"]
-
-        await_none(reject)
-        member.commit_sync()
+    producer.produce("bills", b"bill", key=b"4711")
+    assert producer.flush(DEADLINE_S) == 0
+    group = ConfigResource(ConfigResource.Type.GROUP, "accounts", incremental_configs=[
+        ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)])
+    admin.incremental_alter_configs([group])[group].result()
+    reject_records("accounts", "bills")
     await_data('millrace_group_dead_letters{group="invoices"} == 1 and millrace_group_oldest_dead_letter_seconds > 0')
     await_data('ALERTS{alertname="MillraceGroupKeysParked",alertstate="firing",group="accounts"}')
 

@@ -173,27 +173,34 @@ impl State {
         goals: &[Goal],
         now_ms: i64,
     ) -> Vec<Record> {
-        if self.kind(group) == Some(GroupKind::Share) {
-            return Vec::new();
-        }
-        let moves = goals.iter().filter_map(|goal| self.move_to(group, goal));
-        let first = moves
-            .filter(|one| one.from.is_none() && !self.is_pending(group, &one.topic, one.partition));
-        first.map(|one| one.record(group, now_ms)).collect()
+        self.commits(group, goals, now_ms, |one| {
+            one.from.is_none() && !self.is_pending(group, &one.topic, one.partition)
+        })
     }
 
+    /// Commits the goals that differ from the group's commits.
     pub(crate) fn source_records(
         &self,
         group: &GroupId,
         goals: &[Goal],
         now_ms: i64,
     ) -> Vec<Record> {
+        self.commits(group, goals, now_ms, |one| one.from != one.to)
+    }
+
+    fn commits(
+        &self,
+        group: &GroupId,
+        goals: &[Goal],
+        now_ms: i64,
+        is_due: impl Fn(&OffsetMove) -> bool,
+    ) -> Vec<Record> {
         if self.kind(group) == Some(GroupKind::Share) {
             return Vec::new();
         }
         let moves = goals.iter().filter_map(|goal| self.move_to(group, goal));
         moves
-            .filter(|one| one.from != one.to)
+            .filter(is_due)
             .map(|one| one.record(group, now_ms))
             .collect()
     }

@@ -33,7 +33,7 @@ pub fn is_start_from(text: &str) -> bool {
     share::Reset::parse(text).is_some()
 }
 
-/// What [`Coordinators::commit_for`] does with a commit that the group has.
+/// Tells [`Coordinators::commit_for`] whether to overwrite the group's commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Existing {
     Keep,

@@ -79,7 +79,7 @@ impl DeadLetters {
             .is_none_or(|policy| policy.park.is_none())
         {
             return Err(Error::Invalid(format!(
-                "no ConsumerGroup with spec.park has the group '{group}'"
+                "the group '{group}' is not declared with spec.park; check its id and its ConsumerGroup"
             )));
         }
         let held = self.shares().held(group).await?;

@@ -19,7 +19,7 @@ const PAGE_BYTES: usize = 1 << 20;
 const PAGE_TIME: Duration = Duration::from_secs(3);
 const QUEUE_REASONS: [&str; 4] = ["rejected", "delivery_limit", "expired", "maxlen"];
 
-/// The budget that a page has left.
+/// The letters, bytes and time that a page may still use.
 pub(crate) struct PageBudget {
     letters: u32,
     bytes: usize,

@@ -5,7 +5,7 @@ use machine::metadata::contract;
 use machine::metadata::failure::group_of_dead_letters;
 use machine::metadata::image::{ConfigResource, Image, Topic};
 
-/// By a failure policy, by the config of KIP-1191, or as the metrics decide.
+/// A topic has dead letters if a failure policy names it, or if its configs or its name say so.
 pub fn has_dead_letters(image: &Image, name: &std::sync::Arc<str>) -> bool {
     let configs = image.configs.get(&ConfigResource::Topic(name.clone()));
     let enabled = configs.and_then(|configs| configs.get("errors.deadletterqueue.group.enable"));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use broker_coordinator::Existing;
 use machine::metadata::failure::{self, Role};
+use machine::metadata::image::{Image, Topic};
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -43,11 +44,7 @@ impl DeadLetters {
     /// Lag counts from a commit. This gives the group one where its inbox has records, even if no member reads them.
     async fn start_inbox(&self, group: &str) -> Result<(), Error> {
         let image = self.image();
-        let policy = image
-            .failure_policies
-            .get(group)
-            .filter(|policy| !policy.is_share);
-        let Some(inbox) = policy.and_then(|policy| policy.topic(&image, Role::Inbox)) else {
+        let Some(inbox) = inbox(&image, group) else {
             return Ok(());
         };
         let commits = self.inbox_commits(group).await;
@@ -92,11 +89,7 @@ impl DeadLetters {
 
     async fn inbox_commits(&self, group: &str) -> BTreeMap<TopicPartition, i64> {
         let image = self.image();
-        let policy = image
-            .failure_policies
-            .get(group)
-            .filter(|policy| !policy.is_share);
-        let Some(inbox) = policy.and_then(|policy| policy.topic(&image, Role::Inbox)) else {
+        let Some(inbox) = inbox(&image, group) else {
             return BTreeMap::new();
         };
         let commits = self.0.parts.groups.committed(group, &inbox.name).await;
@@ -113,4 +106,12 @@ impl DeadLetters {
             })
             .collect()
     }
+}
+
+fn inbox<'a>(image: &'a Image, group: &str) -> Option<&'a Arc<Topic>> {
+    let policy = image
+        .failure_policies
+        .get(group)
+        .filter(|policy| !policy.is_share)?;
+    policy.topic(image, Role::Inbox)
 }

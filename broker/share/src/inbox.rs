@@ -107,15 +107,16 @@ pub(crate) async fn supervise(inner: Weak<Inner>) {
 /// Returns when a policy orders this partition's topic.
 pub(crate) async fn wanted(shares: &Shares, hosted: &Hosted) {
     let mut images = shares.0.metadata.watch();
-    loop {
-        let has_policy = images
-            .borrow_and_update()
-            .failure_policies
-            .contains_key(&hosted.group);
-        if has_policy && policy(shares, hosted).is_some() || images.changed().await.is_err() {
-            return;
-        }
+    let is_consumer_group = images
+        .borrow_and_update()
+        .failure_policies
+        .get(&hosted.group)
+        .is_some_and(|policy| !policy.is_share);
+    if !is_consumer_group {
+        // The partitions of a share group must not wake at each change of the metadata.
+        return std::future::pending().await;
     }
+    while policy(shares, hosted).is_none() && images.changed().await.is_ok() {}
 }
 
 /// Returns the group's policy if this partition feeds the group's inbox.

@@ -69,7 +69,7 @@ pub fn is_due(wanted: &FailurePolicy, have: Option<&GroupFailures>) -> bool {
     have.is_none_or(|have| have.policy != *wanted || have.needs_repair)
 }
 
-/// What the group's consumers have to do.
+/// Names the topics that the group's consumers read and report to.
 #[must_use]
 pub fn summary(failures: &GroupFailures) -> String {
     let policy = &failures.policy;

@@ -55,13 +55,10 @@ pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(
             continue;
         };
         check_writable(&image, topic).map_err(invalid)?;
-        let cleanup = image
-            .configs
-            .get(&ConfigResource::Topic(topic.name.clone()))
-            .and_then(|configs| configs.get("cleanup.policy"));
-        let is_compacted = cleanup.is_some_and(|cleanup| cleanup.contains("compact"));
+
         if owner(&image, &name) != Some(group) {
-            if role == Role::DeadLetters && is_compacted {
+            if role == Role::DeadLetters && topic_settings(&api.parts.config, &image, &name).compact
+            {
                 return Err(invalid(format!(
                     "the topic '{name}' is compacted, and would keep only the last dead letter of each key; choose another"
                 )));
