@@ -74,7 +74,8 @@ func (s *scene) subscription() []kgo.Opt {
 		if strings.Contains(s.name, "waiting") {
 			batch = 500
 		}
-		return []kgo.Opt{kgo.ShareGroup(s.name), kgo.ConsumeTopics(s.name), kgo.ShareMaxRecords(batch)}
+		// The strict limit turns prefetching off. A prefetched record outlives its lock when the leader is killed.
+		return []kgo.Opt{kgo.ShareGroup(s.name), kgo.ConsumeTopics(s.name), kgo.ShareMaxRecords(batch), kgo.ShareMaxRecordsStrict()}
 	}
 	topics := []string{s.name + ".inbox"}
 	if strings.Contains(s.name, "poison") || strings.Contains(s.name, "reports") {
