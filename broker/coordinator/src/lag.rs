@@ -6,6 +6,7 @@
 //! committed on, or whose leader does not answer, has no lag rather than a lag of zero.
 
 mod held_back;
+mod lookup;
 mod membership;
 mod position;
 mod progress;
@@ -22,6 +23,7 @@ use broker_coordinator_machine::{Description, GroupId, State};
 use machine::metadata::group;
 use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicId, TopicPartition};
+use tokio::time::Instant;
 
 use super::clock::wall_ms;
 use super::{Inner, remote};
@@ -37,6 +39,8 @@ pub(super) use position::{
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Report {
     pub groups: Vec<Group>,
+    /// When the commits were read. `None` before the first measurement.
+    pub measured_at: Option<Instant>,
 }
 
 /// A group as its shard knows it.
@@ -93,6 +97,7 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
 
 async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen) -> Report {
     let standings = standings(inner).await;
+    let measured_at = Some(Instant::now());
     let image = inner.metadata.image();
     let asks = by_leader(&standings, &image);
     let answers = asks.into_iter().map(|(leader, asks)| async move {
@@ -126,7 +131,10 @@ async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen)
         })
         .collect();
     held_back::name(inner, &mut groups).await;
-    Report { groups }
+    Report {
+        groups,
+        measured_at,
+    }
 }
 
 /// Reads the commits again if a group looks overtaken. A client that commits and then deletes what it has read, as

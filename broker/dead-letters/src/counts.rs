@@ -1,16 +1,19 @@
 //! Counts the failed records of a group, wherever they are.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::{DeadLetterCount, FailureCounts, LetterStore};
+use broker_coordinator::runtime::Runtime;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::failure::Role;
 use model::{Offset, TopicPartition};
 use tokio::time::timeout;
 
 use crate::remote::Call;
-use crate::state::{Session, group_key, store_key};
+use crate::settled::Settled;
+use crate::state::{Session, State, group_key, store_key};
 use crate::transfer::Transfer;
 use crate::{DeadLetters, Error, partitions, topic};
 
@@ -47,6 +50,22 @@ impl DeadLetters {
             .await
             .ok()?
             .ok()
+    }
+
+    /// As [`Self::count`], but it does not create `__dead_letter_state`. Without that topic every letter is open.
+    pub async fn count_read_only(&self, name: &str) -> Option<DeadLetterCount> {
+        if Runtime::<State>::topic(&self.image()).is_some() {
+            return self.count(name).await;
+        }
+        timeout(COUNT_TIMEOUT, self.count_open(name, None))
+            .await
+            .ok()?
+            .ok()
+    }
+
+    /// The last counts of the groups whose failed records this broker coordinates, and that have parked keys.
+    pub fn parked_keys_here(&self) -> Vec<(Arc<str>, u64)> {
+        self.0.gauges.parked_keys()
     }
 
     /// The records in the failure topic and in the tiers.
@@ -130,6 +149,14 @@ impl DeadLetters {
             }),
         )
         .await?;
+        self.count_open(name, Some(&session)).await
+    }
+
+    async fn count_open(
+        &self,
+        name: &str,
+        session: Option<&Session>,
+    ) -> Result<DeadLetterCount, Error> {
         let (mut count, all) = (
             DeadLetterCount::default(),
             partitions(topic(&self.image(), name)?),
@@ -137,7 +164,10 @@ impl DeadLetters {
         for partition in all {
             let (ends, settled) = (
                 self.leaders().ends(partition).await?,
-                session.settled(partition).await?,
+                match session {
+                    Some(session) => session.settled(partition).await?,
+                    None => Settled::default(),
+                },
             );
             let first = settled.first_open(ends.start.0);
             count.records += settled.count_open(ends.start.0..ends.end.0);

@@ -61,6 +61,14 @@ impl Gauges {
         gauges
     }
 
+    pub(crate) fn parked_keys(&self) -> Vec<(Arc<str>, u64)> {
+        let groups = self.0.lock();
+        let parked = groups.iter().filter(|(_, counts)| counts.parked_keys > 0);
+        parked
+            .map(|(group, counts)| (Arc::clone(group), counts.parked_keys.unsigned_abs()))
+            .collect()
+    }
+
     pub(crate) fn of(&self, group: &Arc<str>) -> Published {
         Published(self.clone(), group.clone())
     }

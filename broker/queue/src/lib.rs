@@ -73,7 +73,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 pub use metrics::seconds;
-pub use metrics::{Figures, Metrics};
+pub use metrics::{ExchangeCounts, Figures, Metrics, PublishCounts, PublishTally, Sample};
 
 pub use beginning::NotBegun;
 pub use broker_queue_store::message;

@@ -3,6 +3,7 @@
 mod ages;
 mod depths;
 mod ledgers;
+mod publishes;
 
 use std::collections::HashMap;
 use std::fmt::{self, Display};
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use self::ages::Ages;
 pub use self::ages::seconds;
 use self::depths::Depths;
+pub use self::publishes::{ExchangeCounts, PublishCounts, PublishTally};
 use super::message::Reason;
 use super::protocol::Stats;
 use super::time_in_queue::TimeInQueue;
@@ -99,7 +101,19 @@ pub struct Figures {
     pub rates: Rates,
 }
 
+/// The gauges and counters of one queue. The counters start at 0 when this broker begins to host it.
+#[derive(Clone, Debug)]
+pub struct Sample {
+    pub vhost: Arc<str>,
+    pub queue: Arc<str>,
+    pub stats: Stats,
+    pub oldest: Oldest,
+    pub counts: Counts,
+    pub dead_lettered: u64,
+}
+
 struct Known {
+    dead_lettered: u64,
     traffic: Traffic,
     oldest: Oldest,
     has_parked: bool,
@@ -179,6 +193,20 @@ impl Metrics {
         figures.collect()
     }
 
+    /// As [`Self::figures`], but without rates and copies of names.
+    pub fn samples(&self) -> Vec<Sample> {
+        let known = self.known.lock();
+        let samples = known.iter().map(|(labels, known)| Sample {
+            vhost: Arc::clone(&labels.vhost.0),
+            queue: Arc::clone(&labels.queue.0),
+            stats: known.traffic.stats,
+            oldest: known.oldest,
+            counts: known.traffic.counts,
+            dead_lettered: known.dead_lettered,
+        });
+        samples.collect()
+    }
+
     /// One queue, if this broker hosts it.
     pub fn figures_of(&self, vhost: &str, queue: &str) -> Option<Figures> {
         let labels = Labels {
@@ -199,6 +227,7 @@ impl Metrics {
             return;
         }
         let new = Known {
+            dead_lettered: 0,
             traffic: Traffic::new(wall_ms(), stats, counts),
             oldest,
             has_parked,
@@ -219,6 +248,9 @@ impl Metrics {
     }
 
     pub(crate) fn dead_lettered(&self, labels: &Labels, reason: Reason, count: u64) {
+        if let Some(known) = self.known.lock().get_mut(labels) {
+            known.dead_lettered += count;
+        }
         let labels = DeathLabels::of(labels, reason);
         self.dead_lettered.get_or_create(&labels).inc_by(count);
     }

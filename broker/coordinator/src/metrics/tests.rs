@@ -93,6 +93,7 @@ fn series_carry_the_names_that_rules_read() {
     };
     let report = Report {
         groups: vec![group()],
+        measured_at: None,
     };
     let text = text(report, vec![dead]);
     for line in [

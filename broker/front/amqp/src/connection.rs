@@ -126,6 +126,7 @@ async fn open(
     let contents = Contents::new(opened.client.front.contents.claim());
     let connection = Connection {
         access_state: AccessState::new(&opened.client, access_changes),
+        tally: front.metrics.publishes.tally(&opened.client.vhost),
         wire: opened.wire,
         socket: opened.socket,
         contents,
@@ -168,6 +169,7 @@ struct Connection {
     access_state: AccessState,
     session: Session,
     routes: routing::Cache,
+    tally: queue::PublishTally,
     channels: BTreeMap<u16, Box<Channel>>,
     /// Numbers of open channels, by the id under which queues know them.
     numbers: BTreeMap<ChannelId, u16>,
@@ -254,6 +256,7 @@ impl Connection {
             }
             self.tell_pressure();
             self.session.flush();
+            self.tally.flush();
             self.deliver_pending();
             self.session.flush();
             if self.operations.is_empty() && self.wire.is_failing() {

@@ -188,6 +188,7 @@ impl Direct {
             return Err(Error::from(Outage::CutOff).exception());
         }
         front.metrics.messages_published.inc();
+        routed.count(&mut front.metrics.publishes.tally(&self.client.vhost));
         if routed.is_unroutable && routed.to.queues.is_empty() {
             return Ok(false);
         }

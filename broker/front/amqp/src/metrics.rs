@@ -1,6 +1,7 @@
 //! Counters of the AMQP front.
 
 use broker_auth::Attempts;
+use broker_queue::PublishCounts;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
@@ -17,6 +18,8 @@ pub struct Metrics {
     pub channels_opened: Counter,
     pub consumers: Gauge,
     pub messages_published: Counter,
+    /// By exchange and queue, for the survey. Not registered.
+    pub publishes: PublishCounts,
     pub messages_confirmed: Counter,
     pub messages_refused: Counter,
     pub messages_returned: Counter,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use amqp_wire::field::{self, ShortStr};
 use amqp_wire::method::basic;
 use amqp_wire::{Content, Properties, ReplyCode, Table, Value};
-use broker_queue::Message;
+use broker_queue::{Message, PublishTally};
 use broker_queue_store::values;
 use machine::access::Action;
 use machine::metadata::feature::Level;
@@ -61,6 +61,10 @@ pub(super) struct Routed {
 }
 
 impl Routed {
+    pub(super) fn count(&self, tally: &mut PublishTally) {
+        tally.count(&self.message.exchange, &self.to, self.is_unroutable, 1);
+    }
+
     /// Whether no queue or binding that this broker does not know could add a destination.
     pub(super) fn is_complete_on_any_image(&self) -> bool {
         !self.is_unroutable && self.message.names_one_queue()

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use amqp_wire::method::basic;
 use amqp_wire::properties::Plain;
 use amqp_wire::session::{Peeked, Publish};
-use broker_queue::{Head, Outcome, Receipt, Session};
+use broker_queue::{Head, Outcome, PublishTally, Receipt, Session};
 use bytes::Buf;
 use machine::metadata::image::Vhost;
 use machine::routing::{self, Routed};
@@ -21,6 +21,7 @@ struct Burst<'a> {
     client: &'a Client,
     routes: &'a routing::Cache,
     session: &'a mut Session,
+    tally: &'a mut PublishTally,
     /// As it was at the first publish.
     vhost: Option<Arc<Vhost>>,
     /// Exchange and routing key of the last publish, and where it went.
@@ -28,6 +29,8 @@ struct Burst<'a> {
     /// The last topic of a stream that was found without checks.
     unchecked_topic: Option<model::TopicId>,
     published: u64,
+    /// Of those, the ones in the tally. The others took the last route.
+    tallied: u64,
     settled: u64,
     /// Not given to the session yet.
     acknowledged: Vec<Receipt>,
@@ -43,10 +46,12 @@ impl Connection {
             client: &self.client,
             routes: &self.routes,
             session: &mut self.session,
+            tally: &mut self.tally,
             vhost: None,
             last: None,
             unchecked_topic: None,
             published: 0,
+            tallied: 0,
             settled: 0,
             acknowledged: Vec::new(),
         };
@@ -62,6 +67,7 @@ impl Connection {
             return;
         }
         burst.settle();
+        burst.tally_last_route();
         self.metrics.messages_published.inc_by(burst.published);
         self.metrics.messages_acknowledged.inc_by(burst.settled);
         self.socket.input.advance(taken);
@@ -132,8 +138,17 @@ impl<'a> Burst<'a> {
             }
             self.unchecked_topic = Some(topic);
         }
+        self.tally_last_route();
         self.last = Some((exchange, key, routed));
         Some(routed)
+    }
+
+    fn tally_last_route(&mut self) {
+        if let Some((exchange, _, routed)) = self.last {
+            self.tally
+                .count(exchange, routed, false, self.published - self.tallied);
+            self.tallied = self.published;
+        }
     }
 
     #[inline]

@@ -256,6 +256,7 @@ impl Connection {
             return;
         };
         for publish in transaction.begin_commit() {
+            publish.count(&mut self.tally);
             if let Some((returned, content)) = publish.returned {
                 self.wire
                     .send_content(number, &returned, &content.properties, &content.body);
@@ -317,6 +318,7 @@ impl Connection {
                 return Ok(transaction.publish(routed, max)?);
             }
         };
+        routed.count(&mut self.tally);
         if let Some((returned, content)) = routed.returned {
             self.wire
                 .send_content(number, &returned, &content.properties, &content.body);

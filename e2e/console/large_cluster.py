@@ -1,0 +1,166 @@
+"""A local cluster with many queues, topics and groups, for `scale` and `idle-cost`."""
+
+import argparse
+import base64
+import contextlib
+import http.client
+import json
+import os
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+HOST = "127.0.0.1"
+KAFKA, AMQP, ADMIN, MANAGEMENT = 9092, 5672, 9644, 15672
+DEADLINE_S = 120
+QUEUES_PER_EXCHANGE = 100
+COMMITS_AT_ONCE = 500
+OFFSET_COMMIT, FIND_COORDINATOR = 8, 10
+
+
+def parser(description: str | None) -> argparse.ArgumentParser:
+    flags = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
+    flags.add_argument("objects", nargs="?", type=positive, default=10_000, help="of each kind (default: %(default)s)")
+    flags.add_argument("--brokers", type=positive, default=3)
+    flags.add_argument("--port-offset", type=int, default=1750)
+    return flags
+
+
+def positive(text: str) -> int:
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError("must be at least 1")
+    return int(text)
+
+
+def until(what: str, holds: Callable[[], object]) -> None:
+    deadline = time.monotonic() + DEADLINE_S
+    while not holds():
+        if time.monotonic() > deadline:
+            sys.exit(f"waited {DEADLINE_S} s in vain for {what}")
+        time.sleep(0.2)
+
+
+def generator(name: str, *words: object) -> Any:
+    """Runs kbench or abench. A run with an error or a lost message ends the program."""
+    output = subprocess.check_output([str(ROOT / "e2e/peers/bin" / name), *map(str, words)], text=True)
+    result = json.loads(output.splitlines()[-1])
+    if any(result.get(fault) for fault in ("errors", "missing", "nacks")):
+        sys.exit(f"{name} {words}: {result}")
+    return result
+
+
+@dataclass
+class Cluster:
+    pid: int
+    brokers: int
+    offset: int
+
+    def address(self, port: int) -> str:
+        return f"{HOST}:{port + self.offset}"
+
+    def request(self, port: int, path: str, headers: dict[str, str], body: str | None = None) -> tuple[http.client.HTTPResponse, bytes]:
+        """A GET, or a POST of `body`. Follows no redirect."""
+        with contextlib.closing(http.client.HTTPConnection(self.address(port), timeout=DEADLINE_S)) as connection:
+            connection.request("GET" if body is None else "POST", path, body, headers)
+            response = connection.getresponse()
+            content = response.read()
+        if response.status >= 400:
+            sys.exit(f"{path}: {response.status} {content[:300]!r}")
+        return response, content
+
+    def admin(self, path: str) -> Any:
+        return json.loads(self.request(ADMIN, path, {})[1])
+
+    def resident_mib(self) -> list[float]:
+        pids = [pid for task in Path(f"/proc/{self.pid}/task").iterdir() for pid in (task / "children").read_text().split()]
+        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in pids]
+
+    def fill(self, count: int) -> None:
+        """Creates empty classic queues with a binding each, topics with one replica, and groups with one commit."""
+        began = time.monotonic()
+        with ThreadPoolExecutor(16) as pool:
+            starts = range(0, count, QUEUES_PER_EXCHANGE)
+            list(pool.map(self.declare, (range(start, min(count, start + QUEUES_PER_EXCHANGE)) for start in starts)))
+        generator("kbench", "topics", "-brokers", self.address(KAFKA), "-prefix", "topic", "-count", count, "-partitions", 1, "-rf", 1,
+                  "-per-request", 2000)
+        topics = [topic["name"] for topic in self.admin("/v1/topics") if topic["name"].startswith("topic")]
+        pending = {f"group-{number}": topic for number, topic in enumerate(topics)}
+        until("the commits", lambda: self.commit(pending))
+        print(f"created {count} each of queues, topics and groups in {time.monotonic() - began:.1f} s", file=sys.stderr)
+
+    def declare(self, numbers: range) -> None:
+        exchange, queues = f"exchange-{numbers.start}", [f"queue-{number}" for number in numbers]
+        durable = {"vhost": "/", "durable": True, "auto_delete": False, "arguments": {}}
+        binding = {"vhost": "/", "source": exchange, "destination_type": "queue", "arguments": {}}
+        definitions = {
+            "exchanges": [{**durable, "name": exchange, "type": "direct"}],
+            "queues": [{**durable, "name": queue} for queue in queues],
+            "bindings": [{**binding, "destination": queue, "routing_key": queue} for queue in queues],
+        }
+        headers = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode(), "Content-Type": "application/json"}
+        home = numbers.start // QUEUES_PER_EXCHANGE % self.brokers
+        self.request(MANAGEMENT + home, "/api/definitions", headers, json.dumps(definitions))
+
+    def commit(self, pending: dict[str, str]) -> bool:
+        """Offers each group's commit to every broker, and removes the accepted ones. A client library needs a client for each group."""
+        for broker in range(self.brokers):
+            with socket.create_connection((HOST, KAFKA + self.offset + broker), DEADLINE_S) as connection:
+                # The first such request creates the offsets topic.
+                pipelined(connection, FIND_COORDINATOR, 0, [string("group-0")])
+                groups = list(pending)
+                for start in range(0, len(groups), COMMITS_AT_ONCE):
+                    batch = groups[start : start + COMMITS_AT_ONCE]
+                    answers = pipelined(connection, OFFSET_COMMIT, 2, [commit_of_zero(group, pending[group]) for group in batch])
+                    for group, answer in zip(batch, answers, strict=True):
+                        # An answer ends with its error code.
+                        if answer.endswith(b"\0\0"):
+                            del pending[group]
+        return not pending
+
+
+def string(text: str) -> bytes:
+    return struct.pack(">h", len(text)) + text.encode()
+
+
+def commit_of_zero(group: str, topic: str) -> bytes:
+    no_member, default_retention, one = struct.pack(">i", -1) + string(""), struct.pack(">q", -1), struct.pack(">i", 1)
+    return string(group) + no_member + default_retention + one + string(topic) + one + struct.pack(">iq", 0, 0) + string("")
+
+
+def pipelined(connection: socket.socket, api: int, version: int, bodies: list[bytes]) -> list[bytes]:
+    header = struct.pack(">hhi", api, version, 0) + string("scale")
+    connection.sendall(b"".join(struct.pack(">i", len(header) + len(body)) + header + body for body in bodies))
+    with connection.makefile("rb") as answers:
+        return [answers.read(struct.unpack(">i", answers.read(4))[0]) for _ in bodies]
+
+
+@contextlib.contextmanager
+def running(flags: argparse.Namespace, console: str) -> Iterator[Cluster]:
+    """A filled cluster with `millrace.console` set so."""
+    binary = os.environ.get("MILLRACE") or str(ROOT / "target/release/millrace")
+    if not os.access(binary, os.X_OK):
+        sys.exit(f"{binary} is not a program; run `cargo build --release -p millrace`, or set MILLRACE")
+    spec = {"replicas": flags.brokers, "storage": {"size": "10Gi"}, "config": {"millrace.console": console}}
+    with tempfile.TemporaryDirectory() as folder:
+        manifest, ready, log, data = (Path(folder, name) for name in ("cluster.yaml", "ready", "log", "data"))
+        manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
+        words = ["local", "-f", manifest, "--data", data, "--port-offset", flags.port_offset, "--ready-file", ready]
+        with log.open("w") as output, subprocess.Popen([binary, *map(str, words)], stdout=output, stderr=output) as server:
+            try:
+                until("the cluster", lambda: ready.exists() or server.poll() is not None)
+                if not ready.exists():
+                    sys.exit(log.read_text())
+                cluster = Cluster(server.pid, flags.brokers, flags.port_offset)
+                cluster.fill(flags.objects)
+                yield cluster
+            finally:
+                server.terminate()
