@@ -23,7 +23,8 @@ HOST = "127.0.0.1"
 KAFKA, AMQP, ADMIN, MANAGEMENT = 9092, 5672, 9644, 15672
 DEADLINE_S = 120
 QUEUES_PER_EXCHANGE = 100
-COMMITS_AT_ONCE = 500
+# A broker carries out the commits of one connection in turn.
+COMMITTERS = 64
 OFFSET_COMMIT, FIND_COORDINATOR = 8, 10
 
 
@@ -112,19 +113,24 @@ class Cluster:
 
     def commit(self, pending: dict[str, str]) -> bool:
         """Offers each group's commit to every broker, and removes the accepted ones. A client library needs a client for each group."""
+        commits = list(pending.items())
+        shares = [dict(commits[start::COMMITTERS]) for start in range(min(COMMITTERS, len(commits)))]
+        pending.clear()
+        with ThreadPoolExecutor(COMMITTERS) as pool:
+            for refused in pool.map(self.offer, shares):
+                pending.update(refused)
+        return not pending
+
+    def offer(self, commits: dict[str, str]) -> dict[str, str]:
+        """Returns the commits that no broker has accepted."""
         for broker in range(self.brokers):
             with socket.create_connection((HOST, KAFKA + self.offset + broker), DEADLINE_S) as connection:
                 # The first such request creates the offsets topic.
                 pipelined(connection, FIND_COORDINATOR, 0, [string("group-0")])
-                groups = list(pending)
-                for start in range(0, len(groups), COMMITS_AT_ONCE):
-                    batch = groups[start : start + COMMITS_AT_ONCE]
-                    answers = pipelined(connection, OFFSET_COMMIT, 2, [commit_of_zero(group, pending[group]) for group in batch])
-                    for group, answer in zip(batch, answers, strict=True):
-                        # An answer ends with its error code.
-                        if answer.endswith(b"\0\0"):
-                            del pending[group]
-        return not pending
+                answers = pipelined(connection, OFFSET_COMMIT, 2, [commit_of_zero(*commit) for commit in commits.items()])
+            # An answer ends with its error code.
+            commits = dict(commit for commit, answer in zip(commits.items(), answers, strict=True) if not answer.endswith(b"\0\0"))
+        return commits
 
 
 def string(text: str) -> bytes:
