@@ -2,6 +2,7 @@
 //! Raft and of the queues.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use broker_config::{Settings, file};
 use broker_queue::stream;
@@ -20,6 +21,8 @@ pub struct Config {
     pub raft: broker_raft::Config,
     pub queue: broker_queue::Config,
     pub security: broker_auth::Settings,
+    /// Writes manifests for the console. The binary sets it, because the broker does not know the resources.
+    pub manifests: Option<Arc<dyn api::manifest::Manifests>>,
 }
 
 impl Config {
@@ -102,6 +105,7 @@ impl Config {
                     queue.move_bytes_per_second,
                 )?,
             },
+            manifests: None,
             base,
         };
         config.check(problems);

@@ -9,6 +9,8 @@ from markup import blocks, code, table
 from wording import Wording
 
 NOTE = re.compile(r"\[(env|default|possible values|alias|aliases): (.*?)](?= \[|$)")
+# The heading of the flags that the client verbs share. The page lists them once.
+ACCESS = "TLS and login"
 
 
 def sections(wording: Wording, binary: str) -> dict[str, str]:
@@ -17,6 +19,7 @@ def sections(wording: Wording, binary: str) -> dict[str, str]:
     return {
         "overview": table(["Verb", "Description"], ([f"[`{name}`](#millrace-{name})", text] for name, text in summaries.items())),
         "options": options_table(wording, [], entries(top, "Options")),
+        "access": options_table(wording, [], entries(help_text(binary, "topic", "--help"), ACCESS)),
         "verbs": blocks(*(part for name in summaries for part in verb(wording, binary, [name], {"-h, --help"}))),
         "amqpctl_verbs": amqpctl_verbs(wording, binary),
         "amqpctl_options": amqpctl_options(wording),
@@ -48,7 +51,8 @@ def verb(wording: Wording, binary: str, path: list[str], inherited: set[str], al
     """The section of a verb and of each verb below it. `inherited` are the options that a section above has listed."""
     text = help_text(binary, *path, "--help")
     usage = text.partition("Usage: ")[2].partition("\n\n")[0]
-    own = {term: line for term, line in (entries(text, "Arguments") | entries(text, "Options")).items() if term not in inherited}
+    headings = [heading for heading in re.findall(r"^(\S.*):\n +[-<\[]", text, re.MULTILINE) if heading != ACCESS]
+    own = {term: line for heading in headings for term, line in entries(text, heading).items() if term not in inherited}
     yield f"{'#' * (len(path) + 1)} millrace {' '.join(path)}"
     yield summary(wording, path, text) + (f" Other names: {code(*aliases.split(', '))}." if aliases else "")
     yield f"```text\n{usage}\n```"

@@ -6,6 +6,8 @@
 //! | `GET /metrics` | | OpenMetrics text |
 //! | `GET /v1/cluster` | | [`Cluster`] |
 //! | `GET /v1/health` | | [`Health`] |
+//! | `GET /v1/figures` | | [`Figures`], at most 2 s old |
+//! | `GET /v1/history?of&name&vhost&span` | | [`History`] of `cluster`, `topic`, `queue`, `exchange` or `group`, for an `hour` or a `day` |
 //! | `GET`, `PUT /v1/features` | [`FeatureLevel`] | [`Features`] |
 //! | `GET /v1/topics` | | `[`[`Topic`]`]` |
 //! | `GET /v1/topics/{name}` | | [`Topic`] |
@@ -13,6 +15,11 @@
 //! | `DELETE /v1/topics/{name}` | | 204 |
 //! | `POST /v1/topics/{name}/delete?if_unused&if_empty` | | 204 |
 //! | `PUT /v1/topics/{name}/replication-factor` | [`ReplicationFactor`] | [`Topic`] |
+//! | `POST /v1/topics/{name}/search`, `/v1/vhosts/{vhost}/queues/{name}/search` | [`MessageSearch`] | [`MessagePage`]; changes nothing |
+//! | `POST /v1/topics/{name}/records?partial` | [`Produce`] | [`Produced`]; a repeated request writes the records again |
+//! | `GET /v1/topics/{name}/offsets` | | `[`[`PartitionOffsets`]`]` |
+//! | `POST /v1/topics/{name}/trim` | [`Trim`] | `[`[`Trimmed`]`]` |
+//! | `POST /v1/vhosts/{vhost}/route` | [`RouteTest`] | [`RouteTrace`]; changes nothing |
 //! | `GET`, `PATCH /v1/configs` | [`ConfigChanges`] | [`Configs`]: cluster-wide dynamic broker configs |
 //! | `GET /v1/vhosts` | | names |
 //! | `PUT /v1/vhosts/{vhost}` | | 204 |
@@ -75,6 +82,25 @@
 //! | `POST /v1/ledgers/{consumer}/replay` | [`LedgerReplay`] | [`LedgerReplayed`] |
 //! | `GET /v1/owners` | | `[`[`Ownership`]`]` |
 //! | `POST /v1/owners` | [`OwnerSwap`] | [`Owner`] or `null` |
+//! | `GET /v1/applied?kind=K&vhost=V&name=N` | | [`AppliedManifest`]; 404 without an owner |
+//! | `PUT /v1/applied` | [`AppliedManifest`] | whether the brokers hold that manifest afterwards |
+//! | `GET /v1/connections` | | [`KafkaConnections`] |
+//! | `GET /v1/features/all` | | `[`[`KafkaFeature`]`]` |
+//! | `GET /v1/configs/effective?broker`, `PATCH /v1/configs/effective` | [`ConfigEdit`] | `[`[`BrokerConfig`]`]` |
+//! | `GET /v1/log-dirs?topic` | | [`LogDirs`] |
+//! | `GET /v1/partitions?topic&moving` | | [`PartitionStates`] |
+//! | `POST /v1/partitions/moves` | [`PartitionMoves`] | `[`[`PartitionChange`]`]` |
+//! | `POST /v1/partitions/elections` | [`Elections`] | `[`[`PartitionChange`]`]` |
+//! | `GET`, `PATCH /v1/quotas` | [`QuotaChange`] | `[`[`Quota`]`]`; [`Quota`] |
+//! | `GET /v1/acls` | | `[`[`AclBinding`]`]`; the query is an [`AclFilter`] |
+//! | `POST`, `DELETE /v1/acls` | `[`[`AclBinding`]`]` | 204; both are idempotent |
+//! | `PATCH /v1/users/{name}` | [`UserChange`] | [`Put`]`<`[`User`]`>` |
+//! | `GET /v1/transactions?open` | | [`Transactions`] |
+//! | `GET /v1/transactions/{id}` | | [`Transaction`] |
+//! | `POST /v1/transactions/{id}/abort` | [`TransactionAbort`] | [`Transaction`] |
+//! | `GET`, `DELETE /v1/groups/{id}/offsets` | [`OffsetDeletion`] | [`GroupOffsets`]; `[`[`GroupOffset`]`]` |
+//! | `POST /v1/groups/{id}/start-offsets` | [`ShareSeek`] | [`ResetPlan`]; changes nothing |
+//! | `PUT /v1/groups/{id}/start-offsets` | `[`[`GroupOffset`]`]` | 204; creates the share group, and is refused while it has members |
 //! | `GET /v1/restart-permit` | | [`Permit`] or `null` |
 //! | `POST /v1/restart-permit` | [`PermitRequest`] | [`Permit`]; 409 while another one is live or the verdict forbids it |
 //! | `DELETE /v1/restart-permit` | [`PermitRelease`] | 204; idempotent |
@@ -83,32 +109,47 @@
 //!
 //! Every path answers from any broker. A failure is [`ErrorBody`] with a 4xx or 5xx status.
 
+mod acl;
 mod browse;
 mod changes;
 mod cluster;
+mod commit;
+mod connection;
 mod contract;
 mod error;
 mod failure;
 mod feature;
+mod figures;
 mod group;
 mod health;
 mod ledger;
 mod letter;
+mod log_dir;
+mod message;
 mod offsets;
 mod owner;
+mod partition;
+mod quota;
 mod rebalance;
 mod restart;
+mod route;
 mod salvage;
 mod schema;
 mod security;
+mod setting;
 mod shard;
 mod topic;
+mod transaction;
 mod user;
+mod user_change;
 mod vhost;
 
+pub use acl::{ACL_CHANGES_MAX, AclBinding, AclFilter, AclPattern};
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
 pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
+pub use commit::{GroupOffset, GroupOffsets, OffsetDeletion, ShareSeek};
+pub use connection::{KafkaConnection, KafkaConnections};
 pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};
 pub use error::{ErrorBody, ErrorCode};
 pub use failure::{
@@ -116,6 +157,10 @@ pub use failure::{
     GroupResolve, ParkLimits,
 };
 pub use feature::{FeatureLevel, Features};
+pub use figures::{
+    BrokerFigures, ByVhost, ExchangeFigures, Figures, GroupFigures, History, HistoryOf,
+    HistorySpan, QueueFigures, TopicFigures,
+};
 pub use group::{
     Group, GroupMember, GroupPartition, GroupRisk, GroupSummary, MemberPartitions, OpenTransaction,
 };
@@ -125,8 +170,18 @@ pub use letter::{
     DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec, LetterJobState,
     LetterPage, LetterPosition, LetterSearch, LetterStore,
 };
+pub use log_dir::{LogDir, LogDirs, ReplicaSize};
+pub use message::{
+    AmqpDetails, Decoded, Message, MessageFilter, MessagePage, MessageSearch, MessagesFrom,
+    NewRecord, PartitionOffsets, Produce, ProduceFailure, Produced, RecordPosition, Trim,
+    TrimBefore, Trimmed,
+};
 pub use offsets::{GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget};
-pub use owner::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
+pub use owner::{AppliedManifest, Owned, OwnedKind, Owner, OwnerSwap, Ownership};
+pub use partition::{
+    Elections, PartitionChange, PartitionMove, PartitionMoves, PartitionState, PartitionStates,
+};
+pub use quota::{Quota, QuotaChange};
 pub use rebalance::{
     BrokerLoad, Cordon, Holdings, Load, Move, Moved, NAMES_MAX, Rebalance, RebalanceCause,
     RebalancePlan, RebalanceRequest, RebalanceRun, RebalanceState,
@@ -134,15 +189,19 @@ pub use rebalance::{
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
+pub use route::{RouteCheck, RouteStep, RouteTest, RouteTrace};
 pub use salvage::{DamagedRange, SalvageOutcome, Salvaged};
 pub use schema::{RegisteredVersion, SchemaReference, SchemaSpec, SchemaSubject, SchemaVersion};
 pub use security::{Advertised, ListenerCertificate, Security};
+pub use setting::{BrokerConfig, ConfigEdit, KafkaFeature};
 pub use shard::{MemberDigest, Shard, ShardDigests};
 pub use topic::{Partition, PartitionName, ReplicationFactor, Topic, TopicPlacement, TopicSpec};
+pub use transaction::{Transaction, TransactionAbort, Transactions};
 pub use user::{
     Acl, AclOperation, AclResource, Grants, Permission, TopicPermission, USER_RULES_MAX, User,
     UserSpec, java_address,
 };
+pub use user_change::UserChange;
 pub use vhost::{
     Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec,
     OVERRIDABLE_ARGUMENTS, Parked, ParkedKey, Queue, QueueKind, QueueOverrides, QueueSpec, Replay,

@@ -2,7 +2,7 @@
 //!
 //! Holds the addresses of several brokers, speaks to one, and goes to the next when that one does
 //! not answer. Retries nothing else: the caller knows whether its request may be sent twice (every
-//! request of this API may).
+//! request of this API may, except `produce`).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -24,6 +24,9 @@ mod access;
 mod cluster;
 mod contract;
 mod failure;
+mod figures;
+mod kafka;
+mod message;
 mod owner;
 mod rebalance;
 mod security;
@@ -633,9 +636,17 @@ fn parse_address(address: &str, scheme: &str) -> Result<Url, Error> {
 
 /// Segments are percent-encoded, so the vhost `/` travels as `%2F`.
 fn join(broker: &Url, path: &[&str]) -> Url {
+    const ENCODED: &percent_encoding::AsciiSet = &percent_encoding::NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_');
+    // `Url` would drop a tab or a line break, and resolve a segment of dots.
+    let segments: Vec<String> = path
+        .iter()
+        .filter(|segment| !matches!(**segment, "." | ".."))
+        .map(|segment| percent_encoding::utf8_percent_encode(segment, ENCODED).to_string())
+        .collect();
     let mut url = broker.clone();
-    if let Ok(mut segments) = url.path_segments_mut() {
-        segments.clear().extend(path);
-    }
+    url.set_path(&segments.join("/"));
     url
 }

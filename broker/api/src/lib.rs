@@ -10,6 +10,7 @@ pub mod config;
 pub mod escape;
 pub mod http;
 pub mod identity;
+pub mod manifest;
 pub mod metric;
 pub mod port;
 pub mod secret;

@@ -15,12 +15,14 @@ mod config;
 pub mod contract;
 pub mod credential;
 mod depth;
+pub mod election;
 mod eligible;
 pub mod failure;
 pub mod feature;
 pub mod group;
 pub mod growth;
 pub mod image;
+pub mod kafka_feature;
 mod leading;
 pub mod owner;
 pub mod parameter;
@@ -237,6 +239,14 @@ impl Image {
                 failure::set(self, &group, policy.map(|policy| *policy))
             }
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
+            Command::SetApplied {
+                object,
+                uid,
+                manifest,
+            } => {
+                owner::set_applied(self, object, &uid, manifest);
+                Ok(Reply::Done)
+            }
             Command::SwapOwner {
                 object,
                 expected,

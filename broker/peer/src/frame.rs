@@ -79,6 +79,8 @@ impl Service {
             22 => Self::Transactions,
             23 => Self::Shares,
             24 => Self::DeadLetters,
+            25 => Self::Figures,
+            27 => Self::Admin,
             32 => Self::Locate,
             _ => return None,
         })

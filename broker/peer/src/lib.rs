@@ -110,6 +110,10 @@ pub enum Service {
     Shares = 23,
     /// Dead letters and their jobs, for the broker that coordinates them.
     DeadLetters = 24,
+    /// Depths, rates and lag of a broker's objects, and their history.
+    Figures = 25,
+    /// The part of an admin request that only one broker can answer.
+    Admin = 27,
     /// The mesh's own: at which IP address a broker is connected to a peer.
     Locate = 32,
 }

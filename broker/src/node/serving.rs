@@ -106,6 +106,12 @@ impl Serving {
         coordinators.reach_leaders(leaders.clone());
         queues.follow_groups(group_offsets(coordinators.clone()));
         telemetry.register_named(|registry| queues.checks().register(registry));
+        let browser = broker_browser::Browser::new(
+            Arc::clone(&base),
+            metadata.clone(),
+            leaders.clone(),
+            queues.clone(),
+        );
         let shares = broker_share::Parts {
             config: Arc::clone(&base),
             metadata: metadata.clone(),
@@ -143,7 +149,7 @@ impl Serving {
             metadata: metadata.clone(),
             roster: partitions.roster(),
             groups: coordinators.clone(),
-            shares,
+            shares: shares.clone(),
             checks: queues.checks().clone(),
             security: security.clone(),
             mesh: mesh.clone(),
@@ -173,13 +179,32 @@ impl Serving {
             )
         });
         let amqp = Arc::new(amqp);
+        let (kafka_front, amqp_connections) =
+            (Arc::clone(&kafka), amqp.metrics.connections.clone());
+        let figures_survey = broker_survey::Survey::start(broker_survey::Parts {
+            is_sampling: config.setting("millrace.console").map(str::trim) != Some("off"),
+            metadata: metadata.clone(),
+            mesh: mesh.clone(),
+            roster: partitions.roster(),
+            coordinators: coordinators.clone(),
+            dead_letters: dead_letters.clone(),
+            queues: queues.clone(),
+            queue_metrics: figures.clone(),
+            publishes: amqp.metrics.publishes.clone(),
+            connections: Box::new(move || broker_survey::Connections {
+                kafka: kafka_front.connections() as u64,
+                amqp: amqp_connections.get().try_into().unwrap_or(0),
+            }),
+            dir: data_dir.path().to_owned(),
+            stop: stop.clone(),
+        });
         fronts.spawn(amqp::serve(
             sockets.take(Listener::Amqp, &listeners),
             Arc::clone(&amqp),
             stop.clone(),
         ));
         let survey = management::Survey::start(management::Parts {
-            mesh,
+            mesh: mesh.clone(),
             queues: queues.clone(),
             figures,
             connections: amqp.metrics.clone(),
@@ -191,18 +216,31 @@ impl Serving {
             let (api, file) = (management.clone(), PathBuf::from(file));
             tokio::spawn(async move { management::definition::load(api, &file).await });
         }
-        fronts.spawn(management::serve(
-            sockets.take(Listener::Management, &listeners),
-            management,
-            management::Config::of(&config),
-            stop.clone(),
-        ));
         let limits = broker_contract::registration::Limits::of(|key, default| {
             config.setting_or(key, default)
         });
+        let registry =
+            broker_registry::Api::new(metadata.clone(), security.clone(), limits, queues.clone());
+        let console = broker_console::router(broker_console::Parts {
+            config: Arc::clone(&base),
+            metadata: metadata.clone(),
+            security: security.clone(),
+            survey: figures_survey.clone(),
+            admin: opening.unguarded(),
+            management: management.router(),
+            registry: registry.router(),
+            manifests: config.manifests.clone(),
+            stop: stop.clone(),
+        });
+        fronts.spawn(management::serve(
+            sockets.take(Listener::Management, &listeners),
+            management.with_console(console),
+            management::Config::of(&config),
+            stop.clone(),
+        ));
         fronts.spawn(broker_registry::serve(
             sockets.take(Listener::Registry, &listeners),
-            broker_registry::Api::new(metadata.clone(), security.clone(), limits, queues.clone()),
+            registry,
             stop.clone(),
         ));
         let (_started, started) = watch::channel(true);
@@ -211,10 +249,19 @@ impl Serving {
             stream_defaults,
             metadata,
             queues: queues.clone(),
+            browser,
             coordinators,
             dead_letters,
+            kafka: admin::KafkaParts {
+                mesh,
+                roster: partitions.roster(),
+                shares,
+                transactions: kafka.transactions(),
+                connections: Arc::new(move || kafka.clients()),
+            },
             rebalancer,
             security,
+            survey: figures_survey,
             telemetry,
             started,
             stopping: stop,

@@ -6,6 +6,12 @@ descriptions:
   topic <NAME>: Name of the topic.
   queue <NAME>: Name of the queue.
   user <NAME>: Name of the user.
+  exchange <NAME>: Name of the exchange.
+  history <NAME>: Name of the topic, queue, exchange or group.
+  policy <NAME>: Name of the policy.
+  profile <NAME>: Name of the profile.
+  profile [NAME]: Name of the profile.
+  vhost <NAME>: Name of the virtual host.
   queue --type <KIND>: Queue type. A stream is a topic, and `--argument x-topic=NAME` selects an existing one.
   group <GROUP>: ID of the consumer group.
   amqpctl option vhost: The virtual host. Most verbs default to `/`.
@@ -78,6 +84,5 @@ rewordings:
   "Make a broker a member, of one shard after another; waits until it has caught up": "Add a broker to the shards, one shard at a time, and wait until it has caught up"
   "Take a broker out, whether it runs or not; it deletes its copy": "Remove a broker from the shards, whether it runs or not. The broker deletes its replicas"
   "Check that all members have the same state; a shard with a long backlog pauses for it": "Check that all members have the same state. A shard with a long backlog pauses during the check"
-  "All groups": "List all consumer groups"
   "The members of one group and what is assigned to them": "Show the members of a group and their assigned partitions"
   "One group, by partition, with `-` where it has committed nothing; left out: all groups": "The group to show by partition; `-` marks a partition without a committed offset. Without it, all groups are listed"

@@ -166,6 +166,7 @@ descriptions:
   millrace.amqp.waiting.bytes.max: Maximum bytes of frames that wait behind slow methods on one connection. At the limit, the broker stops reading the connection.
   millrace.cluster.brokers: Every broker, as `id@host:port` of its `PEER` listener. A voter with an empty data directory starts a new cluster only after all of them report that they have none.
   millrace.cluster.discovery.ms: Time that a sole voter listens for other brokers before it starts a new cluster, if `millrace.cluster.brokers` is not set.
+  millrace.console: The web console. `read-only` refuses changes from it. `off` also stops the counts by exchange, the rates of `/v1/figures` and the history.
   millrace.definitions.file: Path of a RabbitMQ definitions export that the broker imports at start.
   millrace.admin.plaintext: Requests that an admin listener with TLS also serves without TLS. `refuse` serves none, and `probes` serves `/healthz`, `/readyz` and `/metrics`. `all` serves every request, and asks for no login.
   millrace.disk.free.limit.bytes: Free disk space below which AMQP publishers are blocked and Kafka producers are refused.

@@ -54,7 +54,7 @@ pub struct LetterFilter {
 pub enum LetterAction {
     /// To the group or the queue that failed.
     Replay,
-    /// To this topic, and so to all its readers.
+    /// To this topic, and so to all its readers. Of a queue: moves every ready message to this queue.
     ReplayTo(String),
     Drop,
 }

@@ -19,11 +19,14 @@ mod error;
 mod exchange;
 mod failure;
 mod feature;
+mod figures;
 mod gate;
 mod group;
 mod health;
+mod kafka;
 mod ledger;
 mod letter;
+mod message;
 mod offsets;
 mod opening;
 mod owner;
@@ -70,6 +73,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use dry_run::DryRun;
 use error::Failure;
+pub use kafka::KafkaParts;
 pub use opening::Opening;
 
 /// Bytes of a request body.
@@ -89,10 +93,13 @@ pub struct Parts {
     pub stream_defaults: Defaults,
     pub metadata: metadata::Handle,
     pub queues: Queues,
+    pub browser: broker_browser::Browser,
     pub coordinators: Coordinators,
     pub dead_letters: broker_dead_letters::DeadLetters,
+    pub kafka: KafkaParts,
     pub rebalancer: Rebalancer,
     pub security: Security,
+    pub survey: broker_survey::Survey,
     pub telemetry: Telemetry,
     /// True once every listener serves and this life of the broker is registered.
     pub started: watch::Receiver<bool>,
@@ -151,11 +158,13 @@ fn whole(parts: Parts) -> Router {
     tokio::spawn(probe::watch_catch_up(parts.clone(), caught_up));
     let back = pre_stop::release_when_back(parts.metadata.clone(), is_caught_up.clone());
     tokio::spawn(back);
-    routes().with_state(Api {
+    let api = Api {
         parts,
         caught_up: is_caught_up,
         pre_stops: pre_stop::Waiting::default(),
-    })
+    };
+    kafka::serve_peers(&api);
+    routes().with_state(api)
 }
 
 /// The router's debug output, which is the only way in which axum lists its paths.
@@ -178,11 +187,16 @@ fn routes() -> Router<Api> {
         .route("/v1/changes", get(cluster::changes))
         .route("/v1/health", get(health::show))
         .route("/v1/features", get(feature::show).put(feature::raise))
+        .route("/v1/figures", get(figures::show))
+        .route("/v1/history", get(figures::history))
         .route("/v1/listeners", get(security::listeners))
         .route("/v1/users", get(user::list))
         .route(
             "/v1/users/{name}",
-            get(user::show).put(user::put).delete(user::delete),
+            get(user::show)
+                .put(user::put)
+                .patch(user::change::patch)
+                .delete(user::delete),
         )
         .route(
             "/v1/schemas/{subject}",
@@ -202,6 +216,7 @@ fn routes() -> Router<Api> {
         .route("/v1/ledgers/{consumer}/receipt", get(ledger::receipt))
         .route("/v1/ledgers/{consumer}/resolve", post(ledger::resolve))
         .route("/v1/ledgers/{consumer}/replay", post(ledger::replay))
+        .route("/v1/applied", get(owner::applied).put(owner::put_applied))
         .route("/v1/owners", get(owner::list).post(owner::swap))
         .route(
             "/v1/rebalance",
@@ -313,6 +328,8 @@ fn routes() -> Router<Api> {
                 .post(restart::acquire)
                 .delete(restart::release),
         )
+        .merge(kafka::routes())
+        .merge(message::routes())
         .fallback(error::no_such_path)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
 }

@@ -147,6 +147,11 @@ impl Opening {
             }
         }
     }
+
+    /// The API without its login, for the console, which checks each user's rights itself.
+    pub fn unguarded(&self) -> Router {
+        Router::new().fallback(answer).with_state(self.clone())
+    }
 }
 
 async fn answer(State(opening): State<Opening>, request: Request) -> Response {

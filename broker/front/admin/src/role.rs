@@ -36,7 +36,15 @@ impl Role {
         let segments: Vec<&str> = path.split('/').skip(1).collect();
         let (to_read, to_change) = match segments[..] {
             ["healthz" | "readyz" | "metrics"] => (Self::Public, Self::Administrator),
-            ["v1", "topics" | "groups" | "schemas" | "contracts", ..]
+            ["v1", "groups" | "schemas" | "contracts", ..]
+            | ["v1", "topics"]
+            | ["v1", "topics", _]
+            | [
+                "v1",
+                "topics",
+                _,
+                "delete" | "offsets" | "replication-factor",
+            ]
             | ["v1", "vhosts"]
             | ["v1", "vhosts", _]
             | ["v1", "vhosts", _, "exchanges", ..]
@@ -45,8 +53,10 @@ impl Role {
             | ["v1", "vhosts", _, "queues", _, "overrides"] => (Self::Monitoring, Self::Editor),
             [
                 "v1",
-                "brokers" | "changes" | "cluster" | "configs" | "features" | "health" | "listeners"
-                | "owners" | "rebalance" | "restart-permit" | "security" | "shards",
+                "brokers" | "changes" | "cluster" | "configs" | "connections" | "features"
+                | "figures" | "health" | "history" | "listeners" | "log-dirs" | "owners"
+                | "partitions" | "quotas" | "rebalance" | "restart-permit" | "security" | "shards"
+                | "transactions",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
             ["v1", "ledgers" | "dead-letters"] | ["v1", "ledgers", _] => {

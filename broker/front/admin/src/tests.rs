@@ -55,6 +55,12 @@ async fn serve_it() -> Served {
     );
     let leaders =
         partition::leaders::Leaders::start(metadata.clone(), roster.clone(), mesh.clone());
+    let browser = broker_browser::Browser::new(
+        config.clone(),
+        metadata.clone(),
+        leaders.clone(),
+        queues.clone(),
+    );
     let shares = broker_share::Parts {
         config: config.clone(),
         metadata: metadata.clone(),
@@ -63,25 +69,56 @@ async fn serve_it() -> Served {
         leaders: leaders.clone(),
         groups: groups.clone(),
     };
+    let kafka = KafkaParts {
+        mesh: mesh.clone(),
+        roster: roster.clone(),
+        shares: broker_share::Shares::start(shares, &telemetry),
+        transactions: broker_txn::Transactions::start(
+            &config,
+            metadata.clone(),
+            roster.clone(),
+            groups.clone(),
+            mesh.clone(),
+        ),
+        connections: Arc::new(Vec::new),
+    };
     let dead_letters = broker_dead_letters::Parts {
         metadata: metadata.clone(),
-        roster,
-        mesh,
+        roster: roster.clone(),
+        mesh: mesh.clone(),
         leaders,
         groups: groups.clone(),
-        shares: broker_share::Shares::start(shares, &telemetry),
+        shares: kafka.shares.clone(),
         queues: queues.clone(),
         replication_factor: 3,
         count_every: Duration::from_secs(5),
         stop: stopping.clone(),
     };
+    let dead_letters = broker_dead_letters::DeadLetters::start(dead_letters, &telemetry);
+    let survey = broker_survey::Survey::start(broker_survey::Parts {
+        is_sampling: false,
+        metadata: metadata.clone(),
+        mesh,
+        roster,
+        coordinators: groups.clone(),
+        dead_letters: dead_letters.clone(),
+        queues: queues.clone(),
+        queue_metrics: Default::default(),
+        publishes: Default::default(),
+        connections: Box::new(Default::default),
+        dir: "/nowhere".into(),
+        stop: stopping.clone(),
+    });
     let parts = Parts {
         stream_defaults: Defaults::of(&config, 32 << 20),
         config,
         metadata: metadata.clone(),
         queues,
+        browser,
         coordinators: groups,
-        dead_letters: broker_dead_letters::DeadLetters::start(dead_letters, &telemetry),
+        dead_letters,
+        survey,
+        kafka,
         rebalancer: Rebalancer::new(
             metadata.clone(),
             Mesh::alone(this),

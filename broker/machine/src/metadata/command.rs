@@ -280,6 +280,12 @@ pub enum Command {
         expected: Option<Box<Owner>>,
         owner: Option<Box<Owner>>,
     },
+    /// Sets or removes the manifest last applied to an object, if its owner has `uid`. Needs level 9.
+    SetApplied {
+        object: Owned,
+        uid: String,
+        manifest: Option<Arc<str>>,
+    },
     /// A shard of quorum queues is to have one member more, or one fewer. Of level 5.
     ChangeShard {
         shard: ShardId,

@@ -91,6 +91,7 @@ fn level_of(command: &Command) -> i16 {
         Command::Rebalance(_)
         | Command::Security(_)
         | Command::Registry(_)
+        | Command::SetApplied { .. }
         | Command::SwapOwner { .. } => 9,
         command if sets_zone_rule(command) => 9,
         Command::SetContract { .. } | Command::SetFailurePolicy { .. } => 9,

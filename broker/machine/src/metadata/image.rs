@@ -11,7 +11,7 @@ use super::bindings::Bindings;
 use super::contract::{self, Contracts};
 use super::feature::{Level, Levels};
 use super::leading::Leading;
-use super::owner::Owners;
+use super::owner::{Applied, Owners};
 use super::parameter::Parameters;
 use super::policy::Policies;
 use super::quota::Quotas;
@@ -82,6 +82,8 @@ pub struct Image {
     pub rebalance: Rebalance,
     #[serde(default, with = "pairs", skip_serializing_if = "OrdMap::is_empty")]
     pub owners: Owners,
+    #[serde(default, skip_serializing_if = "Applied::is_empty")]
+    pub applied: Applied,
     #[serde(default, skip_serializing_if = "Security::is_unused")]
     pub security: Security,
     #[serde(default, skip_serializing_if = "Registry::is_unused")]
