@@ -56,18 +56,8 @@ impl<'a> Envelope<'a> {
         let is_structured = content_type
             .get(..STRUCTURED.len())
             .is_some_and(|start| start.eq_ignore_ascii_case(STRUCTURED));
-        let is_prefix = |prefix: &&str| {
-            parts
-                .headers
-                .iter()
-                .any(|(name, _)| name.strip_prefix(prefix.as_bytes()) == Some(b"specversion"))
-        };
         let body = parts.value.unwrap_or_default();
-        if let Some(prefix) = PREFIXES
-            .into_iter()
-            .find(is_prefix)
-            .filter(|_| !is_structured)
-        {
+        if let Some(prefix) = cloud_event_prefix(parts).filter(|_| !is_structured) {
             let envelope = Self::of_cloud_event(|name| header(parts, prefix, name))?;
             return Ok(Self {
                 data: body.into(),
@@ -151,6 +141,16 @@ impl<'a> Envelope<'a> {
             Err(_) => Ok(None),
         }
     }
+}
+
+/// The prefix of the headers that hold the attributes of a CloudEvent in binary mode.
+pub fn cloud_event_prefix(parts: &Parts<'_>) -> Option<&'static str> {
+    PREFIXES.into_iter().find(|prefix| {
+        parts
+            .headers
+            .iter()
+            .any(|(name, _)| name.strip_prefix(prefix.as_bytes()) == Some(b"specversion"))
+    })
 }
 
 fn header<'a>(parts: &'a Parts<'_>, prefix: &str, name: &str) -> Result<Cow<'a, str>, Fault> {

@@ -16,6 +16,8 @@ pub(crate) const WRONG_SUBJECT: &str = "wrong-subject";
 pub(crate) const INVALID_PAYLOAD: &str = "invalid-payload";
 pub(crate) const UNKNOWN_VERSION: &str = "unknown-schema-version";
 pub(crate) const MALFORMED: &str = "malformed-envelope";
+/// The start of the detail of a fault in a record's key.
+pub(crate) const IN_KEY: &str = "in the key: ";
 
 impl Fault {
     #[cold]
@@ -24,6 +26,10 @@ impl Fault {
             reason: reason.into(),
             detail: detail.into(),
         }
+    }
+
+    pub fn is_in_key(&self) -> bool {
+        self.detail.starts_with(IN_KEY)
     }
 
     /// Whether a broker with newer metadata could judge otherwise.

@@ -1,5 +1,7 @@
 //! All checks of one topic, queue or exchange.
 
+mod trial;
+
 use std::sync::Arc;
 
 use machine::metadata::contract::Contract;
@@ -9,7 +11,8 @@ use machine::routing::Routed;
 use machine::routing::checks::{Checked, Depth};
 use model::schema::Format;
 
-use crate::fault::{Fault, WRONG_SUBJECT};
+pub use self::trial::Verdict;
+use crate::fault::{Fault, IN_KEY, WRONG_SUBJECT};
 use crate::frame::{self, Frame, SchemaId};
 use crate::judge::Judge;
 use crate::schemas::{self, Parsed};
@@ -157,7 +160,7 @@ impl Inspection<'_> {
         for (index, rule) in gate.rules.iter().enumerate() {
             if let Err(fault) = self.rule(index, rule, parts) {
                 let detail = if rule.side == Side::Key {
-                    format!("in the key: {}", fault.detail)
+                    format!("{IN_KEY}{}", fault.detail)
                 } else {
                     fault.detail
                 };

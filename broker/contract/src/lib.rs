@@ -11,6 +11,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod decode;
 mod envelope;
 mod fault;
 mod frame;
@@ -32,8 +33,10 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 
+pub use decode::Framed;
+pub use envelope::cloud_event_prefix;
 pub use fault::Fault;
-pub use gate::{Gate, Inspection};
+pub use gate::{Gate, Inspection, Verdict};
 pub use imports::parse_stored;
 pub use judge::{UnknownField, behind, check_reads};
 pub use parts::Parts;

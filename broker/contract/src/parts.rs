@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use model::batch::View;
+use model::batch::{Record, View};
 
 #[derive(Clone, Debug, Default)]
 pub struct Parts<'a> {
@@ -15,6 +15,19 @@ pub struct Parts<'a> {
 }
 
 impl<'a> Parts<'a> {
+    pub fn of(record: &'a Record) -> Self {
+        let headers = record
+            .headers
+            .iter()
+            .filter_map(|(name, value)| Some((&**name, value.as_deref()?.into())));
+        Self {
+            key: record.key.as_deref(),
+            value: record.value.as_deref(),
+            content_type: None,
+            headers: headers.collect(),
+        }
+    }
+
     /// Keeps the memory of the headers.
     #[inline]
     pub fn set_record(&mut self, record: &View<'a>) {

@@ -16,6 +16,7 @@ mod publish;
 mod random;
 pub mod recent_history;
 mod topic;
+pub mod trace;
 
 #[cfg(test)]
 mod tests;

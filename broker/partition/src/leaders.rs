@@ -160,16 +160,26 @@ impl Leaders {
         from: Offset,
         bytes_max: usize,
     ) -> Result<Run, Gone> {
-        let mut from = from;
+        let (from, batches) = self.read_batches(partition, from, bytes_max).await?;
+        Ok(Run::open(from, batches, self.0.server.roster.readers()).await)
+    }
+
+    /// As [`Self::read`], for a caller that inflates the batches itself. Also returns the offset that was read from.
+    ///
+    /// # Errors
+    /// [`Gone`].
+    pub async fn read_batches(
+        &self,
+        partition: TopicPartition,
+        mut from: Offset,
+        bytes_max: usize,
+    ) -> Result<(Offset, Vec<Bytes>), Gone> {
         loop {
             let question = Question::Read { from, bytes_max };
             match self.ask(partition, question).await? {
-                Answer::Read(batches) => {
-                    let readers = self.0.server.roster.readers();
-                    return Ok(Run::open(from, batches, readers).await);
-                }
+                Answer::Read(batches) => return Ok((from, batches)),
                 Answer::Ends(ends) => from = from.min(ends.end).max(ends.start),
-                _ => return Ok(Run::empty(from)),
+                _ => return Ok((from, Vec::new())),
             }
         }
     }
@@ -192,6 +202,25 @@ impl Leaders {
     /// [`Gone`].
     pub async fn trim(&self, partition: TopicPartition, before: Offset) -> Result<(), Gone> {
         self.ask(partition, Question::Trim(before)).await.map(drop)
+    }
+
+    /// Deletes the records before `before` on all in-sync replicas, and returns the new start. Needs level 9.
+    ///
+    /// # Errors
+    /// The leader's reason.
+    pub async fn delete_records(
+        &self,
+        partition: TopicPartition,
+        before: Offset,
+    ) -> Result<Offset, String> {
+        loop {
+            match self.ask(partition, Question::Delete(before)).await {
+                Ok(Answer::Found(start)) => return Ok(start),
+                Ok(Answer::Refused(why)) => return Err(why),
+                Ok(_) => {}
+                Err(gone) => return Err(gone.to_string()),
+            }
+        }
     }
 
     /// The first record of that time (milliseconds since 1970) or later, or the end.

@@ -39,9 +39,11 @@ use super::protocol::{Op, QueueId, Reply, Response, SessionKey, Stats};
 
 pub use declaration::{Defaults, Invalid, command, own_name as own_topic_name};
 pub use filter::Filter;
+pub use partitioner::murmur2;
 pub use provisional::is_provisional;
 pub(super) use reader::{Reader, first};
-pub(super) use record::{Place, message, published};
+pub use record::published;
+pub(super) use record::{Place, message};
 pub use start::{InvalidStart, STREAM_OFFSET, Start};
 
 /// The stream queues of the sessions of this broker.

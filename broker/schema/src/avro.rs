@@ -4,6 +4,7 @@ mod compare;
 mod default;
 mod parse;
 mod print;
+mod render;
 mod walk;
 
 use std::collections::BTreeSet;

@@ -13,6 +13,7 @@ mod comparison;
 mod json;
 mod payload;
 mod protobuf;
+mod render;
 #[cfg(test)]
 mod tests;
 
@@ -147,8 +148,20 @@ impl Schema {
     pub fn check(&self, payload: &[u8], message: &[usize]) -> Result<(), Mismatch> {
         match &self.0 {
             Parsed::Avro(schema) => schema.check(payload),
-            Parsed::Protobuf(schema) => schema.check(payload, message),
+            Parsed::Protobuf(schema) => schema.check(payload, message).map(drop),
             Parsed::Json(schema) => schema.check(payload),
+        }
+    }
+
+    /// The payload as JSON text. The payload of a JSON Schema is returned as it is, unchecked.
+    ///
+    /// # Errors
+    /// As [`Self::check`], or a limit on the size or the depth of the text.
+    pub fn to_json(&self, payload: &[u8], message: &[usize]) -> Result<String, Mismatch> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.to_json(payload),
+            Parsed::Protobuf(schema) => schema.to_json(payload, message),
+            Parsed::Json(_) => String::from_utf8(payload.to_vec()).map_err(render::failed),
         }
     }
 

@@ -5,6 +5,7 @@ mod builtin;
 mod compare;
 mod option;
 mod print;
+mod render;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -88,7 +89,7 @@ impl Schema {
     pub(crate) fn serialized(&self) -> String {
         let encoded = self.0.encode_to_vec();
         let mut file =
-            protox::prost_reflect::DynamicMessage::new(self.0.file_descriptor_proto().descriptor());
+            prost_reflect::DynamicMessage::new(self.0.file_descriptor_proto().descriptor());
         if file.merge(encoded.as_slice()).is_err() {
             return STANDARD.encode(encoded);
         }

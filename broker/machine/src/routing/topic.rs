@@ -61,6 +61,31 @@ pub(super) fn matches(pattern: &str, key: &str) -> bool {
     takes_all(pattern, &words(key).collect::<Vec<_>>(), &[0])
 }
 
+/// Why `pattern` does not match `key`.
+pub(super) fn explain_miss(pattern: &str, key: &str) -> String {
+    let fixed = words(pattern).take_while(|wanted| *wanted != MANY);
+    let mut pairs = (1..).zip(fixed.zip(words(key)));
+    if let Some((number, (wanted, word))) =
+        pairs.find(|(_, (wanted, word))| *wanted != ONE && wanted != word)
+    {
+        return format!(
+            "word {number} of the routing key is '{word}', and the pattern needs '{wanted}'"
+        );
+    }
+    let (given, needed) = (
+        words(key).count(),
+        words(pattern).filter(|word| *word != MANY).count(),
+    );
+    let noun = if given == 1 { "word" } else { "words" };
+    if words(pattern).all(|word| word != MANY) {
+        format!("the routing key has {given} {noun}, and the pattern needs {needed}")
+    } else if given < needed {
+        format!("the routing key has {given} {noun}, and the pattern needs at least {needed}")
+    } else {
+        "the routing key does not match the words after the pattern's #".to_owned()
+    }
+}
+
 /// The words that can follow in a pattern, and how many of the key's are taken then: in rising order.
 fn steps<'a>(words: &[&'a str], taken: &[usize]) -> BTreeMap<&'a str, Vec<usize>> {
     let mut steps: BTreeMap<&str, Vec<usize>> = BTreeMap::new();

@@ -24,6 +24,8 @@ pub(super) enum Question {
     Place(Bytes),
     /// The end of the log. Of level 9.
     Written,
+    /// As `Trim`, answered when the in-sync replicas have deleted too, or with the failure. Of level 9.
+    Delete(Offset),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,6 +73,7 @@ const TIME: u8 = 4;
 const TRIM: u8 = 5;
 const PLACE: u8 = 6;
 const WRITTEN: u8 = 7;
+const DELETE: u8 = 8;
 
 const AGAIN: u8 = 0;
 const APPENDED: u8 = 1;
@@ -107,6 +110,10 @@ impl Question {
                 out.put_u8(TRIM);
                 out.put_i64(before.0);
             }
+            Self::Delete(before) => {
+                out.put_u8(DELETE);
+                out.put_i64(before.0);
+            }
             Self::Time(timestamp) => {
                 out.put_u8(TIME);
                 out.put_i64(*timestamp);
@@ -127,6 +134,7 @@ impl Question {
             WRITTEN => Self::Written,
             PLACE => Self::Place(input),
             TRIM => Self::Trim(Offset(input.try_get_i64()?)),
+            DELETE => Self::Delete(Offset(input.try_get_i64()?)),
             TIME => Self::Time(input.try_get_i64()?),
             _ => return Err(Malformed),
         };

@@ -13,7 +13,9 @@ use tokio::time::timeout;
 use super::frame::{Answer, Notice, Question};
 use super::waits::Waits;
 use super::{Ends, RENEW};
-use crate::{Acks, Append, AppendError, Handle, Limit, Origin, Read, ReadError, Role, Roster};
+use crate::{
+    Acks, Append, AppendError, DeleteError, Handle, Limit, Origin, Read, ReadError, Role, Roster,
+};
 
 /// How long an append waits for the in-sync replicas before it is tried again. Shorter than calls wait.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,6 +73,7 @@ impl Server {
             Question::Trim(before) => {
                 Answer::Found(replica.delete_records(before).await.unwrap_or_default())
             }
+            Question::Delete(before) => delete(&replica, before).await,
             Question::Time(timestamp) => {
                 let found = self
                     .roster
@@ -184,6 +187,24 @@ async fn append(replica: &Handle, batch: Bytes) -> Answer {
             Answer::Broken
         }
         Err(error) => Answer::Refused(error.to_string()),
+    }
+}
+
+async fn delete(replica: &Handle, before: Offset) -> Answer {
+    let Some(ends) = ends(replica) else {
+        return Answer::Again;
+    };
+    let deleting = async {
+        let start = match before > ends.start {
+            true => replica.delete_records(before).await?,
+            false => ends.start,
+        };
+        replica.deleted_in_sync(start).await.map(|()| start)
+    };
+    match timeout(APPEND_TIMEOUT, deleting).await {
+        Ok(Ok(start)) => Answer::Found(start),
+        Err(_) | Ok(Err(DeleteError::NotLeader { .. } | DeleteError::Stopping)) => Answer::Again,
+        Ok(Err(error)) => Answer::Refused(error.to_string()),
     }
 }
 

@@ -18,7 +18,7 @@ const SEED: u32 = 0x9747_b28c;
 const MULTIPLIER: u32 = 0x5bd1_e995;
 
 /// MurmurHash2 with the seed of Kafka's default partitioner.
-fn murmur2(data: &[u8]) -> u32 {
+pub fn murmur2(data: &[u8]) -> u32 {
     let (words, rest) = data.as_chunks::<4>();
     let mut hash = SEED ^ u32::try_from(data.len()).unwrap_or(u32::MAX);
     for word in words {

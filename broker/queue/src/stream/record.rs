@@ -118,7 +118,7 @@ pub(crate) fn message(record: Record, place: Place) -> Message {
 }
 
 /// The message of a record as it was published.
-pub(crate) fn published(record: Record) -> Message {
+pub fn published(record: Record) -> Message {
     let (mut message, properties) = parts(record);
     message.properties = properties.to_bytes();
     message

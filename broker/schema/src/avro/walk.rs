@@ -3,19 +3,15 @@
 use super::{Id, Kind, Primitive, Schema};
 use crate::payload::{DEPTH_MAX, Input, Mismatch, Steps, check_text};
 
-struct Walk<'a> {
-    schema: &'a Schema,
-    input: Input<'a>,
+pub(super) struct Walk<'a> {
+    pub(super) schema: &'a Schema,
+    pub(super) input: Input<'a>,
     steps: Steps,
 }
 
 impl Schema {
     pub(crate) fn check(&self, payload: &[u8]) -> Result<(), Mismatch> {
-        let mut walk = Walk {
-            schema: self,
-            input: Input(payload),
-            steps: Steps::of(payload),
-        };
+        let mut walk = Walk::new(self, payload);
         walk.value(self.root, 0)?;
         match walk.input.0.len() {
             0 => Ok(()),
@@ -36,7 +32,15 @@ impl Schema {
     }
 }
 
-impl Walk<'_> {
+impl<'a> Walk<'a> {
+    pub(super) fn new(schema: &'a Schema, payload: &'a [u8]) -> Self {
+        Self {
+            schema,
+            input: Input(payload),
+            steps: Steps::of(payload),
+        }
+    }
+
     fn value(&mut self, id: Id, depth: usize) -> Result<(), Mismatch> {
         self.steps.spend(1)?;
         match &self.schema.node(id).kind {
@@ -121,7 +125,11 @@ impl Walk<'_> {
         }
     }
 
-    fn choose<'s, T>(&mut self, choices: &'s [T], noun: &str) -> Result<&'s T, Mismatch> {
+    pub(super) fn choose<'s, T>(
+        &mut self,
+        choices: &'s [T],
+        noun: &str,
+    ) -> Result<&'s T, Mismatch> {
         let index = self.number(5)?;
         let chosen = usize::try_from(index)
             .ok()
@@ -130,12 +138,12 @@ impl Walk<'_> {
     }
 
     #[inline]
-    fn length(&mut self) -> Result<u64, Mismatch> {
+    pub(super) fn length(&mut self) -> Result<u64, Mismatch> {
         u64::try_from(self.number(10)?).map_err(|_| Mismatch::new("a length is negative"))
     }
 
     #[inline]
-    fn number(&mut self, bytes_max: u32) -> Result<i64, Mismatch> {
+    pub(super) fn number(&mut self, bytes_max: u32) -> Result<i64, Mismatch> {
         let zigzag = self.input.varint(bytes_max)?;
         Ok((zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed())
     }

@@ -20,14 +20,19 @@ struct Walk {
 }
 
 impl Schema {
-    pub(crate) fn check(&self, payload: &[u8], path: &[usize]) -> Result<(), Mismatch> {
+    /// Returns the message type that the payload fits.
+    pub(crate) fn check(
+        &self,
+        payload: &[u8],
+        path: &[usize],
+    ) -> Result<MessageDescriptor, Mismatch> {
         let mut first_fault = None;
         for message in self.messages_at(path) {
             let mut walk = Walk {
                 steps: Steps::of(payload),
             };
             match walk.fields(Some(&message), &mut Input(payload), None, 0) {
-                Ok(()) => return Ok(()),
+                Ok(()) => return Ok(message),
                 Err(fault) => first_fault = first_fault.or(Some(fault)),
             }
         }

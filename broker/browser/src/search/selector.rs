@@ -1,0 +1,96 @@
+//! Holds a message against the filter of a search. A body is decoded only if the filter or the answer needs that.
+
+use std::cell::OnceCell;
+
+use api::admin::{ErrorBody, Message, MessageFilter, MessageSearch};
+use regex::bytes::Regex;
+
+use super::entry::Entry;
+use crate::decode::{Content, Decoder};
+use crate::{error, json};
+
+/// Headers of a filter, fields of a filter, and names in a field's path.
+const CONDITIONS_MAX: usize = 16;
+const TEXT_BYTES_MAX: usize = 1 << 10;
+
+pub(super) struct Selector {
+    filter: MessageFilter,
+    /// The filter's text as a literal.
+    text: Option<Regex>,
+    decoder: Decoder,
+    shows_decoded: bool,
+    bytes_max: Option<u32>,
+}
+
+impl Selector {
+    pub(super) fn new(search: &MessageSearch, decoder: Decoder) -> Result<Self, ErrorBody> {
+        let filter = search.filter.clone();
+        for (field, conditions) in [("headers", &filter.headers), ("fields", &filter.fields)] {
+            if conditions.len() > CONDITIONS_MAX {
+                return Err(error::invalid(
+                    field,
+                    format!("a filter has at most {CONDITIONS_MAX} {field}"),
+                ));
+            }
+        }
+        if filter.fields.keys().any(|path| {
+            path.split('.').any(str::is_empty) || path.split('.').count() > CONDITIONS_MAX
+        }) {
+            return Err(error::invalid(
+                "fields",
+                format!("a path is 1 to {CONDITIONS_MAX} names between dots, such as customer.id"),
+            ));
+        }
+        let text = filter.text.as_ref().map(|text| {
+            let literal = (text.len() <= TEXT_BYTES_MAX).then(|| Regex::new(&regex::escape(text)));
+            literal.and_then(Result::ok).ok_or_else(|| {
+                error::invalid("text", format!("must have at most {TEXT_BYTES_MAX} bytes"))
+            })
+        });
+        Ok(Self {
+            text: text.transpose()?,
+            filter,
+            decoder,
+            shows_decoded: search.decode,
+            bytes_max: search.bytes_max,
+        })
+    }
+
+    /// The message and its size in memory, if it matches.
+    pub(super) fn select(&self, partition: i32, entry: &Entry) -> Option<(Message, usize)> {
+        let (record, filter) = (&entry.record, &self.filter);
+        let decode = || self.decoder.decode(&entry.parts());
+        let body = OnceCell::new();
+        let json = || match &body.get_or_init(decode).as_ref()?.content {
+            Content::Json(_, json) => Some(json.as_str()),
+            Content::Text(_) | Content::Binary(_) => None,
+        };
+        let has_key = |key: &String| record.key.as_deref() == Some(key.as_bytes());
+        let has_header = |(name, wanted): (&String, &String)| {
+            record
+                .headers
+                .iter()
+                .any(|(own, value)| own == name && value.as_deref() == Some(wanted.as_bytes()))
+        };
+        let has_text = |text: &Regex| {
+            record
+                .value
+                .as_ref()
+                .is_some_and(|value| text.is_match(value))
+                || json().is_some_and(|json| text.is_match(json.as_bytes()))
+        };
+        let has_field = |(path, wanted): (&String, &String)| {
+            json().and_then(|json| json::field(json, path)).as_ref() == Some(wanted)
+        };
+        let matches = filter.key.iter().all(has_key)
+            && filter.headers.iter().all(has_header)
+            && self.text.iter().all(has_text)
+            && filter.fields.iter().all(has_field);
+        matches.then(|| {
+            let body = self
+                .shows_decoded
+                .then(|| body.into_inner().unwrap_or_else(decode));
+            entry.show(partition, body.flatten(), self.bytes_max)
+        })
+    }
+}

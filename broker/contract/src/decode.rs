@@ -1,0 +1,38 @@
+//! Reads a value by the schema that it names.
+
+use machine::metadata::registry::Registry;
+use model::schema::Format;
+
+use crate::fault::{Fault, INVALID_PAYLOAD};
+use crate::frame::{self, Frame, SchemaId};
+use crate::{Checks, Parts, schemas};
+
+/// A value that names a schema.
+pub struct Framed {
+    /// Absent for a GUID that the registry lacks.
+    pub schema_id: Option<i32>,
+    pub json: Result<(Format, String), Fault>,
+}
+
+impl Checks {
+    /// `None` if the value names no schema. Ids count in the context of `subject`. No failure is counted.
+    pub fn decode(&self, registry: &Registry, subject: &str, parts: &Parts<'_>) -> Option<Framed> {
+        let frame = Frame::of(parts.header(frame::VALUE_HEADER), parts.value?)?;
+        let schema_id = match frame.id {
+            SchemaId::Number(number) => Some(number),
+            SchemaId::Guid(guid) => registry.with_guid(guid).next().map(|(_, number)| number),
+        };
+        let json = schemas::with_id(registry, subject, frame.id).and_then(|mut found| {
+            let parsed = self
+                .0
+                .schemas
+                .get(registry, found.pop().ok_or_else(frame::unframed)?)?;
+            let (path, payload) = parsed.open(frame)?;
+            match parsed.schema.to_json(payload, &path) {
+                Ok(json) => Ok((parsed.format, json)),
+                Err(mismatch) => Err(Fault::new(INVALID_PAYLOAD, mismatch.to_string())),
+            }
+        });
+        Some(Framed { schema_id, json })
+    }
+}
