@@ -1,11 +1,19 @@
 //! `millrace topic`.
 
+mod consume;
+mod deletion;
+mod input;
+mod printer;
+mod produce;
+mod template;
+
 use anyhow::Result;
 use api::admin::{Put, Topic, TopicSpec};
 use clap::Subcommand;
+use operator::migrate::export::Kind;
 
-use super::{Target, key_value};
-use crate::output::{Table, known, list, print, show};
+use super::{Target, export, key_value};
+use crate::output::{Consent, Format, Table, known, list, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -49,14 +57,30 @@ enum Verb {
         /// Replicas of each partition
         factor: i16,
     },
+    /// Write each line of standard input as a record
+    Produce(produce::Args),
+    /// Print, search or follow the records of a topic, without a consumer group
+    Consume(consume::Args),
+    /// Delete the oldest records of a topic
+    Trim(deletion::TrimArgs),
     /// Delete a topic and its records
-    Delete { name: String },
+    Delete {
+        name: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.verb {
+        Verb::List { .. } if format == Format::Yaml => {
+            export::manifests(&admin, Kind::Topic, None, None).await
+        }
+        Verb::Show { name } if format == Format::Yaml => {
+            export::manifests(&admin, Kind::Topic, None, Some(&name)).await
+        }
         Verb::List { internal } => {
             let mut topics = admin.topics().await?;
             topics.retain(|t| internal || !t.internal);
@@ -97,10 +121,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 table
             })
         }
-        Verb::Delete { name } => {
-            admin.delete_topic(&name).await?;
-            print(&format!("topic '{name}' is deleted\n"))
-        }
+        Verb::Produce(args) => produce::run(&admin, format, args).await,
+        Verb::Consume(args) => consume::run(&admin, format, args).await,
+        Verb::Trim(args) => deletion::trim(&admin, format, args).await,
+        Verb::Delete { name, consent } => deletion::delete(&admin, format, &name, consent).await,
     }
 }
 
