@@ -35,6 +35,8 @@ pub use listener::{Bound, Listener, Listeners, Origin};
 pub use login::{Login, Proof};
 pub use logins::{Logins, UsersError};
 pub use permissions::Permissions;
-pub use security::{Security, StartError, Unauthenticated};
+pub use security::{
+    Security, SessionLogin, SessionRefused, SessionToken, StartError, Unauthenticated,
+};
 pub use settings::{AdminPlaintext, Limits, Settings};
 pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, users_file_line};

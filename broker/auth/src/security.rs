@@ -3,6 +3,7 @@
 mod changes;
 mod header;
 mod password;
+mod session;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use broker_metadata as metadata;
 use broker_net::{Bounds, Certificate, PendingLogins};
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::{Image, Listener as Kind};
+use machine::metadata::security::Sessions;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -25,6 +27,7 @@ use super::throttle::Throttle;
 use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
 
 pub use header::Unauthenticated;
+pub use session::{SessionLogin, SessionRefused, SessionToken};
 
 /// Least delay of a failed login by AMQP or HTTP.
 const FAILURE_DELAY_MIN: Duration = Duration::from_millis(200);
@@ -44,6 +47,7 @@ struct Inner {
     metrics: Metrics,
     throttle: Mutex<Throttle>,
     derivations: password::Derivations,
+    local_sessions: Mutex<Sessions>,
     changes: watch::Receiver<()>,
 }
 
@@ -95,6 +99,7 @@ impl Security {
             metrics,
             throttle: Mutex::default(),
             derivations: password::Derivations::default(),
+            local_sessions: Mutex::default(),
             changes,
         })))
     }

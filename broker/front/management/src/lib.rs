@@ -86,6 +86,7 @@ pub struct Api {
     ports: Arc<[u16]>,
     /// For what requests bring.
     bodies: Arc<Room>,
+    console: Router,
 }
 
 /// Serves on `listeners` until `stop`, then finishes the requests under way.
@@ -105,7 +106,10 @@ pub fn serve(
         };
         let security = api.front.security.clone();
         let audited = axum::middleware::from_fn_with_state(security.clone(), audit::record);
-        let router = without_trailing_slash(routes().layer(audited).with_state(api));
+        let console = api.console.clone();
+        let router = console.merge(without_trailing_slash(
+            routes().layer(audited).with_state(api),
+        ));
         server::serve(listeners, router, config, &security, stop).await;
     })
 }
@@ -179,7 +183,19 @@ impl Api {
             survey,
             ports: Arc::default(),
             bodies: Room::new(body::ROOM_BYTES),
+            console: Router::new(),
         }
+    }
+
+    /// For requests of the console, which carry a [`broker_auth::SessionLogin`]. The console writes their audit lines.
+    pub fn router(&self) -> Router {
+        routes().with_state(self.clone())
+    }
+
+    /// Serves the routes of the console on the same listeners.
+    #[must_use]
+    pub fn with_console(self, console: Router) -> Self {
+        Self { console, ..self }
     }
 
     fn metadata(&self) -> &metadata::Handle {

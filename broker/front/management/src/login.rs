@@ -7,7 +7,7 @@ use axum::http::header;
 use axum::http::request::Parts;
 use axum::routing::get;
 use axum::{Json, Router};
-use broker_auth::{Listener, Login, Origin, Unauthenticated};
+use broker_auth::{Listener, Login, Origin, SessionLogin, Unauthenticated};
 use broker_net::http::Client;
 use machine::metadata::image::Image;
 use serde_json::{Value, json};
@@ -48,6 +48,13 @@ impl FromRequestParts<Api> for Visitor {
         // Several things that a path takes from a request may want to know.
         if let Some(known) = parts.extensions.get::<Self>() {
             return Ok(known.clone());
+        }
+        if let Some(SessionLogin { origin, login }) = parts.extensions.get().cloned() {
+            return Ok(Self {
+                name: login.name.clone(),
+                login,
+                origin,
+            });
         }
         let (Some(client), Some(listener)) = (
             parts.extensions.get::<Client>(),

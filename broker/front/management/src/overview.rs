@@ -23,7 +23,7 @@ pub(super) fn routes() -> Router<Api> {
 pub(super) async fn index() -> Html<&'static str> {
     Html(
         "<!doctype html><title>Millrace</title><p>Millrace answers RabbitMQ's management HTTP API under \
-         <a href=\"api/overview\">/api</a>. There is no console here; <code>rabbitmqadmin</code> works.\n",
+         <a href=\"api/overview\">/api</a>. The console is switched off by <code>millrace.console</code>.\n",
     )
 }
 

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use axum::http::header;
 use axum::http::request::Parts;
 use broker_auth::audit::PendingChange;
-use broker_auth::{Listener, Login, Origin, Permissions, Unauthenticated};
+use broker_auth::{Listener, Login, Origin, Permissions, SessionLogin, Unauthenticated};
 use broker_config::listener::Protocol;
 use broker_net::http::Client;
 use machine::access::acl::{CLUSTER, Operation, ResourceType};
 use machine::metadata::image::Image;
-use machine::metadata::registry::name;
+use machine::metadata::registry::name::{self, topic_of};
 
 use super::{Api, Failure};
 
@@ -25,6 +25,9 @@ pub(super) struct Access {
 
 impl Access {
     pub(super) async fn of(parts: &Parts, api: &Api) -> Result<Self, Failure> {
+        if let Some(SessionLogin { origin, login }) = parts.extensions.get() {
+            return Ok(Self::new(api, origin.clone(), login));
+        }
         let (client, listener) = (
             parts.extensions.get::<Client>(),
             parts.extensions.get::<Arc<Listener>>(),
@@ -59,10 +62,14 @@ impl Access {
                     ),
                 })?,
         };
-        Ok(Self {
+        Ok(Self::new(api, origin, &login))
+    }
+
+    fn new(api: &Api, origin: Origin, login: &Login) -> Self {
+        Self {
             is_administrator: login.has_tag("administrator"),
-            permissions: Permissions::new(&api.security, origin, &login),
-        })
+            permissions: Permissions::new(&api.security, origin, login),
+        }
     }
 
     /// For filtering a list: a denial is not reported.
@@ -137,11 +144,4 @@ impl Access {
         self.permissions
             .begin_change(operation, &format!("Subject:{scope}"))
     }
-}
-
-fn topic_of(subject: &str) -> &str {
-    subject
-        .strip_suffix("-value")
-        .or_else(|| subject.strip_suffix("-key"))
-        .unwrap_or(subject)
 }

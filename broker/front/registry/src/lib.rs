@@ -99,6 +99,11 @@ impl Api {
         }
     }
 
+    /// For requests of the console, which carry a [`broker_auth::SessionLogin`].
+    pub fn router(&self) -> Router {
+        routes().with_state(self.clone())
+    }
+
     /// Returns when every broker with a lease knows the outcome.
     async fn submit(&self, request: Request) -> Result<Result<Outcome, Refusal>, Failure> {
         match self.metadata.submit(Command::Registry(request)).await? {

@@ -1,6 +1,7 @@
-//! ACLs, credentials, delegation tokens, and the addresses of Kafka listeners. Every request needs level 9.
+//! ACLs, credentials, delegation tokens, sessions, and the addresses of Kafka listeners. Every request needs level 9.
 
 mod account;
+mod session;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +16,7 @@ use super::credential::{Credentials, DelegationToken, Mechanism, Scram};
 use super::image::Image;
 use crate::access::acl::{ACLS_MAX, Acl, Acls};
 pub use account::{Account, principal_of};
+pub use session::{Session, Sessions};
 
 /// From this level on the requests may be logged.
 pub const LEVEL: super::feature::Level = super::feature::Level(9);
@@ -31,6 +33,8 @@ pub struct Security {
     pub tokens: OrdMap<Arc<str>, Arc<DelegationToken>>,
     /// A broker whose only Kafka listener is plain has no entry: its registration has the address.
     pub listeners: OrdMap<BrokerId, Arc<[Advertised]>>,
+    #[serde(default, skip_serializing_if = "Sessions::is_empty")]
+    pub sessions: Sessions,
 }
 
 /// The address of one Kafka listener of a broker.
@@ -73,6 +77,13 @@ pub enum Request {
         epoch: i64,
         listeners: Vec<Advertised>,
     },
+    OpenSession {
+        digest: Arc<str>,
+        session: Session,
+    },
+    CloseSession {
+        digest: Arc<str>,
+    },
 }
 
 impl Security {
@@ -92,6 +103,7 @@ impl Security {
         self.forget_credentials(user);
         let principal = principal_of(user);
         self.drop_tokens(|token| *token.owner == principal);
+        self.sessions.close_all(|session| *session.user == *user);
     }
 
     fn drop_tokens(&mut self, is_over: impl Fn(&DelegationToken) -> bool) {
@@ -146,6 +158,8 @@ pub(super) fn carry_out(
             }
         }
         Request::PutAccount(account) => return account::put(image, *account),
+        Request::OpenSession { digest, session } => security.sessions.open(digest, session, now_ms),
+        Request::CloseSession { digest } => security.sessions.close(&digest),
         Request::DeleteAccount { user } => account::delete(image, &user)?,
         Request::CreateToken(token) => {
             let live = security

@@ -27,3 +27,11 @@ pub fn qualified(context: &str, name: &str) -> String {
         context => format!(":{context}:{subject}"),
     }
 }
+
+/// The topic whose ACLs a subject has.
+pub fn topic_of(subject: &str) -> &str {
+    subject
+        .strip_suffix("-value")
+        .or_else(|| subject.strip_suffix("-key"))
+        .unwrap_or(subject)
+}
