@@ -41,6 +41,11 @@ pub struct Owner {
     pub created: bool,
 }
 
+impl Owner {
+    /// The installation of `millrace local`.
+    pub const LOCAL: &str = "local";
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ownership {
     pub object: Owned,
@@ -56,4 +61,19 @@ pub struct OwnerSwap {
     pub expected: Option<Owner>,
     /// `None` removes the record.
     pub owner: Option<Owner>,
+}
+
+/// The manifest that an owner last applied. It is removed with the owner's record.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AppliedManifest {
+    pub object: Owned,
+    /// Of the owner. A request with another uid changes nothing.
+    pub uid: String,
+    /// A JSON object with `apiVersion`, `kind`, `metadata` and `spec`. `None` removes it.
+    pub manifest: Option<String>,
+}
+
+impl AppliedManifest {
+    pub const BYTES_MAX: usize = 64 << 10;
 }

@@ -1,13 +1,13 @@
-//! `/v1/owners`: which resource manages which object.
+//! `/v1/owners`: which resource manages which object. `/v1/applied`: the manifest that it last applied.
 
-use api::admin::{Owned, OwnedKind, Owner, OwnerSwap, Ownership};
+use api::admin::{AppliedManifest, Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 use axum::Json;
 use axum::extract::State;
 use machine::metadata::command::Command;
 use machine::metadata::owner::{self as stored, Kind};
 
 use super::Api;
-use super::error::{Body, Failure};
+use super::error::{Body, Failure, Params};
 
 /// The longest name of a queue. Kubernetes' names are shorter.
 const TEXT_BYTES_MAX: usize = 255;
@@ -38,19 +38,7 @@ pub(super) async fn swap(
     Body(swap): Body<OwnerSwap>,
 ) -> Result<Json<Option<Owner>>, Failure> {
     check(&swap)?;
-    let object = stored::Owned {
-        kind: match swap.object.kind {
-            OwnedKind::Topic => Kind::Topic,
-            OwnedKind::Queue => Kind::Queue,
-            OwnedKind::Exchange => Kind::Exchange,
-            OwnedKind::Group => Kind::Group,
-            OwnedKind::User => Kind::User,
-            OwnedKind::Schema => Kind::Schema,
-            OwnedKind::Contract => Kind::Contract,
-        },
-        vhost: swap.object.vhost,
-        name: swap.object.name,
-    };
+    let object = key(swap.object);
     let current = || api.image().owners.get(&object).map(|owner| shown(owner));
     // A change is answered only when every serving broker has it, so this image decides whether to write.
     let known = current();
@@ -63,6 +51,73 @@ pub(super) async fn swap(
         api.submit(command).await?;
     }
     Ok(Json(current()))
+}
+
+pub(super) async fn applied(
+    State(api): State<Api>,
+    Params(object): Params<Owned>,
+) -> Result<Json<AppliedManifest>, Failure> {
+    let (image, key) = (api.image(), key(object.clone()));
+    let owner = image.owners.get(&key);
+    let owner = owner.ok_or_else(|| Failure::not_found("owner of", &object.name))?;
+    Ok(Json(AppliedManifest {
+        object,
+        uid: owner.uid.clone(),
+        manifest: image.applied.get(&key).map(ToString::to_string),
+    }))
+}
+
+/// Writes to the metadata log only if that changes something.
+pub(super) async fn put_applied(
+    State(api): State<Api>,
+    Body(applied): Body<AppliedManifest>,
+) -> Result<Json<bool>, Failure> {
+    let asked = applied.manifest.as_deref();
+    asked.map(check_manifest).transpose()?;
+    let (image, object) = (api.image(), key(applied.object));
+    let owner = image.owners.get(&object);
+    if owner.is_none_or(|owner| owner.uid != applied.uid) {
+        return Ok(Json(false));
+    }
+    let fitting = asked.filter(|text| image.applied.has_room(&object, text));
+    let holds = |text: Option<&str>| api.image().applied.get(&object).map(|held| &**held) == text;
+    if !holds(fitting) {
+        let command = Command::SetApplied {
+            object: object.clone(),
+            uid: applied.uid,
+            manifest: fitting.map(Into::into),
+        };
+        api.submit(command).await?;
+    }
+    Ok(Json(holds(asked)))
+}
+
+fn check_manifest(text: &str) -> Result<(), Failure> {
+    let max = AppliedManifest::BYTES_MAX;
+    let fault = if text.len() > max {
+        format!("the manifest has more than {max} bytes")
+    } else if let Err(error) = serde_json::from_str::<serde_json::Map<_, _>>(text) {
+        format!("the manifest is not a JSON object: {error}")
+    } else {
+        return Ok(());
+    };
+    Err(Failure::invalid("manifest", fault))
+}
+
+fn key(object: Owned) -> stored::Owned {
+    stored::Owned {
+        kind: match object.kind {
+            OwnedKind::Topic => Kind::Topic,
+            OwnedKind::Queue => Kind::Queue,
+            OwnedKind::Exchange => Kind::Exchange,
+            OwnedKind::Group => Kind::Group,
+            OwnedKind::User => Kind::User,
+            OwnedKind::Schema => Kind::Schema,
+            OwnedKind::Contract => Kind::Contract,
+        },
+        vhost: object.vhost,
+        name: object.name,
+    }
 }
 
 fn check(swap: &OwnerSwap) -> Result<(), Failure> {

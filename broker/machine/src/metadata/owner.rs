@@ -10,6 +10,12 @@ use serde::{Deserialize, Serialize};
 use super::command::{Refusal, Reply};
 use super::image::Image;
 
+mod applied;
+#[cfg(test)]
+mod tests;
+
+pub use applied::Applied;
+
 /// Records in one cluster. They are independent of their objects, so nothing else bounds them.
 pub const OWNERS_MAX: usize = 200_000;
 
@@ -53,6 +59,9 @@ pub(super) fn swap(
     if image.owners.get(&object).map(Arc::as_ref) != expected {
         return Ok(Reply::Done);
     }
+    if expected.map(|old| &old.uid) != owner.as_ref().map(|new| &new.uid) {
+        image.applied.set(object.clone(), None);
+    }
     match owner {
         Some(_) if expected.is_none() && image.owners.len() >= OWNERS_MAX => {
             return Err(Refusal::InvalidArgument(format!(
@@ -63,4 +72,12 @@ pub(super) fn swap(
         None => image.owners.remove(&object),
     };
     Ok(Reply::Done)
+}
+
+/// Sets or removes the manifest of `object` if its owner has `uid`. Otherwise nothing changes.
+pub(super) fn set_applied(image: &mut Image, object: Owned, uid: &str, manifest: Option<Arc<str>>) {
+    let owner = image.owners.get(&object);
+    if owner.is_some_and(|owner| owner.uid == uid) {
+        image.applied.set(object, manifest);
+    }
 }
