@@ -58,6 +58,8 @@ use deployed::Deployed;
 use pass::{Pass, SOON};
 use view::View;
 
+pub(crate) use build::RESTART;
+pub(crate) use certificates::credentials::for_plugin as issue_plugin_credentials;
 pub(crate) use certificates::credentials::load as load_credentials;
 pub(crate) use validated::{check_access, check_name, check_resources};
 

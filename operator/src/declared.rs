@@ -34,6 +34,7 @@ mod deletion;
 mod guard;
 mod installation;
 mod mandate;
+pub(crate) mod manifest;
 mod ownership;
 mod reconcile;
 pub(crate) mod sweep;

@@ -11,7 +11,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
+use api::client::Access;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep};
 
@@ -24,8 +25,11 @@ mod route;
 mod tunnel;
 
 pub use ports::OFFSET_MAX;
-use ports::Service;
+pub use ports::Service;
 use remote::{Remote, View};
+
+use crate::cluster::client_access::has_console;
+use crate::plugin::Selection;
 
 /// The first byte of a TLS handshake. None of the forwarded protocols starts with it.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -33,11 +37,9 @@ const TLS_HANDSHAKE: u8 = 0x16;
 const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
+#[derive(Default)]
 pub struct Options {
     pub cluster: String,
-    /// Absent: that of the kubeconfig's context.
-    pub namespace: Option<String>,
-    pub context: Option<String>,
     pub port_offset: u16,
     pub ca_file: Option<PathBuf>,
     pub cert_file: Option<PathBuf>,
@@ -50,11 +52,13 @@ pub struct Options {
 /// # Errors
 /// A local port is taken, or the first connection to a broker fails. Later failures are logged.
 pub async fn run(
+    selection: &Selection,
     options: Options,
     announce: impl FnOnce(&str) -> Result<()>,
 ) -> Result<Infallible> {
+    let (client, namespace) = selection.connect().await?;
     let forwarder = Arc::new(Forwarder {
-        remote: Remote::new(options).await?,
+        remote: Remote::new(client, namespace, options),
         broker_ports: Mutex::default(),
     });
     let remote = &forwarder.remote;
@@ -69,6 +73,10 @@ pub async fn run(
         let hint = hint(service, &view, &remote.options);
         let line = format!("{service:<12}{:<17}{hint}", listener.local_addr()?);
         text.extend([line.trim_end(), "\n"]);
+        if service == Service::Management && has_console(&view.spec) {
+            let url = format!("http://{}/console/", listener.local_addr()?);
+            text += &format!("console     {url}  log in as a user of the management API\n");
+        }
         forwarder.serve(listener, service, None);
     }
     // Clients of an earlier run connect to these ports without asking for them again.
@@ -77,6 +85,41 @@ pub async fn run(
     }
     announce(&text)?;
     std::future::pending().await
+}
+
+/// Serves one HTTP API at `port`, and returns its URL with the TLS settings for it.
+///
+/// The admin API's TLS passes through, so that a client certificate stays with its client. Other processes of the machine
+/// can reach the port, and must not gain a login by that.
+pub(crate) async fn open(
+    client: kube::Client,
+    namespace: String,
+    options: Options,
+    service: Service,
+    port: u16,
+) -> Result<(String, Access)> {
+    let mut remote = Remote::new(client, namespace, options);
+    // Shows a missing listener or permission now, and not as a closed connection.
+    drop(remote.connect(service, None).await?);
+    let view = remote.view().await?;
+    let admin = view
+        .listeners
+        .get(&service)
+        .filter(|_| service == Service::Admin);
+    let tls = admin.and_then(|listener| listener.tls.clone());
+    remote.passes_tls = tls.is_some();
+    let listener =
+        ports::open(port).with_context(|| format!("cannot listen on {}:{port}", ports::HOST))?;
+    let scheme = if remote.passes_tls { "https" } else { "http" };
+    let url = format!("{scheme}://{}", listener.local_addr()?);
+    let broker_ports = Mutex::default();
+    Arc::new(Forwarder {
+        remote,
+        broker_ports,
+    })
+    .serve(listener, service, None);
+    let tls = tls.unwrap_or_default();
+    Ok((url, Access { tls, login: None }))
 }
 
 /// Tells how a client uses the local port.
@@ -152,7 +195,7 @@ impl Forwarder {
             return Ok(());
         }
         ensure!(
-            first != [TLS_HANDSHAKE],
+            first != [TLS_HANDSHAKE] || self.remote.passes_tls,
             "a client began TLS, which the local ports do not have; turn TLS off in the client"
         );
         client.set_nodelay(true)?;

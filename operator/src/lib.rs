@@ -13,8 +13,10 @@ pub mod forward;
 pub mod local;
 pub mod migrate;
 pub mod plan;
+pub mod plugin;
 pub mod roller;
 
+mod applied;
 mod cluster;
 mod consumer_group;
 mod controller;

@@ -181,7 +181,8 @@ async fn serve(
         error = first_failure(children, layout) => return Err(error),
         () = told.wait() => return Ok(()),
     }
-    report.endpoints(layout);
+    let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
+    report.endpoints(layout, spec);
     if let Some(file) = &options.ready_file {
         write_ready_file(file, layout)?;
     }

@@ -15,6 +15,7 @@ pub mod export;
 
 mod assembly;
 mod draft;
+mod editor;
 mod name;
 mod read_back;
 mod remark;
@@ -26,6 +27,7 @@ mod yaml;
 use api::admin::{Binding, ErrorBody, ExchangeSpec, QueueSpec, TopicSpec};
 use crds::deletion::DeletionPolicy;
 
+pub use editor::Editor;
 pub use name::{parse_cluster, parse_namespace};
 pub use remark::{Remark, Severity};
 

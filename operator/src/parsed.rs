@@ -84,7 +84,7 @@ impl<'de, K: DeserializeOwned + Resource> Deserialize<'de> for Parsed<K> {
 fn slim(metadata: &mut ObjectMeta) {
     metadata.managed_fields = None;
     if let Some(annotations) = &mut metadata.annotations {
-        annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
+        annotations.remove(crate::applied::LAST_APPLIED);
     }
     metadata
         .annotations

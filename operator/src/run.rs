@@ -274,7 +274,10 @@ impl<K: Declared> Controller<K> {
     async fn declare(self, scope: &Scope, desk: &Desk, own: &Arc<Installation>, stop: Stop) {
         let claimants = Claimants::new(self.watched.clone());
         let declarer = Declarer::new(desk.clone(), claimants.clone(), own.clone());
-        let index = |event: &Event<Parsed<K>>| claimants.note(event);
+        let index = |event: &Event<Parsed<K>>| {
+            claimants.note(event);
+            crate::declared::manifest::withdraw_deleted(&desk.directory, event);
+        };
         self.run(declarer, index, scope, desk, stop).await;
     }
 }

@@ -1,6 +1,6 @@
 //! How clients reach a cluster, and the Secrets that hold its CA. Pure.
 
-use crds::broker_cluster::{ADMIN_PORT, BrokerCluster, ListenerStatus};
+use crds::broker_cluster::{ADMIN_PORT, BrokerCluster, BrokerClusterSpec, ListenerStatus};
 use crds::condition::{PAUSED, READY};
 use kube::ResourceExt;
 
@@ -79,6 +79,12 @@ pub(crate) fn is_served(cluster: &BrokerCluster) -> bool {
             .any(|c| c.type_ == READY && c.observed_generation == cluster.metadata.generation);
         is_ready && !is_paused && (status.roll.as_ref()).is_none_or(|roll| roll.done >= roll.total)
     })
+}
+
+/// Whether the management listener, if there is one, serves the console.
+pub(crate) fn has_console(spec: &BrokerClusterSpec) -> bool {
+    let mode = spec.config.get("millrace.console");
+    mode.is_none_or(|mode| mode.to_string().trim() != "off")
 }
 
 /// Holds no private key.

@@ -1,4 +1,4 @@
-//! The last resource version and the pending confirmation of each resource of one kind.
+//! The last resource version, the pending confirmation and the recorded generation of each resource of one kind.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,6 +18,8 @@ pub(super) struct Cache {
     versions: Mutex<HashMap<Name, String>>,
     /// When a change is to be confirmed. The reconcile that its own status causes would otherwise replace that one.
     confirmations: Mutex<HashMap<Name, Instant>>,
+    /// The generation whose manifest the brokers have.
+    recorded: Mutex<HashMap<Name, Option<i64>>>,
 }
 
 impl Cache {
@@ -64,7 +66,16 @@ impl Cache {
         left
     }
 
+    pub(super) fn is_recorded(&self, object: &impl ResourceExt) -> bool {
+        lock(&self.recorded).get(&name_of(object)) == Some(&object.meta().generation)
+    }
+
+    pub(super) fn set_recorded(&self, object: &impl ResourceExt, generation: Option<i64>) {
+        lock(&self.recorded).insert(name_of(object), generation);
+    }
+
     pub(super) fn forget(&self, name: &Name) {
+        lock(&self.recorded).remove(name);
         lock(&self.versions).remove(name);
         lock(&self.confirmations).remove(name);
     }

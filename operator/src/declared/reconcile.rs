@@ -14,7 +14,7 @@ use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
 use super::{
     Cause, Claimants, Declared, Health, History, Installation, Report, Surroundings, conditions,
-    is_paused, name_of,
+    is_paused, manifest, name_of,
 };
 use crate::controller::Reconciler;
 use crate::desk::{Desk, Note};
@@ -207,6 +207,9 @@ impl<K: Declared> Declarer<K> {
         brokers: &Admin,
     ) -> Result<Outcome<K::Status>, Error> {
         let (claim, mut record) = self.claim(object, cluster, brokers).await?;
+        if !matches!(claim, Claim::Held { .. }) {
+            self.cache.set_recorded(object, None);
+        }
         let history = object.history();
         let recorded_origin = match claim {
             Claim::Held { created: true } => Some(Origin::Created),
@@ -346,7 +349,22 @@ impl<K: Declared> Declarer<K> {
         if has_changed {
             self.cache.confirm_after(object, CONFIRM);
         }
+        if record.is_kept && !self.cache.is_recorded(object) {
+            self.record_manifest(object, brokers).await;
+        }
         Ok(outcome)
+    }
+
+    /// A failure does not fail the reconcile, whose status must record what has been applied.
+    async fn record_manifest(&self, object: &K, brokers: &Admin) {
+        match Box::pin(manifest::record(&self.desk.client, object, brokers)).await {
+            Ok(()) => self.cache.set_recorded(object, object.meta().generation),
+            Err(error) => {
+                let (error, (namespace, name)) = (error.chain(), name_of(object));
+                tracing::warn!(namespace, name, error, "the manifest is not recorded yet");
+                self.cache.confirm_after(object, CONFIRM);
+            }
+        }
     }
 
     /// The deletion policy of an unreadable resource is unknown, so deleting it deletes no data.

@@ -1,12 +1,12 @@
 //! Removes ownership records whose resource is gone.
 //!
 //! A resource that retains its object has no finalizer, so its record outlives it. The record stays for a grace
-//! period, in which a restored resource inherits it.
+//! period, in which a restored resource inherits it. Its manifest is removed as soon as the resource is found missing.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use api::admin::{OwnedKind, OwnerSwap, Ownership};
+use api::admin::{AppliedManifest, OwnedKind, OwnerSwap, Ownership};
 use api::client::Admin;
 use tokio::time::Instant;
 
@@ -65,13 +65,13 @@ impl Sweeper<'_> {
         let all = self.resources;
         for record in records.unwrap_or_default() {
             let is_stale = match record.object.kind {
-                OwnedKind::Topic => self.is_stale(&all.topics, &record).await,
-                OwnedKind::Queue => self.is_stale(&all.queues, &record).await,
-                OwnedKind::Exchange => self.is_stale(&all.exchanges, &record).await,
-                OwnedKind::Group => self.is_stale(&all.groups, &record).await,
-                OwnedKind::User => self.is_stale(&all.users, &record).await,
-                OwnedKind::Schema => self.is_stale(&all.schemas, &record).await,
-                OwnedKind::Contract => self.is_stale(&all.contracts, &record).await,
+                OwnedKind::Topic => self.is_stale(&all.topics, &record, brokers).await,
+                OwnedKind::Queue => self.is_stale(&all.queues, &record, brokers).await,
+                OwnedKind::Exchange => self.is_stale(&all.exchanges, &record, brokers).await,
+                OwnedKind::Group => self.is_stale(&all.groups, &record, brokers).await,
+                OwnedKind::User => self.is_stale(&all.users, &record, brokers).await,
+                OwnedKind::Schema => self.is_stale(&all.schemas, &record, brokers).await,
+                OwnedKind::Contract => self.is_stale(&all.contracts, &record, brokers).await,
             };
             if is_stale? {
                 let swap = OwnerSwap {
@@ -89,12 +89,21 @@ impl Sweeper<'_> {
     async fn is_stale<K: Declared>(
         &mut self,
         all: &Watched<K>,
-        Ownership { owner, .. }: &Ownership,
+        Ownership { object, owner }: &Ownership,
+        brokers: &Admin,
     ) -> Result<bool, Error> {
         if !self.installation.can_see(owner) || stored(all, owner).is_some() {
             return Ok(false);
         }
         let since = self.before.get(&owner.uid).copied();
+        if since.is_none() && self.installation.holder(all, owner).await? == Holder::Gone {
+            let removal = AppliedManifest {
+                object: object.clone(),
+                uid: owner.uid.clone(),
+                manifest: None,
+            };
+            found(brokers.put_applied(&removal).await).doing("remove a manifest")?;
+        }
         let since = since.unwrap_or_else(Instant::now);
         self.now.insert(owner.uid.clone(), since);
         Ok(since.elapsed() >= self.grace

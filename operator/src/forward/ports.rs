@@ -19,7 +19,7 @@ const BROKER_ID_MAX: u16 = 999;
 pub const OFFSET_MAX: u16 = u16::MAX - FIRST_BROKER - BROKER_ID_MAX;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Service {
+pub enum Service {
     Kafka,
     Amqp,
     Management,
@@ -66,7 +66,7 @@ pub(super) fn open_broker(broker: i32, offset: u16) -> io::Result<TcpListener> {
     open(port).or_else(|_| open(0))
 }
 
-fn open(port: u16) -> io::Result<TcpListener> {
+pub(super) fn open(port: u16) -> io::Result<TcpListener> {
     let listener = std::net::TcpListener::bind((HOST, port))?;
     listener.set_nonblocking(true)?;
     TcpListener::from_std(listener)

@@ -12,8 +12,7 @@ use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use crds::broker_cluster::{BrokerCluster, BrokerClusterSpec};
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::api::ListParams;
-use kube::config::KubeConfigOptions;
-use kube::{Api, Client, Config};
+use kube::{Api, Client};
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
 use tokio::sync::Mutex;
@@ -36,6 +35,8 @@ pub(super) struct Remote {
     client: Client,
     pub(super) namespace: String,
     pub(super) options: Options,
+    /// The local client does the TLS with the broker itself.
+    pub(super) passes_tls: bool,
     last: Mutex<Option<(Instant, Arc<View>)>>,
 }
 
@@ -46,24 +47,14 @@ pub(super) struct View {
 }
 
 impl Remote {
-    pub(super) async fn new(options: Options) -> Result<Self> {
-        let config = if options.context.is_some() {
-            let chosen = KubeConfigOptions {
-                context: options.context.clone(),
-                ..KubeConfigOptions::default()
-            };
-            (Config::from_kubeconfig(&chosen).await).map_err(anyhow::Error::from)
-        } else {
-            Config::infer().await.map_err(anyhow::Error::from)
-        };
-        let config = config.context("cannot load the kubeconfig; KUBECONFIG names its file")?;
-        let namespace = options.namespace.as_ref();
-        Ok(Self {
-            namespace: namespace.unwrap_or(&config.default_namespace).clone(),
-            client: Client::try_from(config).context("cannot use the kubeconfig")?,
+    pub(super) fn new(client: Client, namespace: String, options: Options) -> Self {
+        Self {
+            client,
+            namespace,
             options,
+            passes_tls: false,
             last: Mutex::default(),
-        })
+        }
     }
 
     /// Connects to `broker`, or else to the first broker that can be reached.
@@ -75,8 +66,11 @@ impl Remote {
         let (cluster, namespace) = (&self.options.cluster, &self.namespace);
         let view = self.view().await?;
         let listener = view.listeners.get(&service);
-        let listener = listener.with_context(|| format!("{cluster} has no {service} listener"))?;
-        let tls = listener.tls.as_ref().map(api::http::client_config);
+        let listener = listener.with_context(|| {
+            format!("{cluster} has no {service} listener; add spec.listeners.{service}")
+        })?;
+        let tls = listener.tls.as_ref().filter(|_| !self.passes_tls);
+        let tls = tls.map(api::http::client_config);
         let connector = tls.transpose()?.map(Arc::new).map(TlsConnector::from);
         let pods = Api::namespaced(self.client.clone(), namespace);
         let mut first_error = None;

@@ -3,7 +3,7 @@
 //! Each resource is looked at, planned and carried out by itself; one that is refused stops no
 //! other. Nothing is deleted: what left the manifests stays, as when a manifest is no longer applied.
 //!
-//! Nothing is remembered between runs, so an edit looks like drift and like an adoption. A resource whose policies
+//! No status is kept between runs, so an edit looks like drift and like an adoption. A resource whose policies
 //! forbid either change leaves an existing object as it is.
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use super::layout::Layout;
 use super::manifest::{Located, Manifests, Problem};
 use super::private;
 use super::report::Report;
-use crate::declared::is_paused;
+use crate::declared::{Declared, is_paused};
 use crate::error::found;
 use crate::pki::{self, Authority};
 use crate::plan::Facts;
@@ -32,6 +32,7 @@ use crate::plan::{self, Refusal};
 use crate::{queue, topic};
 
 mod group;
+mod owner;
 mod registry;
 mod user;
 
@@ -76,6 +77,7 @@ pub(super) async fn apply(
         authority,
         report,
         problems: Vec::new(),
+        claims: owner::Claims::default(),
         new_exchanges: Vec::new(),
     };
     if let Some(Located { resource, .. }) = &manifests.cluster {
@@ -129,6 +131,9 @@ pub(super) async fn apply(
     }
     let made = run.administrator().await;
     made.map_err(|failure| super::Error::Administrator(failure.to_string()))?;
+    if run.problems.is_empty() {
+        run.claims.record(admin).await?;
+    }
     Ok(run.problems)
 }
 
@@ -139,6 +144,7 @@ struct Run<'a, W> {
     authority: Option<&'a Authority>,
     report: &'a mut Report<W>,
     problems: Vec<Problem>,
+    claims: owner::Claims,
     /// Virtual host and name of each exchange that this run has declared.
     new_exchanges: Vec<(String, String)>,
 }
@@ -147,7 +153,7 @@ struct Run<'a, W> {
 type Row = (&'static str, String);
 
 impl<W: Write> Run<'_, W> {
-    fn tell<K>(
+    fn tell<K: Declared>(
         &mut self,
         kind: &str,
         located: &Located<K>,
@@ -155,7 +161,10 @@ impl<W: Write> Run<'_, W> {
         result: Result<Row, Failure>,
     ) {
         let failure = match result {
-            Ok((result, detail)) => return self.report.row(kind, name, result, &detail),
+            Ok((result, detail)) => {
+                self.claims.add(located, result);
+                return self.report.row(kind, name, result, &detail);
+            }
             Err(failure) => failure,
         };
         self.report.row(kind, name, "refused", &failure.to_string());

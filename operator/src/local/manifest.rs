@@ -113,6 +113,15 @@ pub fn read_clusters(sources: &Sources) -> Result<Vec<Manifests>, Error> {
     read_grouped(sources, grouping::by_cluster)
 }
 
+/// Judges `text` as [`read`] judges a file that has only resources of this project.
+pub(crate) fn read_text(text: &str) -> Result<Manifests, Vec<Problem>> {
+    let documents = raw::parse("".as_ref(), text).map_err(|problem| vec![problem])?;
+    let (mut judge, mut problems) = (resource::Judge::default(), Vec::new());
+    let resources = documents.into_iter().map(|document| judge.judge(document));
+    let manifests = set::judge(resources.collect::<Result<_, _>>()?, &mut problems);
+    problems.is_empty().then_some(manifests).ok_or(problems)
+}
+
 fn read_grouped(
     sources: &Sources,
     group: fn(Vec<Resource>) -> Vec<Vec<Resource>>,

@@ -4,9 +4,11 @@
 use std::io::{self, Write};
 
 use api::escape;
+use crds::broker_cluster::BrokerClusterSpec;
 
 use super::layout::{LISTENERS, Layout};
 use super::security::{ADMINISTRATOR, CA, Settings};
+use crate::cluster::client_access::has_console;
 
 #[cfg(test)]
 mod tests;
@@ -58,7 +60,7 @@ impl<W: Write> Report<W> {
     }
 
     /// Where clients find the brokers.
-    pub(super) fn endpoints(&mut self, layout: &Layout) {
+    pub(super) fn endpoints(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {
         self.print(format_args!("\n"));
         let http = layout.http_scheme();
         for i in 0..layout.brokers {
@@ -75,6 +77,9 @@ impl<W: Write> Report<W> {
             )),
             urls => self.print(format_args!("\nSchema registry: {urls}\n")),
         }
+        if spec.is_none_or(has_console) {
+            self.console(layout, spec);
+        }
         if let Some(security) = &layout.security {
             return self.secured(layout, security);
         }
@@ -88,6 +93,24 @@ impl<W: Write> Report<W> {
                 .map(|a| format!("amqp://guest:guest@{a}/"))
                 .unwrap_or_default(),
             layout.data.display(),
+        ));
+    }
+
+    fn console(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {
+        let guest = spec.and_then(|spec| spec.config.get("millrace.amqp.guest.loopback"));
+        let login = match &layout.security {
+            Some(security) if security.generates_administrator => {
+                let file = layout.user_dir(ADMINISTRATOR).join("password");
+                format!("{ADMINISTRATOR}, with the password in {}", file.display())
+            }
+            None if guest.is_none_or(|on| on.to_string().eq_ignore_ascii_case("true")) => {
+                "guest, with the password guest".to_owned()
+            }
+            _ => "a user of the management API".to_owned(),
+        };
+        let (http, [.., port]) = (layout.http_scheme(), layout.ports.of(0));
+        self.say(format_args!(
+            "Console:         {http}://localhost:{port}/console/  log in as {login}"
         ));
     }
 

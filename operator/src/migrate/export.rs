@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, ensure};
 use api::admin::{self, Destination, OwnedKind, QueueKind};
+use api::manifest::Exported;
 use crds::deletion::DeletionPolicy;
 
 use super::assembly::assemble;
@@ -61,7 +62,12 @@ pub fn export(snapshot: &Snapshot, options: &Options, brokers: &dyn Brokers) -> 
             snapshot.vhosts.join("', '")
         );
     }
+    Ok(output(snapshot, options, brokers, true))
+}
+
+fn output(snapshot: &Snapshot, options: &Options, brokers: &dyn Brokers, is_whole: bool) -> Output {
     let mut export = Export {
+        is_whole,
         snapshot,
         options,
         drafts: Vec::new(),
@@ -81,10 +87,41 @@ pub fn export(snapshot: &Snapshot, options: &Options, brokers: &dyn Brokers) -> 
             .left_out("", format!("{}; {advice}", part.reason))
     }));
     output.remarks.extend(export.remarks);
-    Ok(output)
+    output
+}
+
+/// The manifest of one object. Comments before it say what it leaves out.
+pub fn one(object: Exported<'_>, cluster: &str, brokers: &dyn Brokers) -> Result<String> {
+    let mut snapshot = Snapshot::default();
+    match object {
+        Exported::Topic(topic) => snapshot.topics.push(topic.clone()),
+        Exported::Queue(queue) => snapshot.queues.push(queue.clone()),
+        Exported::Exchange(exchange) => snapshot.exchanges.push(exchange.clone()),
+        Exported::Group(group) => snapshot.groups.push(group.clone()),
+    }
+    let options = Options {
+        cluster: cluster.to_owned(),
+        namespace: None,
+        kinds: Vec::new(),
+        vhosts: Vec::new(),
+        unmanaged: false,
+        deletion: DeletionPolicy::Retain,
+    };
+    let output = output(&snapshot, &options, brokers, false);
+    let mut remarks = output.remarks.iter();
+    let built_in = "the brokers create this object themselves, so it needs no manifest";
+    ensure!(
+        output.resources > 0,
+        "{}",
+        remarks.next().map_or(built_in, |remark| &remark.text)
+    );
+    let comment = |remark: &Remark| format!("# {}\n", api::escape::line(&remark.to_string()));
+    Ok(remarks.map(comment).collect::<String>() + &output.manifests)
 }
 
 struct Export<'a> {
+    /// False if the snapshot lacks the destinations of its bindings.
+    is_whole: bool,
     snapshot: &'a Snapshot,
     options: &'a Options,
     drafts: Vec<Draft>,
@@ -184,7 +221,11 @@ impl Export<'_> {
             }
             let at = scoped(&exchange.vhost, &exchange.name);
             let bindings: Vec<Entry> = (exchange.bindings.iter())
-                .filter(|binding| lasting.contains(&(&*at.vhost, binding.destination.clone())))
+                .filter(|binding| match &binding.destination {
+                    to if self.is_whole => lasting.contains(&(&*at.vhost, to.clone())),
+                    Destination::Queue(name) => !is_reserved(name),
+                    Destination::Exchange(_) => true,
+                })
                 .map(|binding| Entry {
                     origin: Origin::live(binding_subject(&at, binding)),
                     name: None,
@@ -267,7 +308,8 @@ impl Export<'_> {
             let Some(owner) = owners.get(&(kind, draft.object.name())) else {
                 return true;
             };
-            if !self.options.unmanaged {
+            // Local mode has no conflicts: each start decides the owners anew.
+            if !self.options.unmanaged && owner.installation != admin::Owner::LOCAL {
                 let text = format!(
                     "the {} {}/{} manages it already; --unmanaged leaves it out",
                     kind.name(),

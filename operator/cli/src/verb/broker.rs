@@ -1,6 +1,7 @@
 //! `millrace broker`: one node.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use rustix::process::{
@@ -46,6 +47,10 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
     if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
         config.base.rack = operator::await_rack::saved(file);
     }
+    config.manifests = Some(Arc::new(operator::migrate::Editor {
+        brokers: Box::new(crate::migration::Brokers::new()?),
+        refused_by_brokers: crate::manifests::refused_by_brokers,
+    }));
     runtime::all_cores(broker::run(config))
 }
 

@@ -3,16 +3,19 @@
 use std::time::Duration;
 
 use api::http::{Tls, Trust};
+use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::jiff::Timestamp;
 
 use super::authority::Ca;
-use super::store::Stored;
+use super::store::{self, Stored};
 use super::wanted;
 use crate::cluster::client_access;
 use crate::desk::Desk;
 use crate::pki;
 
 const LIFETIME: Duration = Duration::from_secs(30 * 86_400);
+/// Outlasts a verb that follows a topic for a working day.
+const PLUGIN_LIFETIME: Duration = Duration::from_secs(12 * 3_600);
 
 /// Takes the certificate from the CA as it is stored. The cluster's reconcile reports why that fails.
 pub(crate) async fn load(desk: &Desk, namespace: &str, cluster: &str) {
@@ -23,6 +26,17 @@ pub(crate) async fn load(desk: &Desk, namespace: &str, cluster: &str) {
     {
         tracing::debug!(namespace, cluster, %error, "the operator has no certificate");
     }
+}
+
+/// A key and a certificate with the operator's role, for a user of `kubectl millrace` who may read the CA's Secret.
+pub(crate) fn for_plugin(ca: &Secret) -> Result<api::secret::Secret, pki::Error> {
+    let ca = Ca::read(&store::files(ca))?;
+    let leaf = pki::Leaf {
+        common_name: "kubectl millrace".to_owned(),
+        ..wanted::operator(&ca.cluster_id)
+    };
+    let now = Timestamp::now().as_second();
+    Ok(ca.signer.issue(&leaf, now, PLUGIN_LIFETIME)?.keystore())
 }
 
 /// Keeps a certificate that is still current, so that the connections to the brokers stay.

@@ -74,7 +74,7 @@ pub(super) async fn given(
     Ok(secret.as_ref().map(files))
 }
 
-fn files(secret: &Secret) -> Files {
+pub(super) fn files(secret: &Secret) -> Files {
     let text = |bytes: &ByteString| String::from_utf8_lossy(&bytes.0).into_owned();
     let data = secret.data.iter().flatten();
     data.map(|(key, value)| (key.clone(), text(value)))

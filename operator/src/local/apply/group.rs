@@ -18,7 +18,7 @@ impl<W: Write> Run<'_, W> {
         let (spec, id) = (&resource.spec, resource.id());
         let have = found(retry(|| self.admin.group_settings(id)).await)?.unwrap_or_default();
         let asked = group::change(spec, &have);
-        // Local mode writes no ownership record, which keeps the offsets on Kubernetes.
+        // The ownership record keeps the offsets too, but a start without the manifest removes it.
         if asked.is_some() || have.keeps_offsets != Some(true) {
             let change = GroupSettings {
                 keeps_offsets: Some(true),

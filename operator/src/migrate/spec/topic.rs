@@ -51,7 +51,7 @@ pub(in crate::migrate) fn of(topic: &TopicSpec) -> Value {
 }
 
 /// A number or a boolean, if Kafka's text of that is `text`.
-fn scalar(text: &str) -> Value {
+pub(in crate::migrate) fn scalar(text: &str) -> Value {
     match (text, text.parse::<i64>()) {
         (_, Ok(number)) if number.to_string() == text => number.into(),
         ("true" | "false", _) => (text == "true").into(),
