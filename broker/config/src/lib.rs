@@ -14,6 +14,7 @@ use machine::metadata::image::Listener;
 use model::BrokerId;
 
 pub mod available;
+pub mod dynamic;
 pub mod effective;
 pub mod file;
 mod invalid;

@@ -77,7 +77,7 @@ pub struct ResetPlan {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ResetRefusal {
-    #[error("it is a share group; reset it with kafka-share-groups.sh")]
+    #[error("it is a share group; move its start offsets with millrace group seek")]
     ShareGroup,
     #[error("the group has no reset to undo")]
     NothingToUndo,
@@ -210,11 +210,7 @@ impl State {
         let from = committed
             .filter(|committed| committed.is_of(goal.topic_id))
             .map(|committed| committed.offset);
-        let wanted = match goal.target {
-            Target::Offset(offset) => offset,
-            Target::Shift(records) => from?.saturating_add(records),
-        };
-        let to = Some(wanted.min(goal.bounds.1).max(goal.bounds.0));
+        let to = Some(goal.offset(from)?);
         Some(OffsetMove {
             topic: goal.topic.clone(),
             topic_id: goal.topic_id,
@@ -235,6 +231,17 @@ impl State {
                 to: done.from,
                 ..done.clone()
             })
+    }
+}
+
+impl Goal {
+    /// The new offset of a group that is at `from`. `None` for a shift without an offset.
+    pub fn offset(&self, from: Option<i64>) -> Option<i64> {
+        let wanted = match self.target {
+            Target::Offset(offset) => offset,
+            Target::Shift(records) => from?.saturating_add(records),
+        };
+        Some(wanted.min(self.bounds.1).max(self.bounds.0))
     }
 }
 

@@ -105,6 +105,8 @@ pub enum Command {
         /// An unused producer id. The caller draws it when the epoch is [`EPOCH_MAX`].
         fresh_id: Option<i64>,
     },
+    /// An administrator aborts the open transaction if it began at this time. The producer sees what it sees after a timeout.
+    Abort { start_ms: i64 },
     /// Every partition has committed the marker of [`Output::Mark`].
     Marked,
 }

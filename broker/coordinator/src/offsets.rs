@@ -167,17 +167,7 @@ impl Coordinators {
         }
         let goals = match asked.to {
             ResetTarget::Undo => None,
-            target => {
-                let goals = self
-                    .goals(self.partitions(&group, asked.topics).await?, target)
-                    .await;
-                Some(goals.ok_or_else(|| {
-                    (
-                        ErrorCode::Unavailable,
-                        "a partition has no leader; try again".to_owned(),
-                    )
-                })?)
-            }
+            target => Some(self.goals_in(&group, asked.topics, target).await?),
         };
         let reset = OffsetReset {
             request_id: asked.request_id.into(),
@@ -195,6 +185,24 @@ impl Coordinators {
                 .map_err(|refusal| (ErrorCode::Invalid, refusal.to_string())),
             _ => Err(unavailable(Unavailable::NotAvailable)),
         }
+    }
+
+    /// The place of `target` in each partition of the topics. Without topics, this broker must coordinate the group.
+    pub async fn goals_in(
+        &self,
+        group: &GroupId,
+        topics: Vec<String>,
+        target: ResetTarget,
+    ) -> Result<Vec<Goal>, ResetError> {
+        let goals = self
+            .goals(self.partitions(group, topics).await?, target)
+            .await;
+        goals.ok_or_else(|| {
+            (
+                ErrorCode::Unavailable,
+                "a partition has no leader; try again".to_owned(),
+            )
+        })
     }
 
     /// Of the named topics, or else of those with a commit. A reset of the group's inbox would skip or repeat retries.

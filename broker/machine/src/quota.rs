@@ -5,6 +5,7 @@
 //! by its own [`Meters`].
 
 mod bucket;
+pub mod check;
 mod meters;
 mod rate;
 #[cfg(test)]

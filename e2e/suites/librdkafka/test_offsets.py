@@ -46,6 +46,7 @@ class Offsets(unittest.TestCase):
         topics, members = caught_up()
         moves = [(10, 7)] * PARTITIONS
         for topic in topics:
+            self.assertIn("no reset to undo", millrace("group", "seek", topic, "--undo").stderr)
             self.assertEqual(seek(topic, "--shift", "-3"), ("planned", moves))
             self.assertEqual(seek(topic, "--shift", "-3", "--execute"), ("waiting", moves))
             twice = [seek(topic, "--shift", "-3", "--execute", "--fence", "--request-id", "a") for _ in range(2)]
@@ -94,13 +95,13 @@ class Offsets(unittest.TestCase):
             numbers = []
             poll_until([], lambda: numbers.extend(int(record.value()) for record in sharing.poll(0.1)) or len(numbers) >= 2)
         self.assertEqual(numbers, [2, 0])
-        self.assertIn("share group", millrace("group", "seek", f"{topic}-share", "--to", "earliest", "--topic", topic).stderr)
+        self.assertIn("share group", millrace("group", "seek", f"{topic}-share", "--undo").stderr)
 
     def test_mistakes_are_named(self):
         for words, text in [
-            (["--to", "earliest"], "name the topics"),
-            (["--to", "earliest", "--topic", "absent"], "no topic 'absent'"),
-            (["--undo"], "no reset to undo"),
+            (["--to", "earliest"], "no group 'unknown'"),
+            (["--to", "earliest", "--topic", "absent", "--create"], "no topic 'absent'"),
+            (["--shift", "1", "--topic", new_topic(), "--create"], "no offset would move"),
             (["--to", "2026-07-31 12:00"], "a time with its zone"),
         ]:
             self.assertIn(text, millrace("group", "seek", "unknown", *words).stderr)

@@ -220,7 +220,10 @@ fn resource(draft: &Draft, name: &str) -> Value {
         Object::Topic(_, topic) => (spec::topic::of(topic), "name"),
         Object::Queue(at, queue) => (spec::queue::of(&at.vhost, queue), "name"),
         Object::Exchange(at, exchange) => (spec::exchange::of(&at.vhost, exchange), "name"),
-        Object::Group(_, topics) => (json!({ "topics": topics }), "groupId"),
+        Object::Group(_, topics, kind) => {
+            let fields = [("topics", json!(topics)), ("type", json!(kind))];
+            (mapping(fields), "groupId")
+        }
     };
     let cluster = &envelope.cluster;
     let namespace = Some(&cluster.namespace).filter(|_| envelope.is_remote);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use api::admin;
 use crds::deletion::DeletionPolicy;
+use crds::group_failures::GroupType;
 
 use super::remark::Origin;
 
@@ -43,8 +44,8 @@ pub(super) enum Object {
     Topic(String, admin::TopicSpec),
     Queue(Scoped, admin::QueueSpec),
     Exchange(Scoped, admin::ExchangeSpec),
-    /// The id and the topics.
-    Group(String, Vec<String>),
+    /// The id, the topics, and the type unless it is the default.
+    Group(String, Vec<String>, Option<GroupType>),
 }
 
 /// A name in a virtual host.
@@ -116,7 +117,7 @@ impl Object {
     /// The virtual host, which is `/` for a topic or a group, and the name.
     pub(super) fn name(&self) -> (&str, &str) {
         match self {
-            Self::Topic(name, _) | Self::Group(name, _) => ("/", name),
+            Self::Topic(name, _) | Self::Group(name, ..) => ("/", name),
             Self::Queue(at, _) | Self::Exchange(at, _) => (&at.vhost, &at.name),
         }
     }

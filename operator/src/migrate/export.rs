@@ -6,6 +6,7 @@ use anyhow::{Result, ensure};
 use api::admin::{self, Destination, OwnedKind, QueueKind};
 use api::manifest::Exported;
 use crds::deletion::DeletionPolicy;
+use crds::group_failures::GroupType;
 
 use super::assembly::assemble;
 use super::draft::{Cluster, Draft, Entry, Envelope, Object, Scoped, binding_subject, is_reserved};
@@ -271,7 +272,8 @@ impl Export<'_> {
                 continue;
             }
             let topics = topics.into_iter().cloned().collect();
-            self.add(origin, Object::Group(id.clone(), topics), Vec::new());
+            let kind = (group.summary.kind == "share").then_some(GroupType::Share);
+            self.add(origin, Object::Group(id.clone(), topics, kind), Vec::new());
         }
     }
 

@@ -80,6 +80,7 @@ impl State {
         let result = match command {
             Command::Marked if is_prepared => return self.complete(id, now_ms),
             Command::Marked => return,
+            Command::Abort { start_ms } => self.abort(id, start_ms, now_ms),
             // A delayed copy must not wait: it would end the transaction that an earlier waiting request opens.
             Command::End {
                 is_version_2: false,
@@ -241,6 +242,16 @@ impl State {
         }
         let next = self.transactions.get(id).map(Transaction::next_producer);
         next.map(Reply::Producer).ok_or(Error::UnknownProducer)
+    }
+
+    fn abort(&mut self, id: &TransactionalId, start_ms: i64, now_ms: i64) -> Result<Reply, Error> {
+        let open = self
+            .get(id)
+            .filter(|known| known.status == Status::Ongoing && known.start_ms == start_ms);
+        let producer = open.ok_or(Error::InvalidState)?.producer;
+        self.outputs.push(Output::Ended(Outcome::Aborted));
+        self.decide(id, (false, true), None, now_ms);
+        Ok(Reply::Producer(producer))
     }
 
     fn current(&self, id: &str, producer: Producer) -> Result<&Transaction, Error> {

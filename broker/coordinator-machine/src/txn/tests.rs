@@ -256,3 +256,20 @@ fn an_abort_after_a_timeout_in_the_last_epoch_gets_a_new_id() {
     assert_eq!(c.run(abort.clone()), gives(8, 0));
     assert_eq!(c.run(abort), gives(8, 0));
 }
+
+#[test]
+fn an_administrator_aborts_only_the_undecided_transaction_that_it_names() {
+    let abort = |start_ms| Command::Abort { start_ms };
+    let refused = Some(Err(Error::InvalidState));
+    let mut open = Coordinator::open(3);
+    assert_eq!(open.run(abort(1)), refused);
+    assert_eq!(open.run(abort(0)), gives(7, 3));
+    assert_eq!(open.markers, [(producer(7, 4), false)]);
+    open.run(Command::Marked);
+    assert_eq!(open.run(end(producer(7, 3), true, true)), refused);
+
+    let mut committing = Coordinator::open(3);
+    committing.run(end(producer(7, 3), true, false));
+    assert_eq!(committing.run(abort(0)), refused);
+    assert_eq!(committing.markers, [(producer(7, 3), true)]);
+}

@@ -19,6 +19,13 @@ use super::role::Role;
 
 const ANONYMOUS: &str = "ANONYMOUS";
 
+/// In a response: further lines for the audit log, where the path does not name what was changed.
+#[derive(Clone)]
+pub(super) struct AuditDetails {
+    pub(super) operation: &'static str,
+    pub(super) resources: Vec<String>,
+}
+
 pub(super) async fn check(
     State(opening): State<Opening>,
     Extension(listener): Extension<Arc<Listener>>,
@@ -69,6 +76,18 @@ pub(super) async fn check(
         .security()
         .map(|security| security.begin_change(&origin, &user, operation, resource));
     let response = next.run(request).await;
+    if let Some(AuditDetails {
+        operation,
+        resources,
+    }) = response.extensions().get()
+        && let Some(security) = opening.security()
+    {
+        for resource in resources {
+            security
+                .begin_change(&origin, &user, operation, resource)
+                .finish(response.status().as_str());
+        }
+    }
     match audited {
         Some(audited) if response.extensions().get() == Some(&Outcome::Unchanged) => {
             audited.discard()

@@ -1,5 +1,6 @@
 //! `/v1/users`: a user with its password and all its grants, changed in one step.
 
+pub(super) mod change;
 pub(super) mod grants;
 
 use api::admin::{ErrorCode, Outcome, Put, User, UserSpec};

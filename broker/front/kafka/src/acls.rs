@@ -22,7 +22,7 @@ const CHANGES_MAX: usize = 10_000;
 /// Pairs of a filter and an ACL that one request may have compared.
 const COMPARISONS_MAX: usize = 100_000_000;
 /// ACLs in one metadata command, which must fit a file of the write-ahead log.
-const ACLS_PER_COMMAND: usize = 250;
+const ACLS_PER_COMMAND: usize = api::admin::ACL_CHANGES_MAX;
 
 impl Serve for describe_acls::Request {
     const OFFERED: Versions = OFFERED;
@@ -169,7 +169,7 @@ async fn change(
         let permissions = &call.client.session.permissions;
         let audited: Vec<_> = acls
             .iter()
-            .map(|acl| permissions.begin_change(operation, &wire::text(acl)))
+            .map(|acl| permissions.begin_change(operation, &acl.audit_text()))
             .collect();
         let changed = call.change_access(request(acls.to_vec())).await;
         audited

@@ -4,7 +4,7 @@ use kafka_wire::messages::api_versions::{ApiVersion, Request, Response};
 use kafka_wire::{ApiKey, ErrorCode, Versions};
 
 use super::dispatch::{self, Answer, Call, Serve};
-use super::{client_telemetry, features};
+use super::{client_telemetry, clients, features};
 
 impl Serve for Request {
     const OFFERED: Versions = Versions::new(0, 5);
@@ -17,6 +17,11 @@ impl Serve for Request {
         }
         if !is_meant(&self, &call) {
             return error(ErrorCode::RebootstrapRequired).into();
+        }
+        if !unnamed {
+            let parts = [&self.client_software_name, &self.client_software_version];
+            let software = || parts.map(|part| clients::label(part)).join(" ");
+            call.client.session.software.get_or_init(software);
         }
         let image = call.front.metadata.image();
         Response {

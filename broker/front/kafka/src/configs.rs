@@ -10,12 +10,12 @@ mod broker;
 mod describe;
 mod group;
 mod ignored;
-mod in_sync;
 mod list;
 mod loggers;
 mod topic;
 
 use api::config::{Refused, Scope, catalogue};
+use broker_config::dynamic::{Change, items};
 use kafka_wire::ErrorCode;
 use machine::metadata::image::ConfigResource;
 
@@ -38,9 +38,6 @@ struct Resource {
     id: ConfigResource,
     scope: Scope,
 }
-
-/// A key with its new value; `None` removes the key.
-type Change = (String, Option<String>);
 
 impl Resource {
     fn topic(name: &str) -> Self {
@@ -88,13 +85,6 @@ pub(super) fn check_together(
         .map(|(key, value)| (key.clone(), Some(value.clone())))
         .collect();
     topic::check(front, &ConfigResource::Topic(topic.into()), &set)
-}
-
-/// The elements of a list value.
-fn items(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',')
-        .map(str::trim)
-        .filter(|item| !item.is_empty())
 }
 
 impl From<Refused> for Failure {

@@ -105,6 +105,7 @@ async fn converse(
 ) -> Result<(), Closed> {
     let limits = front.limits.load_full();
     let is_revocable = session.is_revocable();
+    let _listed = front.clients.enter(session.clone());
     let mut pipeline = Pipeline::new(front.clone(), session);
     // The handshake of a further login, which waits until all earlier replies are out.
     let mut handshake: Option<Frame> = None;
@@ -258,6 +259,9 @@ impl Pipeline {
     fn take(&mut self, frame: Frame) -> Result<(), Closed> {
         let (header, body) =
             RequestHeader::parse(frame.bytes.clone()).map_err(dispatch::Refused::Header)?;
+        self.client
+            .session
+            .note_client_id(header.client_id.as_deref());
         let ready = dispatch::decode(header, body)?;
         if self.is_empty() || (self.concurrent && ready.is_concurrent()) {
             self.begin(ready, frame);

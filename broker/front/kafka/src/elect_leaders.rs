@@ -4,9 +4,9 @@ use kafka_wire::messages::elect_leaders::{
     PartitionResult, ReplicaElectionResult, Request, Response,
 };
 use kafka_wire::{ErrorCode, Str, Versions};
-use machine::metadata::command::Command;
-use machine::metadata::image::{Image, Partition};
-use model::{BrokerId, TopicId};
+use machine::metadata::election::Election;
+use machine::metadata::image::Image;
+use model::TopicId;
 use uuid::Uuid;
 
 use super::dispatch::{Answer, Call, Serve};
@@ -16,57 +16,19 @@ use super::{directory, topics};
 #[cfg(test)]
 mod tests;
 
-/// `election_type`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Election {
-    /// Where the preferred replica does not lead; loses nothing.
-    Preferred,
-    /// Where nobody leads: whoever asks gives up what the new leader lacks.
-    Unclean,
+fn election_of(election_type: i8) -> Option<Election> {
+    match election_type {
+        0 => Some(Election::Preferred),
+        1 => Some(Election::Unclean),
+        _ => None,
+    }
 }
 
-impl Election {
-    fn of(election_type: i8) -> Option<Self> {
-        match election_type {
-            0 => Some(Self::Preferred),
-            1 => Some(Self::Unclean),
-            _ => None,
-        }
-    }
-
-    fn command(self, partitions: Vec<(TopicId, i32)>) -> Command {
-        match self {
-            Self::Preferred => Command::ElectPreferred {
-                partitions: Some(partitions),
-            },
-            Self::Unclean => Command::ElectUnclean { partitions },
-        }
-    }
-
-    fn is_done(self, partition: &Partition) -> bool {
-        match self {
-            Self::Preferred => is_preferred(partition),
-            Self::Unclean => partition.leader.is_some(),
-        }
-    }
-
-    fn is_possible(self, image: &Image, partition: &Partition) -> bool {
-        let reachable = |id: &BrokerId| directory::is_reachable(image, *id);
-        match self {
-            Self::Preferred => partition
-                .replicas
-                .first()
-                .is_some_and(|id| partition.isr.contains(id) && reachable(id)),
-            Self::Unclean => partition.replicas.iter().any(reachable),
-        }
-    }
-
-    /// What Kafka says where it cannot be done.
-    fn impossible(self) -> ErrorCode {
-        match self {
-            Self::Preferred => ErrorCode::PreferredLeaderNotAvailable,
-            Self::Unclean => ErrorCode::EligibleLeadersNotAvailable,
-        }
+/// What Kafka says where it cannot be done.
+fn impossible(election: Election) -> ErrorCode {
+    match election {
+        Election::Preferred => ErrorCode::PreferredLeaderNotAvailable,
+        Election::Unclean => ErrorCode::EligibleLeadersNotAvailable,
     }
 }
 
@@ -74,7 +36,7 @@ impl Serve for Request {
     const OFFERED: Versions = Versions::new(0, 2);
 
     async fn serve(self, call: Call) -> Answer<Response> {
-        let Some(election) = Election::of(self.election_type) else {
+        let Some(election) = election_of(self.election_type) else {
             return refused(self).into();
         };
         let topics = self.topic_partitions.iter().flatten();
@@ -190,7 +152,7 @@ fn result(
         None => ErrorCode::UnknownTopicOrPartition,
         Some(partition) if election.is_done(partition) => ErrorCode::ElectionNotNeeded,
         Some(partition) if election.is_possible(image, partition) => ErrorCode::None,
-        Some(_) => election.impossible(),
+        Some(_) => impossible(election),
     };
     PartitionResult {
         partition_id: index,
@@ -212,10 +174,6 @@ fn message(code: ErrorCode) -> Option<Str> {
     Some(Str::from_static(text))
 }
 
-fn is_preferred(partition: &Partition) -> bool {
-    partition.leader.is_some() && partition.leader == partition.replicas.first().copied()
-}
-
 /// Looks at what became of the elections.
 fn settle(election: Election, image: &Image, wanted: &mut [Wanted]) {
     for (id, _, results) in wanted {
@@ -225,7 +183,7 @@ fn settle(election: Election, image: &Image, wanted: &mut [Wanted]) {
                 .and_then(|topic| directory::partition(topic, result.partition_id))
                 .is_some_and(|partition| election.is_done(partition));
             if !elected {
-                let code = election.impossible();
+                let code = impossible(election);
                 result.error_code = code.code();
                 result.error_message = message(code);
             }

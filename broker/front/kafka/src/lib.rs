@@ -14,6 +14,7 @@
 mod acls;
 mod api_versions;
 mod client_telemetry;
+mod clients;
 mod configs;
 mod connection;
 mod delegation_tokens;
@@ -92,6 +93,7 @@ pub struct Front {
     /// For what groups keep of their members.
     members: Arc<Room>,
     connections: Connections,
+    clients: clients::Clients,
     security: Security,
     pending_logins: PendingLogins,
     /// For requests before a login. The number of pending logins bounds it.
@@ -141,6 +143,7 @@ impl Front {
             replies: Room::new(limits.reply_bytes_max),
             members: Room::new(limits.group_bytes_max),
             connections: Connections::new(limits.connections.clone()),
+            clients: clients::Clients::default(),
             pending_logins: security.pending_logins(&limits.connections),
             security,
             login_requests: Room::new(usize::MAX),
@@ -180,6 +183,15 @@ impl Front {
     pub fn register(&self, telemetry: &Telemetry) {
         self.quotas.register(telemetry);
         self.transactions.register(telemetry);
+    }
+
+    pub fn transactions(&self) -> broker_txn::Transactions {
+        self.transactions.clone()
+    }
+
+    /// The open connections that have passed their login.
+    pub fn clients(&self) -> Vec<api::admin::KafkaConnection> {
+        self.clients.list(self.config.node_id)
     }
 
     /// Connections open now.

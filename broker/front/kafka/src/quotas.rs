@@ -17,16 +17,12 @@ use broker_config::Config;
 use broker_runtime::telemetry::Telemetry;
 use kafka_wire::Str;
 use machine::metadata::image::Image;
+use machine::quota::check::{CLIENT_ID, IP, USER};
 use machine::quota::{self, Kind, Limit, Meters, Windows};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 pub(super) use charge::{Charge, Mutations};
-
-/// Types of entities on the wire.
-const USER: &str = "user";
-const CLIENT_ID: &str = "client-id";
-const IP: &str = "ip";
 
 /// What the clients of this broker have used.
 pub(super) struct Quotas {

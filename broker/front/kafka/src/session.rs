@@ -1,6 +1,6 @@
 //! The identity of one connection, and whether it may still be served.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use broker_auth::audit::Event;
@@ -22,6 +22,10 @@ pub(crate) struct Session {
     pub(crate) expires: Option<Instant>,
     /// Keeps the order of pipelined transactional batches while one of them waits for the transaction coordinator.
     pub(crate) transaction_turn: tokio::sync::Mutex<()>,
+    /// From the first request, for the list of connections.
+    pub(crate) client_id: OnceLock<String>,
+    /// From the first `ApiVersions` that names the client library.
+    pub(crate) software: OnceLock<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -53,11 +57,19 @@ impl Session {
             login,
             mechanism,
             transaction_turn: tokio::sync::Mutex::default(),
+            client_id: OnceLock::new(),
+            software: OnceLock::new(),
         })
     }
 
     pub(crate) fn listener(&self) -> &Listener {
         &self.permissions.origin.listener
+    }
+
+    #[inline]
+    pub(crate) fn note_client_id(&self, id: Option<&str>) {
+        self.client_id
+            .get_or_init(|| crate::clients::label(id.unwrap_or_default()));
     }
 
     /// Zero if the session has no end.

@@ -1,13 +1,19 @@
 //! `millrace cluster`: brokers, verdicts, drains, cordons, rebalances and the feature level.
 
+mod config;
+mod health;
+mod log_dirs;
 mod moves;
 
-use anyhow::{Result, bail};
-use api::admin::{Cluster, Health, Holdings, Listener, Named, Verdict};
+use anyhow::{Result, bail, ensure};
+use api::admin::{Cluster, Holdings, Listener, Verdict};
 use clap::Subcommand;
+use serde_json::json;
 
-use super::Target;
-use crate::output::{Table, known, print, show};
+pub(super) use moves::size;
+
+use super::{Target, feature};
+use crate::output::{Consent, Loss, Table, done, known, note, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -30,8 +36,16 @@ enum Verb {
         #[arg(long)]
         cancel: bool,
     },
-    /// Name the partitions and queues that are unavailable, short of replicas or misplaced
-    Health,
+    /// Name the brokers, partitions and queues that are down or short of replicas; exit with 1 if there are any
+    Health {
+        /// Exit with 0 although the cluster is not healthy
+        #[arg(long)]
+        exit_zero: bool,
+    },
+    /// Show and change the brokers' configs
+    Config(config::Args),
+    /// Show the disks of the brokers, and the sizes of their partition replicas
+    Logdirs(log_dirs::Args),
     /// Spread replicas, leaders and shard members evenly over zones and brokers
     Rebalance(moves::RebalanceArgs),
     /// Show the moves that are planned or under way
@@ -50,12 +64,18 @@ enum Verb {
     /// Show what a broker holds, and what exists nowhere else
     Holdings { broker: i32 },
     /// Remove a broker that is empty and has stopped
-    Remove { broker: i32 },
+    Remove {
+        broker: i32,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Show the feature level millrace.version, or raise it
     Level {
         /// The new level. It cannot be lowered again
         #[arg(long, value_name = "LEVEL")]
         raise: Option<i16>,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -65,7 +85,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     match args.verb.unwrap_or(Verb::Show) {
         Verb::Show => show(format, &admin.cluster().await?, brokers),
         Verb::Verdict { broker } => show(format, &admin.verdict(broker).await?, verdict),
-        Verb::Health => show(format, &admin.health().await?, health),
+        Verb::Health { exit_zero } => health::run(&admin, format, exit_zero).await,
+        Verb::Config(args) => config::run(&admin, format, args).await,
+        Verb::Logdirs(args) => log_dirs::run(&admin, format, args).await,
         Verb::Rebalance(args) => moves::rebalance(&admin, format, args).await,
         Verb::Moves => moves::status(&admin, format).await,
         Verb::Cordon { brokers, wait } => moves::cordon(&admin, format, &brokers, wait).await,
@@ -74,39 +96,76 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 bail!("broker {broker} is not registered; `millrace cluster` lists the brokers");
             }
             admin.uncordon(broker).await?;
-            print(&format!("broker {broker} accepts replicas\n"))
+            done(
+                format,
+                &json!({"broker": broker, "cordoned": false}),
+                &format!("broker {broker} accepts replicas"),
+            )
         }
         Verb::Holdings { broker } => moves::holdings(&admin, format, &[broker]).await,
-        Verb::Remove { broker } => {
-            if is_unknown(&admin.holdings(broker).await?) {
-                return print(&format!("broker {broker} is not registered\n"));
+        Verb::Remove { broker, consent } => {
+            let held = admin.holdings(broker).await?;
+            let value = json!({"broker": broker, "removed": !is_unknown(&held)});
+            if is_unknown(&held) {
+                return done(
+                    format,
+                    &value,
+                    &format!("broker {broker} is not registered"),
+                );
+            }
+            let loss = async {
+                ensure!(
+                    held.is_empty(),
+                    "broker {broker} is not empty; cordon it first"
+                );
+                Ok(Loss::new(
+                    format!("remove broker {broker}"),
+                    "its registration and its cordon",
+                ))
+            };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
             }
             admin.remove_broker(broker).await?;
-            print(&format!("broker {broker} is removed\n"))
+            done(format, &value, &format!("broker {broker} is removed"))
         }
-        Verb::Level { raise } => {
-            let features = match raise {
-                Some(level) => admin.raise_level(level).await?,
-                None => admin.features().await?,
-            };
-            show(format, &features, |features| {
-                let mut table = Table::new(["LEVEL", "ALL BROKERS SUPPORT"]);
-                table.row([features.level, features.supported].map(|n| n.to_string()));
-                table
-            })
+        Verb::Level { raise: None, .. } => feature::show_level(format, admin.features().await?),
+        Verb::Level {
+            raise: Some(level),
+            consent,
+        } => {
+            if !consent
+                .on_terminal(format, feature::loss(&admin, level))
+                .await?
+            {
+                return Ok(());
+            }
+            feature::show_level(format, admin.raise_level(level).await?)
         }
         Verb::Drain {
             broker,
             cancel: true,
         } => {
             admin.cancel_drain(broker).await?;
-            print(&format!("broker {broker} may lead again\n"))
+            done(
+                format,
+                &json!({"broker": broker, "draining": false}),
+                &format!("broker {broker} may lead again"),
+            )
         }
         Verb::Drain { broker, .. } => show(format, &admin.drain(broker).await?, |d| {
             let mut table = Table::new(["BROKER", "STILL LEADS", "CANNOT MOVE"]);
             table.row([d.broker, count(d.leaders), count(d.stuck)].map(|n| n.to_string()));
             table
         }),
+    }
+}
+
+pub(super) fn note_unanswered(brokers: &[i32]) {
+    for broker in brokers {
+        note(&format!(
+            "broker {broker} does not answer, so its part is missing"
+        ));
     }
 }
 
@@ -145,20 +204,6 @@ fn brokers(cluster: &Cluster) -> Table<7> {
             broker.replicas.to_string(),
         ]);
     }
-    table
-}
-
-fn health(health: &Health) -> Table<3> {
-    fn row<T: std::fmt::Display>(fault: &str, named: &Named<T>) -> [String; 3] {
-        [fault.to_owned(), named.count.to_string(), named.to_string()]
-    }
-    let mut table = Table::new(["FAULT", "COUNT", "NAMES"]);
-    table.row(row("partitions offline", &health.offline));
-    table.row(row("partitions under min ISR", &health.under_min_isr));
-    table.row(row("partitions under-replicated", &health.under_replicated));
-    table.row(row("partitions misplaced", &health.misplaced));
-    table.row(row("queues unavailable", &health.queues_unavailable));
-    table.row(row("queues degraded", &health.queues_degraded));
     table
 }
 

@@ -1,5 +1,6 @@
 //! `millrace group` and `millrace lag`.
 
+mod delete;
 mod parked;
 mod seek;
 mod watch;
@@ -7,9 +8,11 @@ mod watch;
 use anyhow::Result;
 use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary, Resolution};
 use clap::Subcommand;
+use operator::migrate::export::Kind;
 
 use super::Target;
-use crate::output::{Format, Table, known, print, show};
+use super::export::manifests;
+use crate::output::{Consent, Format, Table, done, known, print, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -32,7 +35,7 @@ pub(crate) struct LagArgs {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// All groups
+    /// All consumer groups and share groups
     List,
     /// The members of one group and what is assigned to them
     #[command(visible_alias = "describe")]
@@ -58,13 +61,23 @@ enum Verb {
     /// Make the failed record of a parked key and those behind it dead letters
     Discard(parked::Keys),
     /// Delete a group that has no members, and its offsets
-    Delete { group: String },
+    Delete {
+        group: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Delete the offsets of a group in a topic that it no longer reads
+    OffsetDelete(delete::OffsetArgs),
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.verb {
+        Verb::List if format == Format::Yaml => manifests(&admin, Kind::Group, None, None).await,
+        Verb::Show { group } if format == Format::Yaml => {
+            manifests(&admin, Kind::Group, None, Some(&group)).await
+        }
         Verb::List => show(format, &admin.groups().await?, |groups| summary(groups)),
         Verb::Show { group } => show(format, &admin.group(&group).await?, members),
         Verb::Create { group } => anyhow::bail!(
@@ -78,19 +91,18 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Discard(keys) => parked::resolve(&admin, format, keys, Resolution::Discard).await,
         Verb::Pause { group } => {
             admin.group(&group).await?;
-            admin.change_group_settings(&group, &paused(true)).await?;
-            print(&format!(
-                "group '{group}' is paused; its members give up their partitions at their next heartbeat\n"
-            ))
+            let settings = admin.change_group_settings(&group, &paused(true)).await?;
+            let sentence = format!(
+                "group '{group}' is paused; its members give up their partitions at their next heartbeat"
+            );
+            done(format, &settings, &sentence)
         }
         Verb::Resume { group } => {
-            admin.change_group_settings(&group, &paused(false)).await?;
-            print(&format!("group '{group}' is resumed\n"))
+            let settings = admin.change_group_settings(&group, &paused(false)).await?;
+            done(format, &settings, &format!("group '{group}' is resumed"))
         }
-        Verb::Delete { group } => {
-            admin.delete_group(&group).await?;
-            print(&format!("group '{group}' is deleted\n"))
-        }
+        Verb::Delete { group, consent } => delete::group(&admin, format, &group, consent).await,
+        Verb::OffsetDelete(args) => delete::offsets(&admin, format, args).await,
     }
 }
 

@@ -5,7 +5,7 @@ use api::admin::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, R
 use clap::{ArgGroup, Subcommand};
 
 use super::Target;
-use crate::output::{Table, note, print, show};
+use crate::output::{Consent, Loss, Table, counted, done, note, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -50,6 +50,8 @@ enum Verb {
         /// A remark for the journal
         #[arg(long, default_value = "")]
         note: String,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Send stored events through a consumer's ledger again, unchanged
     #[command(group(ArgGroup::new("events").required(true)))]
@@ -68,9 +70,8 @@ enum Verb {
         /// Look at no more than this many events
         #[arg(long)]
         limit: Option<u64>,
-        /// Only count what would happen
-        #[arg(long)]
-        dry_run: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -96,45 +97,68 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             id,
             happened,
             note,
+            consent,
             ..
         } => {
-            admin
-                .resolve_effect(
-                    &consumer,
-                    &LedgerResolve {
-                        source,
-                        id,
-                        happened,
-                        note,
-                    },
-                )
-                .await?;
-            print(if happened {
-                "the effect is recorded\n"
-            } else {
-                "the event is free; a replay or a new claim gets it\n"
-            })
+            let (answer, lost, sentence) = match happened {
+                true => (
+                    "has happened",
+                    "any further delivery of the event",
+                    "the effect is recorded",
+                ),
+                false => (
+                    "has not happened",
+                    "the protection against a second effect",
+                    "the event is free; a replay or a new claim gets it",
+                ),
+            };
+            let loss = async {
+                admin.ledger(&consumer).await?;
+                Ok(Loss::new(
+                    format!("record that the effect of event '{id}' {answer}"),
+                    lost,
+                ))
+            };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
+            }
+
+            let resolve = LedgerResolve {
+                source,
+                id,
+                happened,
+                note,
+            };
+            admin.resolve_effect(&consumer, &resolve).await?;
+            done(format, &resolve, sentence)
         }
         Verb::Replay {
             consumer,
             from,
             limit,
-            dry_run,
+            consent,
             drop_rejected,
             ..
         } => {
-            let replayed = admin
-                .replay_ledger(
-                    &consumer,
-                    &LedgerReplay {
-                        from_ms: from,
-                        dry_run,
-                        limit,
-                        drop_rejected,
-                        new_id: None,
-                    },
-                )
-                .await?;
+            let dry_run = consent.dry_run;
+            let request = LedgerReplay {
+                from_ms: from,
+                dry_run,
+                limit,
+                drop_rejected,
+                new_id: None,
+            };
+            if drop_rejected && !dry_run {
+                let loss = async {
+                    let refused = counted(admin.ledger(&consumer).await?.refused, "refused event");
+                    Ok(Loss::new(
+                        format!("replay up to {refused} of '{consumer}'"),
+                        "those that break the contract",
+                    ))
+                };
+                consent.on_terminal(format, loss).await?;
+            }
+            let replayed = admin.replay_ledger(&consumer, &request).await?;
             show(format, &replayed, outcomes)?;
             if dry_run {
                 note("dry run: nothing was delivered");

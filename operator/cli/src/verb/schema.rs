@@ -1,18 +1,19 @@
 //! `millrace schema`. It speaks Confluent's REST API, so it can read another registry too.
 
+mod delete;
+mod mode;
 mod registry;
 mod transfer;
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use api::escape;
 use clap::{Subcommand, ValueEnum};
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::access;
-use crate::output::{Format, Table, print, show};
+use crate::output::{Format, Table, data, done, print, show};
 use registry::{Reference, Registry, Version};
 
 #[derive(clap::Args)]
@@ -45,6 +46,7 @@ enum Verb {
         version: String,
     },
     /// Register a file as the next version of a subject
+    #[command(visible_alias = "put")]
     Register(Source),
     /// Fail if the subject would refuse a file as its next version
     Check(Source),
@@ -60,15 +62,9 @@ enum Verb {
         policy: Option<String>,
     },
     /// Delete a version or a subject; its ids still answer
-    Delete {
-        /// Name of the subject
-        subject: String,
-        /// Without it, the whole subject
-        version: Option<u32>,
-        /// Remove what is deleted already; records with its ids become unreadable
-        #[arg(long)]
-        permanent: bool,
-    },
+    Delete(delete::Args),
+    /// Show or set whether a subject, or the whole registry, takes changes
+    Mode(mode::Args),
     /// Print every version and every config as one JSON document
     Export,
     /// Load an export, with its ids and version numbers
@@ -114,7 +110,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 .await?;
             match format {
                 Format::Table => print(&format!("{}\n", found.schema.trim_end())),
-                Format::Json => show(format, &found, |_| table(&[])),
+                _ => data(format, &found),
             }
         }
         Verb::Register(source) => {
@@ -133,7 +129,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 .await?;
             show(format, &found, |found| table(std::slice::from_ref(found)))
         }
-        Verb::Check(source) => check(&registry, &source).await,
+        Verb::Check(source) => check(&registry, format, &source).await,
         Verb::Config {
             subject,
             compatibility,
@@ -152,13 +148,10 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 config_table,
             )
         }
-        Verb::Delete {
-            subject,
-            version,
-            permanent,
-        } => delete(&registry, &subject, version, permanent).await,
+        Verb::Delete(args) => delete::run(&registry, format, args).await,
+        Verb::Mode(args) => mode::run(&registry, format, args).await,
         Verb::Export => transfer::export(&registry).await,
-        Verb::Import { file, force } => transfer::import(&registry, &file, force).await,
+        Verb::Import { file, force } => transfer::import(&registry, format, &file, force).await,
     }
 }
 
@@ -180,7 +173,7 @@ async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Versio
     Ok(versions)
 }
 
-async fn check(registry: &Registry, source: &Source) -> Result<()> {
+async fn check(registry: &Registry, format: Format, source: &Source) -> Result<()> {
     let path = ["compatibility", "subjects", &source.subject, "versions"];
     let answer: Value = registry
         .send(Method::POST, &path, "verbose=true", Some(&source.body()?))
@@ -207,34 +200,11 @@ async fn check(registry: &Registry, source: &Source) -> Result<()> {
             "the subject '{subject}' has no versions, so nothing was compared"
         ));
     }
-    print(&(escape::line(&format!("{file} is compatible with subject '{subject}'")) + "\n"))
-}
-
-async fn delete(
-    registry: &Registry,
-    subject: &str,
-    version: Option<u32>,
-    is_permanent: bool,
-) -> Result<()> {
-    let number = version.map(|number| number.to_string());
-    let mut path = vec!["subjects", subject];
-    path.extend(number.iter().flat_map(|number| ["versions", number]));
-    registry
-        .send::<Value>(
-            Method::DELETE,
-            &path,
-            &format!("permanent={is_permanent}"),
-            None,
-        )
-        .await?;
-    let which = number
-        .map(|number| format!("version {number} of "))
-        .unwrap_or_default();
-    let how = if is_permanent { " permanently" } else { "" };
-    print(&format!(
-        "{which}subject '{}' is deleted{how}\n",
-        escape::line(subject)
-    ))
+    done(
+        format,
+        &json!({"subject": subject, "is_compatible": true}),
+        &format!("{file} is compatible with subject '{subject}'"),
+    )
 }
 
 impl Source {

@@ -6,7 +6,7 @@ use api::client::Admin;
 use clap::Subcommand;
 
 use super::Target;
-use crate::output::{Format, Table, known, list, show};
+use crate::output::{Consent, Format, Loss, Progress, Table, counted, known, list, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -26,7 +26,11 @@ enum Verb {
     /// Make a broker a member, of one shard after another; waits until it has caught up
     Grow { broker: i32 },
     /// Take a broker out, whether it runs or not; it deletes its copy
-    Shrink { broker: i32 },
+    Shrink {
+        broker: i32,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Check that all members have the same state; a shard with a long backlog pauses for it
     Verify,
 }
@@ -41,14 +45,25 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     match args.verb.unwrap_or(Verb::List) {
         Verb::List => {}
         Verb::Grow { broker } => {
-            for id in &ids {
+            let mut progress = Progress::new();
+            for (count, id) in ids.iter().enumerate() {
+                progress.update(&format!("{count} of {} shards changed", ids.len()));
                 admin.add_member(*id, broker).await?;
                 admin.await_member(*id, broker, true).await?;
             }
         }
-        Verb::Shrink { broker } => {
+        Verb::Shrink { broker, consent } => {
             check_known(&admin, broker).await?;
-            for id in &ids {
+            if !consent
+                .on_terminal(format, loss(&admin, &ids, broker))
+                .await?
+            {
+                return Ok(());
+            }
+
+            let mut progress = Progress::new();
+            for (count, id) in ids.iter().enumerate() {
+                progress.update(&format!("{count} of {} shards changed", ids.len()));
                 admin.remove_member(*id, broker).await?;
                 admin.await_member(*id, broker, false).await?;
             }
@@ -78,6 +93,22 @@ async fn check_known(admin: &Admin, broker: i32) -> Result<()> {
         "there is no broker {broker}; `millrace shard` lists the members"
     );
     Ok(())
+}
+
+async fn loss(admin: &Admin, ids: &[u32], broker: i32) -> Result<Loss> {
+    let mut shards = admin.shards().await?;
+    shards.retain(|shard| {
+        ids.contains(&shard.id)
+            && (shard.members.contains(&broker) || shard.joining == Some(broker))
+    });
+    let queues: u64 = shards.iter().map(|shard| shard.queues as u64).sum();
+    Ok(Loss::new(
+        format!(
+            "take broker {broker} out of {}",
+            counted(shards.len() as u64, "shard")
+        ),
+        format!("its copy of {}", counted(queues, "quorum queue")),
+    ))
 }
 
 async fn verify(admin: &Admin, ids: &[u32], format: Format) -> Result<()> {

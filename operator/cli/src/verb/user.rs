@@ -1,11 +1,14 @@
 //! `millrace user`.
 
+mod put;
+
 use anyhow::Result;
 use api::admin::User;
 use clap::Subcommand;
+use serde_json::json;
 
 use super::Target;
-use crate::output::{Table, print, show};
+use crate::output::{Consent, Loss, Table, counted, done, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -22,8 +25,14 @@ enum Verb {
     /// The rights of one user
     #[command(visible_alias = "describe")]
     Show { name: String },
+    /// Create a user, or change its password, tags or permissions; what is not named stays
+    Put(put::Args),
     /// Delete a user with its rights, and end its connections
-    Delete { name: String },
+    Delete {
+        name: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
@@ -31,9 +40,27 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     match args.verb {
         Verb::List => show(format, &admin.users().await?, |users| summary(users)),
         Verb::Show { name } => show(format, &admin.user(&name).await?, rights),
-        Verb::Delete { name } => {
+        Verb::Put(args) => put::run(&admin, format, args).await,
+        Verb::Delete { name, consent } => {
+            let loss = async {
+                let rights = operator::plan::user::rights(&admin.user(&name).await?.grants).len();
+                Ok(Loss::new(
+                    format!("delete user '{name}'"),
+                    format!(
+                        "its credentials, its connections and {}",
+                        counted(rights as u64, "right")
+                    ),
+                ))
+            };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
+            }
             admin.delete_user(&name).await?;
-            print(&format!("user '{}' is deleted\n", api::escape::line(&name)))
+            done(
+                format,
+                &json!({"user": name, "deleted": true}),
+                &format!("user '{name}' is deleted"),
+            )
         }
     }
 }

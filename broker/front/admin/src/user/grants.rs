@@ -22,7 +22,7 @@ const LIMITS: [&str; 2] = ["max-connections", "max-channels"];
 /// Converts both ways between an enum of the admin API and the stored enum with the same variants.
 macro_rules! same_variants {
     ($stored_fn:ident, $shown_fn:ident, $shown:ident, $stored:ident: $($variant:ident)+) => {
-        fn $stored_fn(shown: $shown) -> $stored {
+        pub(crate) fn $stored_fn(shown: $shown) -> $stored {
             match shown { $($shown::$variant => $stored::$variant),+ }
         }
         fn $shown_fn(stored: $stored) -> $shown {
@@ -59,7 +59,7 @@ pub(crate) fn account(name: &str, spec: &UserSpec) -> Result<Account, Failure> {
     account.acls = grants
         .acls
         .iter()
-        .map(|acl| stored(name, acl))
+        .map(|acl| checked_acl(&principal_of(name), acl))
         .collect::<Result<_, _>>()?;
     account.acls.sort();
     account.acls.dedup();
@@ -179,7 +179,7 @@ fn pattern(field: &str, text: &str, expanded: &str) -> Result<Arc<str>, Failure>
     Pattern::new(expanded).map(|_| text.into()).map_err(invalid)
 }
 
-fn stored(user: &str, given: &admin::Acl) -> Result<Acl, Failure> {
+pub(crate) fn checked_acl(principal: &str, given: &admin::Acl) -> Result<Acl, Failure> {
     let invalid =
         |why: &str| Failure::invalid("acls", format!("the ACL for '{}': {why}", given.name));
     let host = match given.host.as_deref().unwrap_or(WILDCARD) {
@@ -191,30 +191,40 @@ fn stored(user: &str, given: &admin::Acl) -> Result<Acl, Failure> {
         ),
     };
     let acl = Acl {
-        resource: stored_resource(given.resource),
-        is_prefix: given.is_prefix,
-        name: given.name.as_str().into(),
-        principal: principal_of(user).into(),
         host: host.into(),
-        operation: stored_operation(given.operation),
-        is_deny: given.is_deny,
+        ..stored_acl(principal, given)
     };
     acl.check().map_err(invalid)?;
     Ok(acl)
 }
 
-pub(super) fn shown(account: &Account) -> Grants {
-    let acl = |acl: &Acl| admin::Acl {
+pub(crate) fn stored_acl(principal: &str, given: &admin::Acl) -> Acl {
+    Acl {
+        resource: stored_resource(given.resource),
+        is_prefix: given.is_prefix,
+        name: given.name.as_str().into(),
+        principal: principal.into(),
+        host: given.host.as_deref().unwrap_or(WILDCARD).into(),
+        operation: stored_operation(given.operation),
+        is_deny: given.is_deny,
+    }
+}
+
+pub(crate) fn shown_acl(acl: &Acl) -> admin::Acl {
+    admin::Acl {
         resource: shown_resource(acl.resource),
         name: acl.name.to_string(),
         is_prefix: acl.is_prefix,
         operation: shown_operation(acl.operation),
         is_deny: acl.is_deny,
         host: Some(acl.host.to_string()).filter(|host| host != WILDCARD),
-    };
+    }
+}
+
+pub(super) fn shown(account: &Account) -> Grants {
     let mut grants = Grants {
         tags: account.user.tags.iter().map(ToString::to_string).collect(),
-        acls: account.acls.iter().map(acl).collect(),
+        acls: account.acls.iter().map(shown_acl).collect(),
         quotas: account
             .quotas
             .iter()

@@ -22,21 +22,6 @@ pub(super) fn permission_type(acl: &Acl) -> i8 {
     if acl.is_deny { DENY } else { ALLOW }
 }
 
-/// For the audit log.
-pub(super) fn text(acl: &Acl) -> String {
-    let Acl {
-        resource,
-        name,
-        principal,
-        host,
-        operation,
-        ..
-    } = acl;
-    let effect = if acl.is_deny { "deny" } else { "allow" };
-    let prefix = if acl.is_prefix { " prefix" } else { "" };
-    format!("{effect} {principal} {operation:?} from {host} on{prefix} {resource:?}:{name}")
-}
-
 pub(super) fn created(given: &create_acls::AclCreation) -> Result<Acl, Failure> {
     let invalid = |text: &str| Failure::new(ErrorCode::InvalidRequest, text);
     let acl = Acl {

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::resource_type::{BROKER, BROKER_LOGGER, GROUP, TOPIC};
-use super::{Change, Resource, broker, check, group, in_sync, items, loggers, topic};
+use super::{Change, Resource, broker, check, group, items, loggers, topic};
 use crate::Front;
 use crate::dispatch::{Answer, Call, Serve};
 use crate::topics::{Failure, Lookup, ask, check_name};
@@ -244,10 +244,7 @@ fn changes(
         changes.extend(removed(image, target, &wanted.edits));
     }
     match target.scope {
-        Scope::Broker => {
-            broker::check(front, &target.id, &changes)?;
-            in_sync::check(image, &target.id, &changes)?;
-        }
+        Scope::Broker => broker::check(front, image, &target.id, &changes)?,
         Scope::Topic => topic::check(front, &target.id, &changes)?,
         Scope::Group => group::check(front, &changes)?,
     }

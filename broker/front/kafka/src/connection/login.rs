@@ -47,7 +47,15 @@ pub(super) async fn first(
     for _ in 0..3 {
         let (header, body) = parse(conversation.read().await?)?;
         match header.key {
-            ApiKey::SaslHandshake => return conversation.run(header, body).await,
+            ApiKey::SaslHandshake => {
+                let client_id = header.client_id.clone();
+                let logged_in = conversation.run(header, body).await?;
+                logged_in.note_client_id(client_id.as_deref());
+                if let Some(software) = session.software.get() {
+                    logged_in.software.get_or_init(|| software.clone());
+                }
+                return Ok(logged_in);
+            }
             ApiKey::ApiVersions => {
                 let client = Client {
                     session: session.clone(),

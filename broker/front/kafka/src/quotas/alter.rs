@@ -10,11 +10,10 @@ use kafka_wire::messages::alter_client_quotas::{
 use kafka_wire::{ErrorCode, Versions};
 use machine::metadata::command::Command;
 use machine::metadata::quota::{Bound, Entity, Name};
-use machine::quota::Kind;
+use machine::quota::check;
 use tokio::time::Instant;
 
 use super::address::resolve;
-use super::{CLIENT_ID, IP, USER};
 use crate::Front;
 use crate::dispatch::{Answer, Call, Serve};
 use crate::topics::{Failure, submit};
@@ -125,33 +124,10 @@ fn refused(text: impl Into<String>) -> Failure {
 }
 
 async fn entity(parts: &[RequestEntityData], deadline: Instant) -> Result<Entity, Failure> {
-    let mut entity = Entity::default();
-    for part in parts {
-        let kind = &*part.entity_type;
-        let place = match kind {
-            USER => &mut entity.user,
-            CLIENT_ID => &mut entity.client_id,
-            IP => &mut entity.ip,
-            _ => {
-                return Err(refused(format!(
-                    "Unhandled client quota entity type: {kind}"
-                )));
-            }
-        };
-        *place = Some(match part.entity_name.as_deref() {
-            None => Name::Default,
-            Some("") => return Err(refused(format!("Empty {kind} not supported"))),
-            Some(name) => Name::Named(name.into()),
-        });
-    }
-    if entity == Entity::default() {
-        return Err(refused("Invalid empty client quota entity"));
-    }
-    if entity.ip.is_some() && (entity.user.is_some() || entity.client_id.is_some()) {
-        return Err(refused(
-            "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId",
-        ));
-    }
+    let parts = parts
+        .iter()
+        .map(|part| (&*part.entity_type, part.entity_name.as_deref()));
+    let mut entity = check::entity(parts).map_err(refused)?;
     if let Some(Name::Named(host)) = &entity.ip {
         let address = resolve(host, deadline).await?;
         entity.ip = Some(Name::Named(address.to_string().into()));
@@ -164,32 +140,7 @@ fn bound(entity: &Entity, op: &OpData) -> Result<Option<Bound>, Failure> {
     if op.remove {
         return Ok(None);
     }
-    let key = &*op.key;
-    let of_address = entity.ip.is_some();
-    // Largest whole number that the limit may be, and what Kafka calls its type; `None` for fractions.
-    let whole = match key {
-        _ if of_address && key == Kind::Connection.key() => Some((f64::from(i32::MAX), "an INT")),
-        _ if of_address => return Err(refused(format!("Invalid configuration key {key}"))),
-        _ if key == Kind::Produce.key() || key == Kind::Fetch.key() => {
-            Some((i64::MAX as f64, "a LONG"))
-        }
-        _ if key == Kind::Request.key() || key == Kind::Mutation.key() => None,
-        _ => return Err(refused(format!("Invalid configuration key {key}"))),
-    };
-    /// What is nearer to a whole number than this is one.
-    const FRACTION: f64 = 1e-6;
-    let value = op.value;
-    match whole {
-        _ if !value.is_finite() => Err(refused(format!("Quota {key} must be a finite number"))),
-        _ if value <= 0.0 => Err(refused(format!("Quota {key} must be greater than 0"))),
-        Some((max, kind)) if value > max => Err(refused(format!(
-            "Proposed value for {key} is too large for {kind}."
-        ))),
-        Some(_) if (value - value.round()).abs() > FRACTION => {
-            Err(refused(format!("{key} cannot be a fractional value.")))
-        }
-        Some(_) if value < FRACTION => Err(refused(format!("Quota {key} must be greater than 0"))),
-        Some(_) => Ok(Some(Bound(value.round()))),
-        _ => Ok(Some(Bound(value))),
-    }
+    check::bound(entity, &op.key, op.value)
+        .map(Some)
+        .map_err(refused)
 }

@@ -81,6 +81,21 @@ pub enum NameFilter {
 }
 
 impl Acl {
+    /// For the audit log.
+    pub fn audit_text(&self) -> String {
+        let Self {
+            resource,
+            name,
+            principal,
+            host,
+            operation,
+            ..
+        } = self;
+        let effect = if self.is_deny { "deny" } else { "allow" };
+        let prefix = if self.is_prefix { " prefix" } else { "" };
+        format!("{effect} {principal} {operation:?} from {host} on{prefix} {resource:?}:{name}")
+    }
+
     /// # Errors
     /// Why the ACL cannot be stored.
     pub fn check(&self) -> Result<(), &'static str> {

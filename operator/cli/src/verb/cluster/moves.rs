@@ -9,7 +9,7 @@ use api::admin::{
 };
 use api::client::Admin;
 
-use crate::output::{Format, Table, list, note, print, show};
+use crate::output::{Format, Progress, Table, counted, list, note, print, show};
 
 /// Between two looks of `--wait`.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -54,8 +54,9 @@ pub(super) async fn rebalance(admin: &Admin, format: Format, args: RebalanceArgs
     if !args.wait {
         return Ok(());
     }
+    let mut progress = Progress::new();
     loop {
-        match look(admin, &mut blocked)
+        match look(admin, &mut blocked, &mut progress)
             .await?
             .and_then(|seen| seen.run)
             .map(|run| run.state)
@@ -84,12 +85,13 @@ pub(super) async fn cordon(
     admin.cordon(brokers).await?;
     let mut blocked = Vec::new();
     for broker in brokers.iter().filter(|_| wait) {
+        let mut progress = Progress::new();
         loop {
             match admin.holdings(*broker).await {
                 Ok(held) if held.is_empty() => break,
                 Ok(held) if !held.cordoned => bail!("broker {broker} was uncordoned"),
                 Err(error) if !error.is_transient() => return Err(error.into()),
-                _ => drop(look(admin, &mut blocked).await?),
+                _ => drop(look(admin, &mut blocked, &mut progress).await?),
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -166,10 +168,20 @@ pub(super) async fn status(admin: &Admin, format: Format) -> Result<()> {
 }
 
 /// The state of the moves. `None` while the controller does not answer.
-async fn look(admin: &Admin, blocked: &mut Vec<String>) -> Result<Option<Rebalance>> {
+async fn look(
+    admin: &Admin,
+    blocked: &mut Vec<String>,
+    progress: &mut Progress,
+) -> Result<Option<Rebalance>> {
     match admin.rebalance().await {
         Ok(seen) => {
+            if *blocked != seen.blocked {
+                // Clears the line on a terminal.
+                *progress = Progress::new();
+            }
             note_new(blocked, &seen.blocked);
+            let moves = counted(seen.moves_left as u64, "move");
+            progress.update(&format!("{moves} left, {} to copy", size(seen.bytes_left)));
             Ok(Some(seen))
         }
         Err(error) if error.code() == Some(api::admin::ErrorCode::Unavailable) => Ok(None),
@@ -212,7 +224,7 @@ fn loads(plan: &RebalancePlan) -> Table<4> {
     table
 }
 
-fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
     match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
         Some((shift, unit)) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << shift) as f64),

@@ -5,7 +5,9 @@ use api::admin::{GroupResolve, Payload, Resolution};
 use api::client::Admin;
 use clap::ArgGroup;
 
-use crate::output::{Format, Table, age, brief, known, note, payload, show};
+use crate::output::{
+    Consent, Format, Loss, Table, age, brief, counted, known, note, payload, show,
+};
 
 #[derive(clap::Args)]
 #[command(group(ArgGroup::new("keys").required(true)))]
@@ -21,6 +23,8 @@ pub(super) struct Keys {
     /// Every parked key
     #[arg(long, group = "keys")]
     all: bool,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 pub(super) async fn list(admin: &Admin, format: Format, group: &str) -> Result<()> {
@@ -59,6 +63,12 @@ pub(super) async fn resolve(
         .key
         .map(Payload::Text)
         .or_else(|| keys.key_base64.map(Payload::Base64));
+    let mut consent = keys.consent;
+    consent.yes |= matches!(resolution, Resolution::Release);
+    let loss = loss(admin, &keys.group, key.as_ref(), resolution);
+    if !consent.on_terminal(format, loss).await? {
+        return Ok(());
+    }
     let resolved = admin
         .resolve_of_group(&keys.group, &GroupResolve { key, resolution })
         .await?;
@@ -73,4 +83,37 @@ pub(super) async fn resolve(
         table.row([resolved.keys.to_string(), resolved.messages.to_string()]);
         table
     })
+}
+
+async fn loss(
+    admin: &Admin,
+    group: &str,
+    key: Option<&Payload>,
+    resolution: Resolution,
+) -> Result<Loss> {
+    let parked = admin.parked_of_group(group).await?;
+    let listed = parked.oldest.iter().filter(|one| Some(&one.key) == key);
+    let (keys, records) = match key {
+        None => (parked.keys, Some(parked.records)),
+        Some(_) => (1, listed.map(|one| one.records).reduce(u64::saturating_add)),
+    };
+    // The list has only the oldest keys, and shows a key as text where it can.
+    if records.is_none()
+        && parked.keys == parked.oldest.len() as u64
+        && matches!(key, Some(Payload::Text(_)))
+    {
+        bail!("that key is not parked; see millrace group parked {group}");
+    }
+    let dead = |records: Option<u64>| {
+        format!("{} (moved to the dead letters)", counted(records, "record"))
+    };
+    let (verb, lost) = match resolution {
+        Resolution::Release => ("release", "nothing".to_owned()),
+        Resolution::Skip => ("skip the failed record of", dead(Some(keys))),
+        Resolution::Discard => ("discard", dead(records)),
+    };
+    Ok(Loss::new(
+        format!("{verb} {} of group '{group}'", counted(keys, "parked key")),
+        lost,
+    ))
 }

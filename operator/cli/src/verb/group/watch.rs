@@ -8,7 +8,7 @@ use api::client::Admin;
 use api::escape;
 
 use super::{seconds, time_to_loss};
-use crate::output::{Format, note, print};
+use crate::output::{Format, item, note, print, reader_is_gone};
 
 /// The default of `millrace.lag.interval.ms`.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -28,9 +28,8 @@ pub(super) async fn run(admin: &Admin, format: Format, only: Option<&str>) -> Re
             let mut history = before.remove(&group.id).unwrap_or_default();
             history.push_back(group.lag_records);
             history.drain(..history.len().saturating_sub(SAMPLES));
-            let line = match format {
-                Format::Json => serde_json::to_string(group)?,
-                Format::Table => format!(
+            if format == Format::Table {
+                let line = format!(
                     "{:<SAMPLES$}  {}: {} records, {} s behind; loss in {}; {} lost",
                     plot(&history),
                     escape::line(&group.id),
@@ -38,10 +37,15 @@ pub(super) async fn run(admin: &Admin, format: Format, only: Option<&str>) -> Re
                     seconds(group.lag_seconds),
                     time_to_loss(group.risk),
                     group.lost_records
-                ),
-            };
-            print(&(line + "\n"))?;
+                );
+                print(&(line + "\n"))?;
+            } else {
+                item(format, group)?;
+            }
             histories.insert(group.id.clone(), history);
+        }
+        if reader_is_gone() {
+            return Ok(());
         }
         if histories.is_empty() {
             note("no group is measured");

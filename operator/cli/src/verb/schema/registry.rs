@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use api::client::Access;
 use api::http::Trust;
 use reqwest::{Method, StatusCode, Url};
@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::access::{self, Api, LOGIN_ADVICE, tls_advice, with_scheme};
+use crate::access::{self, Api, Endpoint, LOGIN_ADVICE, tls_advice, with_scheme};
 
 /// Longer than the registry takes to give up.
 const TIMEOUT: Duration = Duration::from_secs(40);
@@ -62,8 +62,11 @@ pub(super) struct Refused {
 impl Registry {
     /// Connects to nothing yet.
     pub(super) fn new(address: Option<String>, flags: &access::Flags) -> Result<Self> {
-        let mut access = flags.access(Api::Registry)?;
-        let address = address.or(flags.address(Api::Registry)?);
+        let Endpoint {
+            mut addresses,
+            mut access,
+        } = flags.endpoint_without_admin(Api::Registry, address.as_slice())?;
+        let address = addresses.pop();
         let mut address = with_scheme(address.as_deref().unwrap_or("localhost:8081"), &access)?;
         if !address.contains("://") {
             address.insert_str(0, "http://");
@@ -131,6 +134,11 @@ impl Registry {
         query: &str,
         body: Option<&Value>,
     ) -> Result<T> {
+        // `Url` would drop these, and so name another subject.
+        ensure!(
+            !path.iter().any(|name| name.contains(['\t', '\n', '\r'])),
+            "a subject cannot have a tab or a line break"
+        );
         let mut url = self.base.clone();
         url.path_segments_mut()
             .map_err(|()| anyhow!("--registry has no host"))?

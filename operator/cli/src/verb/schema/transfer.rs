@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::registry::{Registry, Version};
-use crate::output::{print, print_verbatim};
+use crate::output::{Format, Progress, done, print_verbatim};
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -57,7 +57,12 @@ pub(super) async fn export(registry: &Registry) -> Result<()> {
     print_verbatim(&text.chars().map(escape).collect::<String>())
 }
 
-pub(super) async fn import(registry: &Registry, file: &Path, is_forced: bool) -> Result<()> {
+pub(super) async fn import(
+    registry: &Registry,
+    format: Format,
+    file: &Path,
+    is_forced: bool,
+) -> Result<()> {
     let text =
         std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
     let export: Export =
@@ -70,7 +75,7 @@ pub(super) async fn import(registry: &Registry, file: &Path, is_forced: bool) ->
     let ordered = referred_first(&export.versions)?;
     let mode: Value = registry.get(&["mode"], "").await?;
     if mode["mode"] == "READONLY" {
-        bail!("the registry is in read-only mode; set the mode READWRITE first");
+        bail!("the registry is in read-only mode; run millrace schema mode --set READWRITE first");
     }
     set_mode(registry, "IMPORT", is_forced)
         .await
@@ -84,13 +89,19 @@ pub(super) async fn import(registry: &Registry, file: &Path, is_forced: bool) ->
     // A new schema could take an id that the rest of the export needs.
     loaded.context("the import has stopped, and the registry stays in import mode; correct this and import again")?;
     set_mode(registry, "READWRITE", false).await?;
-    print(&format!("{} versions are imported\n", ordered.len()))
+    done(
+        format,
+        &json!({"imported": ordered.len()}),
+        &format!("{} versions are imported", ordered.len()),
+    )
 }
 
 /// Can be repeated: a version that is there already is left as it is.
 async fn load(registry: &Registry, export: &Export, ordered: &[&Version]) -> Result<()> {
     let mut to_delete = Vec::new();
-    for version in ordered {
+    let mut progress = Progress::new();
+    for (count, version) in ordered.iter().enumerate() {
+        progress.update(&format!("{count} of {} versions imported", ordered.len()));
         let (subject, number) = (version.subject.as_str(), version.version.to_string());
         let known: Option<Version> = registry
             .find(&["subjects", subject, "versions", &number], "deleted=true")

@@ -1,27 +1,28 @@
 //! `min.insync.replicas` of brokers while eligible leader replicas are kept (KIP-966): elections go by one
 //! value for the whole cluster, so no broker has its own, and there always is one.
 
-use kafka_wire::ErrorCode;
 use machine::metadata::image::{ConfigResource, Image};
 
-use super::Change;
-use crate::topics::Failure;
+use super::{Change, Refusal};
 
 const KEY: &str = "min.insync.replicas";
 
 /// Refuses what elections would not follow. What a broker was given before eligible replicas were kept may
 /// be taken back.
-pub(super) fn check(image: &Image, id: &ConfigResource, changes: &[Change]) -> Result<(), Failure> {
+pub(super) fn check(image: &Image, id: &ConfigResource, changes: &[Change]) -> Result<(), Refusal> {
     let Some((_, value)) = changes.iter().find(|(key, _)| key == KEY) else {
         return Ok(());
     };
-    let is_set = |configs: &imbl::OrdMap<_, _>| configs.contains_key(KEY);
+    let is_set = image
+        .configs
+        .get(id)
+        .is_some_and(|configs| configs.contains_key(KEY));
     let text = match (id, value) {
         _ if !image.keeps_eligible() => return Ok(()),
         (ConfigResource::BrokerDefault, None) => {
             "Cluster-level min.insync.replicas cannot be removed while ELR is enabled."
         }
-        (ConfigResource::Broker(_), None) if image.configs.get(id).is_some_and(is_set) => {
+        (ConfigResource::Broker(_), None) if is_set => {
             return Ok(());
         }
         (ConfigResource::Broker(_), _) => {
@@ -29,7 +30,7 @@ pub(super) fn check(image: &Image, id: &ConfigResource, changes: &[Change]) -> R
         }
         _ => return Ok(()),
     };
-    Err(Failure::new(ErrorCode::InvalidConfig, text))
+    Err(Refusal::InvalidConfig(text.to_owned()))
 }
 
 #[cfg(test)]

@@ -1,0 +1,68 @@
+//! `millrace cluster health`.
+
+use std::fmt::Display;
+
+use anyhow::{Result, ensure};
+use api::admin::{Health, Named};
+use api::client::Admin;
+use serde::Serialize;
+
+use crate::output::{Format, Table, show};
+
+/// A misplaced partition has all its replicas, so it does not make the cluster unhealthy.
+const MISPLACED: &str = "partitions misplaced";
+
+#[derive(Serialize)]
+struct Report {
+    #[serde(flatten)]
+    health: Health,
+    brokers_down: Named<i32>,
+}
+
+pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Result<()> {
+    let (cluster, health) = tokio::try_join!(admin.cluster(), admin.health())?;
+    let mut brokers_down = Named::default();
+    for broker in cluster.brokers.iter().filter(|broker| broker.fenced) {
+        brokers_down.add(|| broker.id);
+    }
+    let rows = [
+        row("partitions offline", &health.offline),
+        row("partitions under min ISR", &health.under_min_isr),
+        row("partitions under-replicated", &health.under_replicated),
+        row(MISPLACED, &health.misplaced),
+        row("queues unavailable", &health.queues_unavailable),
+        row("queues degraded", &health.queues_degraded),
+        row("brokers down", &brokers_down),
+    ];
+    show(
+        format,
+        &Report {
+            health,
+            brokers_down,
+        },
+        |_| {
+            let mut table = Table::new(["FAULT", "COUNT", "NAMES"]);
+            for (fault, count, names) in &rows {
+                table.row([(*fault).to_owned(), count.to_string(), names.clone()]);
+            }
+            table
+        },
+    )?;
+    let found = rows
+        .iter()
+        .filter(|(fault, count, _)| *count > 0 && *fault != MISPLACED);
+    let mut faults: Vec<&str> = found.map(|(fault, ..)| *fault).collect();
+    if cluster.controller.is_none() {
+        faults.push("no controller, so the counts may be stale");
+    }
+    ensure!(
+        exit_zero || faults.is_empty(),
+        "the cluster is not healthy: {}",
+        faults.join("; ")
+    );
+    Ok(())
+}
+
+fn row<T: Display>(fault: &'static str, named: &Named<T>) -> (&'static str, usize, String) {
+    (fault, named.count, named.to_string())
+}
