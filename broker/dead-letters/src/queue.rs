@@ -1,8 +1,12 @@
 //! The dead letters of a queue. A message that is replayed or dropped leaves the queue, so a job needs no offsets.
+//!
+//! [`LetterAction::ReplayTo`] is a move: it takes every ready message, and ends at the first refusal.
+
+mod moving;
 
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use api::admin::{
@@ -23,7 +27,11 @@ use crate::{DeadLetters, Error};
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 
-struct Running {
+struct Running<'a> {
+    service: &'a DeadLetters,
+    moves_to: Option<Arc<Queue>>,
+    /// Why a check of `moves_to` has refused a message.
+    fault: OnceLock<String>,
     filter: LetterFilter,
     drops: bool,
     chosen_max: u64,
@@ -32,12 +40,23 @@ struct Running {
     counts: Mutex<[u64; 3]>,
 }
 
-impl Supervisor for Running {
+impl Supervisor for Running<'_> {
     fn drops(&self) -> bool {
         self.drops
     }
 
+    fn moves_to(&self) -> Option<&Arc<Queue>> {
+        self.moves_to.as_ref()
+    }
+
     fn chooses(&self, letter: &Message) -> bool {
+        if let Some(to) = &self.moves_to {
+            let Some(fault) = self.service.fault(to, letter) else {
+                return true;
+            };
+            self.fault.get_or_init(|| fault);
+            return false;
+        }
         self.filter.selects(&view::of_message(
             0,
             letter,
@@ -50,7 +69,24 @@ impl Supervisor for Running {
 
     fn goes_on(&self, report: &Report, chosen: u64) -> bool {
         *self.counts.lock() = [report.examined, report.replayed, report.refused];
-        chosen < self.chosen_max && !self.is_cancelled.load(Ordering::Relaxed)
+        chosen < self.chosen_max
+            && !self.is_cancelled.load(Ordering::Relaxed)
+            && self.check_refusals(report).is_ok()
+    }
+}
+
+impl Running<'_> {
+    fn check_refusals(&self, report: &Report) -> Result<(), Error> {
+        let why = match (self.fault.get(), &self.moves_to) {
+            (Some(fault), _) => fault.clone(),
+            (_, Some(to)) if report.refused > 0 => {
+                format!("the queue '{}' is full, unavailable or deleted", to.name)
+            }
+            _ => return Ok(()),
+        };
+        Err(Error::Invalid(format!(
+            "{why}; the remaining messages stay in their queue"
+        )))
     }
 }
 
@@ -63,6 +99,30 @@ impl DeadLetters {
             .ok_or_else(|| Error::Missing(store.to_string()))
     }
 
+    /// Returns the destination of a move.
+    fn check_action(
+        &self,
+        store: &LetterStore,
+        action: &LetterAction,
+        filter: &LetterFilter,
+    ) -> Result<Option<Arc<Queue>>, Error> {
+        if filter.at.is_some() {
+            return Err(Error::Invalid(
+                "positions in a queue change; select its letters by key, header or time".to_owned(),
+            ));
+        }
+        let LetterAction::ReplayTo(name) = action else {
+            return Ok(None);
+        };
+        let from = self.queue(store)?;
+        let to = self.queue(&LetterStore {
+            name: name.clone(),
+            ..store.clone()
+        })?;
+        self.check_move(&from, &to, filter)?;
+        Ok(Some(to))
+    }
+
     pub(crate) async fn search_queue(
         &self,
         store: &LetterStore,
@@ -73,7 +133,7 @@ impl DeadLetters {
         search
             .dry_run
             .as_ref()
-            .map(|action| check_action(action, filter))
+            .map(|action| self.check_action(store, action, filter))
             .transpose()?;
         let detail = Detail {
             headers: search.contents || !filter.headers.is_empty(),
@@ -128,6 +188,9 @@ impl DeadLetters {
                 };
                 match (&search.dry_run, &letter.source) {
                     (None, _) => {}
+                    (Some(LetterAction::ReplayTo(to)), _) => {
+                        letter.destination = Some(format!("queue {to}"))
+                    }
                     (_, None) => {
                         letter.refusal = Some("the message is not a dead letter".to_owned())
                     }
@@ -155,7 +218,7 @@ impl DeadLetters {
     }
 
     pub(crate) async fn plan_queue_job(&self, job: &mut Job) -> Result<(), Error> {
-        check_action(&job.shown.spec.action, &job.shown.spec.filter)?;
+        self.check_action(&job.store, &job.shown.spec.action, &job.shown.spec.filter)?;
         let stats = self.0.parts.queues.stats(&self.queue(&job.store)?).await;
         job.shown.total = stats.map_err(|error| failed(&error, &job.store))?.ready;
         Ok(())
@@ -178,6 +241,7 @@ impl DeadLetters {
                 ..
             },
         ) = (self.queue(&job.store)?, job.shown.clone());
+        let moves_to = self.check_action(&job.store, &spec.action, &spec.filter)?;
         let mut filter = spec.filter;
         // The stored progress may be behind, so the count alone would reach letters that came after the job.
         if is_resumed {
@@ -189,6 +253,9 @@ impl DeadLetters {
         }
         let chosen_max = spec.limit.unwrap_or(u64::MAX).saturating_sub(done);
         let running = Running {
+            service: self,
+            moves_to,
+            fault: OnceLock::new(),
             filter,
             drops: spec.action == LetterAction::Drop,
             chosen_max,
@@ -196,7 +263,11 @@ impl DeadLetters {
             counts: Mutex::default(),
         };
         let selection = Selection {
-            limit: total.saturating_sub(done),
+            // A move reads ahead, and chooses all that it reads.
+            limit: match running.moves_to {
+                Some(_) => total.saturating_sub(done).min(chosen_max),
+                None => total.saturating_sub(done),
+            },
             rate: spec.rate,
             ..Selection::default()
         };
@@ -220,7 +291,7 @@ impl DeadLetters {
                 .change(vec![Change::Job(job.clone().into())])
                 .await?;
             if let Some(ended) = ended {
-                return ended.map(drop).map_err(|error| failed(&error, &job.store));
+                return running.check_refusals(&ended.map_err(|error| failed(&error, &job.store))?);
             }
             let id = id.clone();
             let is_cancelled = session
@@ -235,22 +306,10 @@ impl DeadLetters {
     }
 }
 
-fn check_action(action: &LetterAction, filter: &LetterFilter) -> Result<(), Error> {
-    let problem = match action {
-        LetterAction::ReplayTo(_) => {
-            "a dead letter of a queue can only go back to the queue that it came from"
-        }
-        _ if filter.at.is_some() => {
-            "positions in a queue change; select its letters by key, header or time"
-        }
-        _ => return Ok(()),
-    };
-    Err(Error::Invalid(problem.to_owned()))
-}
-
 fn failed(error: &broker_queue::Error, store: &LetterStore) -> Error {
     match error {
         broker_queue::Error::NotFound(_) => Error::Missing(store.to_string()),
+        broker_queue::Error::SingleActiveConsumer(_) => Error::Invalid(error.to_string()),
         error => Error::NotAnswered(error.to_string()),
     }
 }

@@ -5,7 +5,7 @@
 //! A queue that is deleted confirms what comes to it and has none of it, so a confirm counts only if the queue is still
 //! there behind it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,11 +15,15 @@ use tokio::time::{Instant, sleep_until};
 
 use super::links::Links;
 use super::message::Message;
-use super::session::{ChannelId, Event, Events, Receipt, Session};
+use super::session::{ChannelId, Delivery, Event, Events, Receipt, Session};
 use super::{Error, Outcome, Queues, Reason};
 
 /// Letters under way at a time.
 const UNDER_WAY_MAX: usize = 256;
+/// Messages that a move asks for at once. Each round costs a commit of a quorum queue.
+const AHEAD_MAX: usize = 32;
+/// Bytes of one such round, estimated from the last message.
+const AHEAD_BYTES_MAX: usize = 1 << 20;
 /// At this pause between two letters or a longer one, the replay waits for each confirm.
 const SLOW: Duration = Duration::from_millis(20);
 /// Examples of a report.
@@ -66,6 +70,8 @@ pub struct Shown {
 pub trait Supervisor: Send + Sync {
     /// The chosen letters are acknowledged and sent nowhere.
     fn drops(&self) -> bool;
+    /// The chosen messages go to this queue as they are, whether they are dead letters or not.
+    fn moves_to(&self) -> Option<&Arc<Queue>>;
     fn chooses(&self, letter: &Message) -> bool;
     /// Asked before each letter, with the number of letters chosen so far.
     fn goes_on(&self, report: &Report, chosen: u64) -> bool;
@@ -78,6 +84,8 @@ struct Replaying {
     channel: ChannelId,
     /// Published and not confirmed, by sequence number.
     open: BTreeMap<u64, UnderWay>,
+    /// Taken from the queue, and not examined yet.
+    ahead: VecDeque<Delivery>,
     /// What stays.
     kept: Vec<Receipt>,
     report: Report,
@@ -115,6 +123,7 @@ impl Queues {
         let mut kept = std::mem::take(&mut replaying.kept);
         let open = std::mem::take(&mut replaying.open).into_values();
         kept.extend(open.map(|letter| letter.receipt));
+        kept.extend(replaying.ahead.drain(..).map(|delivery| delivery.receipt));
         // In their order, and without a word about them.
         kept.sort_unstable_by_key(|receipt| receipt.position);
         replaying.session.settle(kept, Outcome::Requeue);
@@ -132,6 +141,7 @@ impl Replaying {
             session,
             events,
             open: BTreeMap::new(),
+            ahead: VecDeque::new(),
             kept: Vec::new(),
             report: Report::default(),
         }
@@ -147,23 +157,38 @@ impl Replaying {
         let pause = selection.rate.filter(|rate| *rate > 0.0);
         let pause = pause.and_then(|rate| Duration::try_from_secs_f64(1.0 / rate).ok());
         let mut due = Instant::now();
-        let mut chosen = 0;
+        let (mut chosen, mut round) = (0, 1);
+        // A destination with a limit may refuse one message and accept the next.
+        let may_overtake = supervisor
+            .and_then(Supervisor::moves_to)
+            .is_some_and(|to| self.is_bounded(to));
         while self.report.examined < limit
             && supervisor.is_none_or(|it| it.goes_on(&self.report, chosen))
         {
-            let got = self.session.get(self.channel, queue, false).await?;
-            let Some((delivery, _)) = got else { break };
+            if self.ahead.is_empty() {
+                self.take(queue, (limit - self.report.examined).min(round))
+                    .await?;
+            }
+            let Some(delivery) = self.ahead.pop_front() else {
+                break;
+            };
             self.report.examined += 1;
             let letter = &delivery.message.unpack();
-            let Some(origin) = origin(letter).filter(|origin| {
-                selection.asks_for(letter, origin) && supervisor.is_none_or(|it| it.chooses(letter))
-            }) else {
+            let moves_to = supervisor.and_then(Supervisor::moves_to);
+            if moves_to.is_some() && pause.is_none_or(|pause| pause < SLOW) {
+                round = (AHEAD_BYTES_MAX / letter.size().max(1)).clamp(1, AHEAD_MAX) as u64;
+            }
+            let origin = origin(letter)
+                .filter(|origin| moves_to.is_none() && selection.asks_for(letter, origin));
+            if (origin.is_none() && moves_to.is_none())
+                || supervisor.is_some_and(|it| !it.chooses(letter))
+            {
                 self.kept.push(delivery.receipt);
                 continue;
-            };
+            }
             chosen += 1;
             if self.report.shown.len() < SHOWN_MAX {
-                self.report.shown.push(origin.clone());
+                self.report.shown.extend(origin.clone());
             }
             if let Some(pause) = pause.filter(|_| !selection.dry_run) {
                 sleep_until(due).await;
@@ -178,7 +203,7 @@ impl Replaying {
             // As it is now: a replay may take hours.
             let image = self.links.image();
             let vhost = image.vhosts.get(&queue.vhost);
-            match vhost.and_then(|vhost| vhost.queues.get(&origin.queue)) {
+            match moves_to.or_else(|| vhost?.queues.get(&origin.as_ref()?.queue)) {
                 None => {
                     self.report.refused += 1;
                     self.kept.push(delivery.receipt);
@@ -188,19 +213,53 @@ impl Replaying {
                     self.kept.push(delivery.receipt);
                 }
                 Some(target) => {
-                    let message = as_it_was(letter, &origin);
+                    let message = match &origin {
+                        Some(origin) => as_it_was(letter, origin),
+                        // Its delay is over.
+                        None => Message {
+                            delay_ms: None,
+                            stamp: None,
+                            ..letter.clone()
+                        },
+                    };
                     self.send(target, message, delivery.receipt);
                     // A slow replay must not leave confirmed letters unacknowledged for long.
-                    self.hear(if pause.is_some_and(|pause| pause >= SLOW) {
-                        0
-                    } else {
-                        UNDER_WAY_MAX
-                    })
+                    self.hear(
+                        if may_overtake || pause.is_some_and(|pause| pause >= SLOW) {
+                            0
+                        } else {
+                            UNDER_WAY_MAX
+                        },
+                    )
                     .await?;
                 }
             }
         }
         self.hear(0).await
+    }
+
+    fn is_bounded(&self, queue: &Queue) -> bool {
+        self.links
+            .image()
+            .vhosts
+            .get(&queue.vhost)
+            .is_some_and(|vhost| {
+                let arguments = machine::policy::Matcher::new(vhost).queue_arguments(queue);
+                arguments.contains_key("x-max-length")
+                    || arguments.contains_key("x-max-length-bytes")
+            })
+    }
+
+    async fn take(&mut self, queue: &Arc<Queue>, count: u64) -> Result<(), Error> {
+        // All requests are sent before the first answer is awaited.
+        let gets: Vec<_> = (0..count)
+            .map(|_| self.session.get(self.channel, queue, false))
+            .collect();
+        for get in gets {
+            let got = get.await?;
+            self.ahead.extend(got.map(|(delivery, _)| delivery));
+        }
+        Ok(())
     }
 
     fn send(&mut self, target: &Arc<Queue>, message: Message, receipt: Receipt) {

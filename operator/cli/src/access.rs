@@ -12,8 +12,13 @@ use api::secret::Secret;
 use operator::credential_key as key;
 use reqwest::Url;
 
+mod endpoint;
+mod profile;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use endpoint::{Endpoint, has_login, supply};
+pub(crate) use profile::{Profile, Profiles};
 
 /// The size of a Kubernetes Secret.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -27,6 +32,9 @@ pub(crate) const ROLE_ADVICE: &str = "pass --credentials or --user of a user tha
 
 #[derive(clap::Args, Debug, Default)]
 pub(crate) struct Flags {
+    /// The profile with the addresses and the login [default: the one of `millrace profile use`]
+    #[arg(long, global = true, value_name = "NAME", env = "MILLRACE_PROFILE", help_heading = HEADING)]
+    profile: Option<String>,
     /// Directory with the keys of a User's Secret: its login, the CA and the address
     #[arg(long, global = true, value_name = "DIR", env = "MILLRACE_CREDENTIALS", help_heading = HEADING)]
     credentials: Option<PathBuf>,
@@ -161,8 +169,7 @@ pub(crate) fn with_scheme(address: &str, access: &Access) -> Result<String> {
         .ok()
         .and_then(Url::host_str)
         .unwrap_or_default();
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    let is_loopback = host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback());
+    let is_loopback = is_loopback(host);
     let has_tls = access.tls != Tls::default();
     if scheme.eq_ignore_ascii_case("http") && has_tls && !is_loopback {
         bail!(
@@ -175,6 +182,11 @@ pub(crate) fn with_scheme(address: &str, access: &Access) -> Result<String> {
     } else {
         address.to_owned()
     })
+}
+
+pub(crate) fn is_loopback(host: &str) -> bool {
+    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
+    host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback())
 }
 
 /// The cause and the fix of a request that has failed because of TLS. reqwest has TLS errors as text only.

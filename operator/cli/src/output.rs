@@ -1,19 +1,47 @@
-//! What the verbs print: tables for people, JSON for programs, errors as one sentence. All of it passes
+//! What the verbs print: tables for people, JSON or YAML for programs, errors as one sentence. All of it passes
 //! through [`escape`].
 
+use std::cell::RefCell;
 use std::fmt;
 use std::io::{self, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Result;
 use api::admin::ErrorCode;
 use api::{client, escape};
 use clap::ValueEnum;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::access::{LOGIN_ADVICE, ROLE_ADVICE, tls_advice};
 
+mod consent;
+mod progress;
 #[cfg(test)]
 mod tests;
+mod yaml;
+
+pub(crate) use consent::{Consent, Loss};
+pub(crate) use progress::Progress;
+
+static READER_IS_GONE: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    static CAPTURED: RefCell<Option<Captured>> = const { RefCell::new(None) };
+}
+
+/// What a verb would have printed, with its escapes.
+#[derive(Default, PartialEq)]
+pub(crate) struct Captured {
+    pub(crate) output: String,
+    pub(crate) notes: String,
+}
+
+/// Holds back what `verb` prints on this thread.
+pub(crate) fn capture<T>(verb: impl FnOnce() -> T) -> (T, Captured) {
+    CAPTURED.set(Some(Captured::default()));
+    (verb(), CAPTURED.take().unwrap_or_default())
+}
 
 /// `-o`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -21,6 +49,7 @@ pub(crate) enum Format {
     #[default]
     Table,
     Json,
+    Yaml,
 }
 
 /// A table with a head; columns are as wide as their widest cell.
@@ -46,11 +75,15 @@ impl<const N: usize> Table<N> {
                 *width = cell.chars().count().max(*width);
             }
         }
+        // The last column needs no padding, and may hold whole bodies.
+        widths[N - 1] = 0;
         let mut text = String::new();
         for row in &self.rows {
             let mut line = String::new();
             for (width, cell) in widths.iter().zip(row) {
-                line.push_str(&format!("{cell:<width$}  "));
+                // A width in `format!` panics above 65,535.
+                line.push_str(cell);
+                line.push_str(&" ".repeat(width.saturating_sub(cell.chars().count()) + 2));
             }
             text.push_str(line.trim_end());
             text.push('\n');
@@ -59,17 +92,40 @@ impl<const N: usize> Table<N> {
     }
 }
 
-/// Prints `value` as JSON, or the table that `table` makes of it.
+/// Prints `value` as JSON or YAML, or the table that `table` makes of it.
 pub(crate) fn show<T: Serialize, const N: usize>(
     format: Format,
     value: &T,
     table: impl FnOnce(&T) -> Table<N>,
 ) -> Result<()> {
-    let text = match format {
-        Format::Table => table(value).text(),
-        Format::Json => serde_json::to_string_pretty(value)? + "\n",
-    };
-    print(&text)
+    match format {
+        Format::Table => print(&table(value).text()),
+        _ => data(format, value),
+    }
+}
+
+/// Prints `value` as YAML if that is asked for, and otherwise as JSON.
+pub(crate) fn data<T: Serialize>(format: Format, value: &T) -> Result<()> {
+    match format {
+        Format::Yaml => print(&yaml::document(&serde_json::to_value(value)?)),
+        _ => print(&(serde_json::to_string_pretty(value)? + "\n")),
+    }
+}
+
+/// Prints one element of a stream: a YAML document, or a line of JSON.
+pub(crate) fn item<T: Serialize>(format: Format, value: &T) -> Result<()> {
+    match format {
+        Format::Yaml => data(format, value),
+        _ => print(&(serde_json::to_string(value)? + "\n")),
+    }
+}
+
+/// Prints the outcome of a change: `sentence` for people, and `value` for programs.
+pub(crate) fn done<T: Serialize>(format: Format, value: &T, sentence: &str) -> Result<()> {
+    match format {
+        Format::Table => print(&(escape::line(sentence) + "\n")),
+        _ => data(format, value),
+    }
 }
 
 /// Prints to standard output. Line feeds and tabs stay, so a caller escapes a client's text with [`escape::line`].
@@ -79,15 +135,34 @@ pub(crate) fn print(text: &str) -> Result<()> {
 
 /// Prints one line to standard error, beside the output of a verb.
 pub(crate) fn note(text: &str) {
-    eprintln!("{}", escape::line(text));
+    let line = escape::line(text) + "\n";
+    CAPTURED.with_borrow_mut(|captured| match captured {
+        Some(captured) => captured.notes.push_str(&line),
+        None => eprint!("{line}"),
+    });
 }
 
 /// Only for the content of a file, made of the user's own words. A reader that has gone (`| head`) is no failure.
 pub(crate) fn print_verbatim(text: &str) -> Result<()> {
-    match io::stdout().write_all(text.as_bytes()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error.into()),
-        _ => Ok(()),
+    let written = CAPTURED.with_borrow_mut(|captured| match captured {
+        Some(captured) => {
+            captured.output.push_str(text);
+            Ok(())
+        }
+        None => io::stdout().write_all(text.as_bytes()),
+    });
+    match written {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
+            READER_IS_GONE.store(true, Ordering::Relaxed)
+        }
+        written => written?,
     }
+    Ok(())
+}
+
+/// A write has found standard output closed, so a verb that follows something can end.
+pub(crate) fn reader_is_gone() -> bool {
+    READER_IS_GONE.load(Ordering::Relaxed)
 }
 
 /// An error of several lines. Any other error is kept on one line, since it may quote a client.
@@ -193,4 +268,32 @@ pub(crate) fn duration(seconds: i64) -> String {
 /// What is not known is `-`.
 pub(crate) fn known<T: ToString>(value: Option<T>) -> String {
     value.map_or_else(|| "-".to_owned(), |v| v.to_string())
+}
+
+/// Such as `1 message`, `3 messages` or `an unknown number of messages`.
+pub(crate) fn counted(number: impl Into<Option<u64>>, noun: &str) -> String {
+    match number.into() {
+        Some(1) => format!("1 {noun}"),
+        Some(number) => format!("{number} {noun}s"),
+        None => format!("an unknown number of {noun}s"),
+    }
+}
+
+/// A JSON value for a table: text without quotes, a list as `a,b`, an object as `key=value`, and nothing as `-`.
+pub(crate) fn cell(value: &Value) -> String {
+    let plain = |value: &Value| {
+        value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned)
+    };
+    let parts: Vec<String> = match value {
+        Value::Null => Vec::new(),
+        Value::Array(items) => items.iter().map(plain).collect(),
+        Value::Object(entries) => entries
+            .iter()
+            .map(|(key, value)| format!("{key}={}", plain(value)))
+            .collect(),
+        scalar => vec![plain(scalar)],
+    };
+    known(Some(parts.join(",")).filter(|text| !text.is_empty()))
 }

@@ -18,9 +18,10 @@ use serde_json::{Value, json};
 
 use crate::access::{self, Api};
 use crate::output;
+pub(super) use definitions::read as read_definitions;
 use formatter::Formatter;
 use help::Help;
-use management::Management;
+pub(super) use management::Management;
 use words::Words;
 
 #[derive(clap::Args)]
@@ -59,9 +60,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     if words.has("help") {
         return output::print(&help.text());
     }
-    let access = args.access.access(Api::Management)?;
-    let address = args.management.or(args.access.address(Api::Management)?);
-    let management = Management::new(address.as_deref(), access)?;
+    let management = connect(args.management, args.access).await?;
     if let Some(list) = listing::of(verb) {
         return list.print(&management, arguments, &words).await;
     }
@@ -92,6 +91,18 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         _ => apply(&management, verb, arguments, &words, &help).await?,
     }
     output::print(&done)
+}
+
+async fn connect(address: Option<String>, access: access::Flags) -> Result<Management> {
+    if address.is_none() && std::env::var_os("MILLRACE_ADMIN").is_none() {
+        let connection = super::Connection {
+            admin: Vec::new(),
+            access,
+        };
+        return connection.management(&[]).await;
+    }
+    let mut endpoint = access.endpoint_without_admin(Api::Management, address.as_slice())?;
+    Management::new(endpoint.addresses.pop().as_deref(), endpoint.access)
 }
 
 /// The output of a verb that only asks and is no list; `None` for another verb.

@@ -10,6 +10,7 @@ use api::client::Admin;
 use clap::Subcommand;
 
 use self::filter::{Filter, position};
+pub(super) use self::job::Options as JobOptions;
 use super::Target;
 
 #[derive(clap::Args)]
@@ -64,13 +65,16 @@ enum Verb {
         /// Needed to drop without a filter
         #[arg(long)]
         all: bool,
+        /// Do not ask for confirmation; MILLRACE_YES=1 does the same
+        #[arg(short, long)]
+        yes: bool,
     },
-    /// The replays and drops of a topic or a queue, with their progress
+    /// The replays, drops and moves of a topic or a queue, with their progress
     Jobs {
         /// A dead-letter topic or queue
         name: String,
     },
-    /// Stop a replay or a drop
+    /// Stop a replay, a drop or a move
     Cancel {
         /// A dead-letter topic or queue
         name: String,
@@ -94,27 +98,42 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         } => letters::list(&admin, format, &store(name).await?, filter.to_api(), *limit).await,
         Verb::Show { name, at } => letters::one(&admin, format, &store(name).await?, *at).await,
         Verb::Replay { job, to } => {
+            let store = store(&job.name).await?;
+            if to.is_some() && store.vhost.is_some() {
+                bail!(
+                    "a dead letter of a queue can only go back to the queue that it came from; millrace queue move sends messages elsewhere"
+                );
+            }
             job.run(
                 &admin,
                 format,
-                &store(&job.name).await?,
+                &store,
                 to.clone()
                     .map_or(LetterAction::Replay, LetterAction::ReplayTo),
             )
             .await
         }
-        Verb::Drop { job, all: false } if job.filter.is_empty() && !job.dry_run => {
+        Verb::Drop {
+            job, all: false, ..
+        } if job.filter.is_empty() && !job.dry_run => {
             bail!("this would drop every dead letter; give a filter, or add --all")
         }
-        Verb::Drop { job, .. } => {
-            job.run(&admin, format, &store(&job.name).await?, LetterAction::Drop)
+        Verb::Drop { job, yes, .. } => {
+            job.drop_letters(&admin, format, &store(&job.name).await?, *yes)
                 .await
         }
-        Verb::Jobs { name } => job::list(format, &admin.letter_jobs(&store(name).await?).await?),
-        Verb::Cancel { name, id } => job::list(
-            format,
-            &[admin.cancel_letter_job(&store(name).await?, id).await?],
-        ),
+        Verb::Jobs { name } => {
+            let store = store(name).await?;
+            job::list(format, &store, &admin.letter_jobs(&store).await?)
+        }
+        Verb::Cancel { name, id } => {
+            let store = store(name).await?;
+            job::list(
+                format,
+                &store,
+                &[admin.cancel_letter_job(&store, id).await?],
+            )
+        }
     }
 }
 

@@ -1,11 +1,14 @@
 //! `millrace export`: manifests for a live cluster.
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
+use api::client::Admin;
+use api::manifest::Exported;
 use operator::migrate::export::{self, Kind, Options, Snapshot};
 use operator::migrate::{CLUSTER_DEFAULT, Deletion, parse_cluster, parse_namespace};
 
 use super::Connection;
 use crate::migration::{self, Brokers};
+use crate::output::print;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -41,16 +44,58 @@ pub(crate) struct Args {
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
+    let admin = args.connection.admin()?;
     let options = Options {
-        cluster: args.cluster,
+        cluster: cluster_or(&args.cluster),
         namespace: args.namespace,
         kinds: args.kinds,
         vhosts: args.vhosts,
         unmanaged: args.unmanaged,
         deletion: args.deletion_policy.into(),
     };
-    let snapshot = Snapshot::read(&args.connection.admin()?, &options).await?;
+    let snapshot = Snapshot::read(&admin, &options).await?;
     let output = export::export(&snapshot, &options, &Brokers::new()?)?;
     migration::report(&output, args.strict)?;
     migration::print(&output)
+}
+
+/// `-o yaml` of `list` and `show`: the manifests of one kind, or that of the object `name`.
+pub(super) async fn manifests(
+    admin: &Admin,
+    kind: Kind,
+    vhost: Option<&str>,
+    name: Option<&str>,
+) -> Result<()> {
+    if let Some(name) = name {
+        return manifest(admin, kind, vhost.unwrap_or("/"), name).await;
+    }
+    let options = Options {
+        cluster: cluster_or(CLUSTER_DEFAULT),
+        namespace: None,
+        kinds: vec![kind],
+        vhosts: vhost.map(str::to_owned).into_iter().collect(),
+        unmanaged: false,
+        deletion: Deletion::Retain.into(),
+    };
+    let snapshot = Snapshot::read(admin, &options).await?;
+    let output = export::export(&snapshot, &options, &Brokers::new()?)?;
+    migration::report(&output, false)?;
+    print(&output.manifests)
+}
+
+async fn manifest(admin: &Admin, kind: Kind, vhost: &str, name: &str) -> Result<()> {
+    let (brokers, cluster) = (Brokers::new()?, cluster_or(CLUSTER_DEFAULT));
+    let one = |object: Exported<'_>| export::one(object, &cluster, &brokers);
+    let text = match kind {
+        Kind::Topic => one(Exported::Topic(&admin.topic(name).await?)),
+        Kind::Queue => one(Exported::Queue(&admin.queue(vhost, name).await?)),
+        Kind::Exchange => one(Exported::Exchange(&admin.exchange(vhost, name).await?)),
+        Kind::Group => one(Exported::Group(&admin.group(name).await?)),
+    };
+    print(&text.map_err(|why| anyhow!("'{name}' has no manifest: {why}; -o json shows it"))?)
+}
+
+/// `kubectl millrace` knows the name of the cluster once it has connected.
+fn cluster_or(name: &str) -> String {
+    crate::plugin::cluster_name().unwrap_or_else(|| name.to_owned())
 }

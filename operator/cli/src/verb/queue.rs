@@ -1,6 +1,10 @@
 //! `millrace queue`.
 
 mod browse;
+mod contents;
+mod loss;
+mod moving;
+mod rebalance;
 mod salvage;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -12,9 +16,12 @@ use api::admin::{
 };
 use api::client::Admin;
 use clap::{Subcommand, ValueEnum};
+use operator::migrate::export::Kind::Queue as Queues;
+use serde_json::json;
 
-use super::{Target, key_value};
-use crate::output::{Table, known, list, note, print, show};
+pub(super) use self::contents::find;
+use super::{Target, export, key_value};
+use crate::output::{Consent, Format, Progress, Table, done, known, list, note, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -36,6 +43,18 @@ enum Verb {
     Show { name: String },
     /// Show messages without delivering them: their order and delivery counts stay
     Browse(browse::Args),
+    /// Take messages, and requeue, acknowledge or reject them
+    Get(contents::Get),
+    /// Move the ready messages to another queue; each leaves once that queue has confirmed it
+    Move(moving::Move),
+    /// Remove the ready, delayed and parked messages
+    Purge(contents::Purge),
+    /// Wait until the quorum queues of all virtual hosts are back on their preferred leaders, and count them by broker
+    Rebalance {
+        /// Fail after this time
+        #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+        timeout: u64,
+    },
     /// Declare a durable queue
     #[command(visible_aliases = ["create", "declare"])]
     Put {
@@ -75,18 +94,34 @@ enum Verb {
         /// `first`, `next`, an offset, or how long ago: 90s, 15m, 2h, 7D
         #[arg(long, value_parser = place)]
         from: RewindFrom,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Keys that are held because a message of theirs failed (x-max-parked), the oldest first
     Parked { name: String },
     /// Deliver what is parked again, in order
     Release(Which),
     /// Make the message that failed a dead letter, and deliver those behind it
-    Skip(Which),
+    Skip {
+        #[command(flatten)]
+        which: Which,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Make all that is parked dead letters, in order; without a dead-letter exchange rejected ones are dropped
-    Discard(Which),
+    Discard {
+        #[command(flatten)]
+        which: Which,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Put a classic queue with a damaged log back into service: keep every message that can be read, and say
     /// what was lost
-    Salvage { name: String },
+    Salvage {
+        name: String,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Delete a queue and its messages
     Delete {
         name: String,
@@ -96,6 +131,8 @@ enum Verb {
         /// Only when it holds no message
         #[arg(long)]
         if_empty: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
 }
 
@@ -121,11 +158,30 @@ enum Kind {
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
-    let admin = args.target.admin()?;
-    let (format, vhost) = (args.target.output, args.vhost);
-    match args.verb {
-        Verb::List => show(format, &admin.queues(&vhost).await?, |all| summary(all)),
+    let Args {
+        target,
+        vhost,
+        verb,
+    } = args;
+    let format = target.output;
+    match verb {
+        Verb::Get(get) => get.run(&target, &vhost).await,
+        Verb::Purge(purge) => purge.run(&target, &vhost).await,
+        Verb::Move(moving) => moving.run(&target.admin()?, format, &vhost).await,
+        Verb::Rebalance { timeout } => {
+            rebalance::run(&target.admin()?, format, Duration::from_secs(timeout)).await
+        }
+        Verb::List if format == Format::Yaml => {
+            export::manifests(&target.admin()?, Queues, Some(&vhost), None).await
+        }
+        Verb::Show { name } if format == Format::Yaml => {
+            export::manifests(&target.admin()?, Queues, Some(&vhost), Some(&name)).await
+        }
+        Verb::List => show(format, &target.admin()?.queues(&vhost).await?, |all| {
+            summary(all)
+        }),
         Verb::Show { name } => {
+            let admin = target.admin()?;
             let queue = admin.queue(&vhost, &name).await?;
             show(format, &queue, |queue| summary(std::slice::from_ref(queue)))?;
             warn_of_missing_source(&admin, &queue).await;
@@ -149,6 +205,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                     .map(|(key, value)| (key, argument(value)))
                     .collect(),
             };
+            let admin = target.admin()?;
             let put: Put<Queue> = admin.put_queue(&vhost, &name, &spec).await?;
             show(format, &put, |put| {
                 summary(std::slice::from_ref(&put.object))
@@ -173,7 +230,9 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 rate,
                 dry_run,
             };
-            let replayed = admin.replay(&vhost, &name, &replay).await?;
+            let replayed =
+                Progress::during("replaying", target.admin()?.replay(&vhost, &name, &replay))
+                    .await?;
             show(format, &replayed, |replayed| letters(&replayed.letters))?;
             let Replayed {
                 examined,
@@ -188,33 +247,59 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             Ok(())
         }
         Verb::Browse(args) => {
-            let page = admin
+            let page = target
+                .admin()?
                 .browse_queue(&vhost, &args.name, &args.asked())
                 .await?;
             show(format, &page, |page| browse::table(page))
         }
-        Verb::Rewind { name, from } => {
+        Verb::Rewind {
+            name,
+            from,
+            consent,
+        } => {
+            let admin = target.admin()?;
+            let loss = async { Ok(loss::of_rewind(&admin.queue(&vhost, &name).await?)) };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
+            }
             let outcome = match from {
                 RewindFrom::Next => "goes on with what comes next",
                 _ => "is fed from there on",
             };
             admin.rewind_queue(&vhost, &name, &Rewind { from }).await?;
-            print(&format!("queue '{name}' {outcome}\n"))
+            done(
+                format,
+                &json!({ "rewound": name, "vhost": vhost }),
+                &format!("queue '{name}' {outcome}"),
+            )
         }
         Verb::Parked { name } => {
-            let parked = admin.parked(&vhost, &name).await?;
+            let parked = target.admin()?.parked(&vhost, &name).await?;
             show(format, &parked, keys)?;
             if parked.keys > parked.longest.len() as u64 {
                 let Parked { keys, messages, .. } = parked;
-                eprintln!("{keys} keys with {messages} messages are parked; these are the oldest");
+                note(&format!(
+                    "{keys} keys with {messages} messages are parked; these are the oldest"
+                ));
             }
             Ok(())
         }
-        Verb::Release(which) => resolve(&admin, &vhost, which, Resolution::Release).await,
-        Verb::Skip(which) => resolve(&admin, &vhost, which, Resolution::Skip).await,
-        Verb::Discard(which) => resolve(&admin, &vhost, which, Resolution::Discard).await,
-        Verb::Salvage { name } => {
-            let salvaged = admin.salvage_queue(&vhost, &name).await?;
+        Verb::Release(which) => resolve(&target, &vhost, which, Resolution::Release, None).await,
+        Verb::Skip { which, consent } => {
+            resolve(&target, &vhost, which, Resolution::Skip, Some(consent)).await
+        }
+        Verb::Discard { which, consent } => {
+            resolve(&target, &vhost, which, Resolution::Discard, Some(consent)).await
+        }
+        Verb::Salvage { name, consent } => {
+            let admin = target.admin()?;
+            let loss = async { Ok(loss::of_salvage(&admin.queue(&vhost, &name).await?)) };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
+            }
+            let salvaged =
+                Progress::during("salvaging", admin.salvage_queue(&vhost, &name)).await?;
             show(format, &salvaged, salvage::table)?;
             note(&salvage::summary(&name, &salvaged));
             Ok(())
@@ -223,11 +308,22 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             name,
             if_unused,
             if_empty,
+            consent,
         } => {
+            let admin = target.admin()?;
+            let loss =
+                async { loss::of_delete(&admin.queue(&vhost, &name).await?, if_unused, if_empty) };
+            if !consent.on_terminal(format, loss).await? {
+                return Ok(());
+            }
             admin
                 .delete_queue(&vhost, &name, if_unused, if_empty)
                 .await?;
-            print(&format!("queue '{name}' is deleted\n"))
+            done(
+                format,
+                &json!({ "deleted": name, "vhost": vhost }),
+                &format!("queue '{name}' is deleted"),
+            )
         }
     }
 }
@@ -247,20 +343,37 @@ async fn warn_of_missing_source(admin: &Admin, queue: &Queue) {
     }
 }
 
-async fn resolve(admin: &Admin, vhost: &str, which: Which, resolution: Resolution) -> Result<()> {
+async fn resolve(
+    target: &Target,
+    vhost: &str,
+    which: Which,
+    resolution: Resolution,
+    consent: Option<Consent>,
+) -> Result<()> {
+    let (admin, format) = (target.admin()?, target.output);
     let Which { name, key, .. } = which;
     let resolve = Resolve { key, resolution };
+    let loss = loss::of_resolve(&admin, vhost, &name, &resolve);
+    if let Some(consent) = consent
+        && !consent.on_terminal(format, loss).await?
+    {
+        return Ok(());
+    }
     let resolved = admin.resolve_parked(vhost, &name, &resolve).await?;
-    if let (0, Some(key)) = (resolved.keys, resolve.key) {
+    if let (0, Some(key)) = (resolved.keys, &resolve.key) {
         bail!("key '{key}' is not parked in queue '{name}'; see millrace queue parked {name}");
     }
-    let done = match resolution {
+    let outcome = match resolution {
         Resolution::Release => "go on with all their messages",
         Resolution::Skip => "go on without the message that failed",
         Resolution::Discard => "go on without what was parked",
     };
     let (keys, messages) = (resolved.keys, resolved.messages);
-    print(&format!("{keys} keys, {messages} messages: they {done}\n"))
+    done(
+        format,
+        &resolved,
+        &format!("{keys} keys, {messages} messages: they {outcome}"),
+    )
 }
 
 fn keys(parked: &Parked) -> Table<4> {

@@ -60,7 +60,7 @@ async fn try_import(management: &Management, file: &str, vhost: Option<&str>) ->
     }
 }
 
-fn read(file: &str) -> Result<Document, InvalidDocument> {
+pub(in crate::verb) fn read(file: &str) -> Result<Document, InvalidDocument> {
     match file {
         "-" => Document::read(std::io::stdin().lock()),
         file => Document::read(File::open(file)?),

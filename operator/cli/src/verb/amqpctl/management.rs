@@ -8,6 +8,7 @@ use api::http::{Tls, Trust};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::change::Change;
@@ -18,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// A route such as `operator-policies` does not match with its hyphen encoded.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-');
 
-pub(super) struct Management {
+pub(in crate::verb) struct Management {
     http: Client,
     base: Url,
     access: Access,
@@ -26,7 +27,7 @@ pub(super) struct Management {
 
 impl Management {
     /// Connects to nothing yet. A login in `access` replaces the one in the address.
-    pub(super) fn new(address: Option<&str>, mut access: Access) -> Result<Self> {
+    pub(in crate::verb) fn new(address: Option<&str>, mut access: Access) -> Result<Self> {
         let default = if access.tls == Tls::default() {
             "http://guest:guest@localhost:15672"
         } else {
@@ -110,25 +111,64 @@ impl Management {
         }
     }
 
-    pub(super) async fn find(&self, path: &[&str]) -> Result<Option<Value>> {
+    pub(in crate::verb) async fn find(&self, path: &[&str]) -> Result<Option<Value>> {
         self.send(self.request(Method::GET, path)?).await
     }
 
-    pub(super) async fn get(&self, path: &[&str]) -> Result<Value> {
+    pub(in crate::verb) async fn get(&self, path: &[&str]) -> Result<Value> {
         let found = self.find(path).await?;
         found.with_context(|| format!("there is no {}", path.join(" ")))
     }
 
-    pub(super) async fn put(&self, path: &[&str], body: &Value) -> Result<()> {
+    pub(in crate::verb) async fn put(&self, path: &[&str], body: &Value) -> Result<()> {
         let done = self.send(self.request(Method::PUT, path)?.json(body));
         done.await?.context("there is no such virtual host")?;
         Ok(())
     }
 
-    pub(super) async fn post(&self, path: &[&str], json: String) -> Result<Value> {
+    pub(in crate::verb) async fn post(&self, path: &[&str], json: String) -> Result<Value> {
         let request = self.request(Method::POST, path)?;
         let answer = self.send(request.header(CONTENT_TYPE, "application/json").body(json));
         answer.await?.context("the management API has no such path")
+    }
+
+    /// The address without its login.
+    pub(in crate::verb) fn origin(&self) -> String {
+        self.base.origin().ascii_serialization()
+    }
+
+    pub(in crate::verb) async fn read<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+    ) -> Result<Option<T>> {
+        let found = self.find(path).await?.map(serde_json::from_value);
+        found
+            .transpose()
+            .with_context(|| format!("{} does not answer as a management API does", self.origin()))
+    }
+
+    pub(in crate::verb) async fn list<T: DeserializeOwned>(&self, path: &[&str]) -> Result<Vec<T>> {
+        self.read(path).await?.with_context(|| match path {
+            [_, vhost] => format!("there is no vhost '{vhost}'; see millrace vhost list"),
+            _ => format!("{} is no management API; check --management", self.origin()),
+        })
+    }
+
+    /// The answer to a POST, or nothing when there is no such object.
+    pub(in crate::verb) async fn submit(
+        &self,
+        path: &[&str],
+        body: &Value,
+    ) -> Result<Option<Value>> {
+        self.send(self.request(Method::POST, path)?.json(body))
+            .await
+    }
+
+    /// An object that is gone counts as deleted.
+    pub(in crate::verb) async fn delete(&self, path: &[&str]) -> Result<()> {
+        self.send(self.request(Method::DELETE, path)?)
+            .await
+            .map(drop)
     }
 
     pub(super) async fn carry_out(&self, change: Change<'_>) -> Result<()> {
@@ -151,7 +191,7 @@ impl Management {
     }
 
     /// Closes a connection; one that is gone is closed.
-    pub(super) async fn close(&self, name: &str, reason: &str) -> Result<()> {
+    pub(in crate::verb) async fn close(&self, name: &str, reason: &str) -> Result<()> {
         let request = self.request(Method::DELETE, &["connections", name])?;
         self.send(request.header("X-Reason", reason)).await?;
         Ok(())

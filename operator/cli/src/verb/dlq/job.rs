@@ -1,17 +1,20 @@
-//! `millrace dlq replay` and `drop`: starts a job in the brokers, and follows it.
+//! `millrace dlq replay` and `drop`, and `millrace queue move`: starts a job in the brokers, and follows it.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use api::admin::{ErrorCode, LetterAction, LetterJob, LetterJobSpec, LetterJobState, LetterStore};
+use api::admin::{
+    ErrorCode, LetterAction, LetterFilter, LetterJob, LetterJobSpec, LetterJobState, LetterStore,
+};
 use api::client::{Admin, Error};
 
 use super::filter::Filter;
 use super::letters;
-use crate::output::{Format, Table, age, known, note, show};
+use crate::output::{Consent, Format, Loss, Progress, Table, age, counted, known, note, show};
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+/// A job that takes longer is announced, and shows its progress.
+const QUIET_MAX: Duration = Duration::from_secs(2);
 /// For how long no broker may answer before the command leaves the job alone.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
@@ -23,10 +26,18 @@ pub(super) struct Args {
     /// Show what would happen, and change nothing
     #[arg(long)]
     pub(super) dry_run: bool,
-    /// Take at most this many letters
+    #[command(flatten)]
+    options: Options,
+    #[command(flatten)]
+    pub(super) filter: Filter,
+}
+
+#[derive(clap::Args)]
+pub(in crate::verb) struct Options {
+    /// Take at most this many messages
     #[arg(long, value_name = "N")]
-    limit: Option<u64>,
-    /// Letters each second [default: no limit]
+    pub(in crate::verb) limit: Option<u64>,
+    /// Messages each second [default: no limit]
     #[arg(long, value_name = "N", value_parser = rate)]
     rate: Option<f64>,
     /// The brokers run each id once; a second command with it follows the first job [default: a new one]
@@ -35,8 +46,6 @@ pub(super) struct Args {
     /// Return when the job is stored, and do not wait for its end
     #[arg(long)]
     detach: bool,
-    #[command(flatten)]
-    pub(super) filter: Filter,
 }
 
 impl Args {
@@ -54,22 +63,61 @@ impl Args {
                 store,
                 self.filter.to_api(),
                 action,
-                self.limit.unwrap_or(u64::MAX),
+                self.options.limit.unwrap_or(u64::MAX),
             )
             .await;
         }
-        let verb = if action == LetterAction::Drop {
-            "drop"
-        } else {
-            "replay"
+        self.options
+            .run(admin, format, store, action, self.filter.to_api())
+            .await
+    }
+
+    pub(super) async fn drop_letters(
+        &self,
+        admin: &Admin,
+        format: Format,
+        store: &LetterStore,
+        yes: bool,
+    ) -> Result<()> {
+        let loss = async {
+            let limit = self.options.limit.unwrap_or(u64::MAX);
+            // A queue can be too long to count. Any other error comes again when the job starts.
+            let count = letters::count_droppable(admin, store, self.filter.to_api(), limit)
+                .await
+                .ok();
+            Ok(Loss::new(
+                format!("drop dead letters of the {store}"),
+                counted(count, "dead letter"),
+            ))
         };
+        if !self.dry_run {
+            let consent = Consent {
+                dry_run: false,
+                yes,
+            };
+            consent.on_terminal(format, loss).await?;
+        }
+        self.run(admin, format, store, LetterAction::Drop).await
+    }
+}
+
+impl Options {
+    pub(in crate::verb) async fn run(
+        &self,
+        admin: &Admin,
+        format: Format,
+        store: &LetterStore,
+        action: LetterAction,
+        filter: LetterFilter,
+    ) -> Result<()> {
+        let (verb, is_move) = (verb(store, &action), is_move(store, &action));
         let id = self
             .id
             .clone()
             .unwrap_or_else(|| format!("{verb}-{}", jiff::Timestamp::now().as_microsecond()));
         let spec = LetterJobSpec {
             action,
-            filter: self.filter.to_api(),
+            filter,
             limit: self.limit,
             rate: self.rate,
         };
@@ -86,7 +134,7 @@ impl Args {
         } else if !self.detach {
             job = follow(admin, store, job).await?;
         }
-        show(format, &job, |job| table(std::slice::from_ref(job)))?;
+        show(format, &job, |job| table(store, std::slice::from_ref(job)))?;
         match (job.state, &job.message) {
             (LetterJobState::Cancelled, _) => bail!("the job was cancelled"),
             (LetterJobState::Failed, why) => bail!("the job has failed: {}", known(why.as_ref())),
@@ -95,8 +143,20 @@ impl Args {
                 job.refused,
                 known(why.as_ref())
             ),
+            (LetterJobState::Done, _)
+                if is_move && job.done < job.total.min(self.limit.unwrap_or(u64::MAX)) =>
+            {
+                note(
+                    "fewer messages were ready than were counted; a consumer or a failed broker may hold the others; repeat the move if they return",
+                );
+                Ok(())
+            }
             (LetterJobState::Done, _) if job.done == 0 => {
-                note("no open letter was selected");
+                note(if is_move {
+                    "the queue has no ready message"
+                } else {
+                    "no open letter was selected"
+                });
                 Ok(())
             }
             _ => Ok(()),
@@ -106,7 +166,7 @@ impl Args {
 
 async fn follow(admin: &Admin, store: &LetterStore, mut job: LetterJob) -> Result<LetterJob> {
     let id = job.id.clone();
-    let (mut heard, mut told) = (Instant::now(), None::<Instant>);
+    let (mut heard, mut is_announced, mut progress) = (Instant::now(), false, Progress::new());
     let began = heard;
     while !job.state.has_ended() {
         tokio::time::sleep(LOOK_EVERY).await;
@@ -124,13 +184,13 @@ async fn follow(admin: &Admin, store: &LetterStore, mut job: LetterJob) -> Resul
                 bail!("{error}; the job {id} goes on in the brokers, see millrace dlq jobs")
             }
         }
-        if told.unwrap_or(began).elapsed() >= PROGRESS_EVERY && !job.state.has_ended() {
-            if told.replace(Instant::now()).is_none() {
+        if began.elapsed() >= QUIET_MAX && !job.state.has_ended() {
+            if !std::mem::replace(&mut is_announced, true) {
                 note(&format!(
                     "the job {id} runs in the brokers; Ctrl-C leaves it running, and millrace dlq cancel stops it"
                 ));
             }
-            note(&format!(
+            progress.update(&format!(
                 "{}: {} of {} examined, {} done",
                 state(job.state),
                 job.examined,
@@ -142,19 +202,19 @@ async fn follow(admin: &Admin, store: &LetterStore, mut job: LetterJob) -> Resul
     Ok(job)
 }
 
-pub(super) fn list(format: Format, jobs: &[LetterJob]) -> Result<()> {
-    show(format, &jobs, |jobs| table(jobs))
+pub(super) fn list(format: Format, store: &LetterStore, jobs: &[LetterJob]) -> Result<()> {
+    show(format, &jobs, |jobs| table(store, jobs))
 }
 
-fn table(jobs: &[LetterJob]) -> Table<8> {
+fn table(store: &LetterStore, jobs: &[LetterJob]) -> Table<8> {
     let mut table = Table::new([
         "JOB", "ACTION", "STATE", "AGE", "EXAMINED", "DONE", "REFUSED", "MESSAGE",
     ]);
     for job in jobs {
+        let verb = verb(store, &job.spec.action);
         let action = match &job.spec.action {
-            LetterAction::Replay => "replay".to_owned(),
-            LetterAction::ReplayTo(topic) => format!("replay to {topic}"),
-            LetterAction::Drop => "drop".to_owned(),
+            LetterAction::ReplayTo(name) => format!("{verb} to {name}"),
+            _ => verb.to_owned(),
         };
         let examined = format!("{}/{}", job.examined, job.total);
         table.row([
@@ -171,14 +231,28 @@ fn table(jobs: &[LetterJob]) -> Table<8> {
     table
 }
 
+fn is_move(store: &LetterStore, action: &LetterAction) -> bool {
+    store.vhost.is_some() && matches!(action, LetterAction::ReplayTo(_))
+}
+
+fn verb(store: &LetterStore, action: &LetterAction) -> &'static str {
+    match action {
+        LetterAction::Drop => "drop",
+        _ if is_move(store, action) => "move",
+        _ => "replay",
+    }
+}
+
 fn state(state: LetterJobState) -> String {
     format!("{state:?}").to_lowercase()
 }
 
 fn is_transient(error: &Error) -> bool {
-    error
-        .code()
-        .is_none_or(|code| code == ErrorCode::Unavailable)
+    // A broker that is starting answers 503 without a code.
+    matches!(error, Error::Refused { status: 503, .. })
+        || error
+            .code()
+            .is_none_or(|code| code == ErrorCode::Unavailable)
 }
 
 /// JSON would carry a number that is not finite as no rate at all.

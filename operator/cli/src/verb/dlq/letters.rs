@@ -6,7 +6,9 @@ use api::client::Admin;
 use api::escape;
 use serde::Serialize;
 
-use crate::output::{Format, Table, age, brief, duration, known, note, payload, print, show};
+use crate::output::{
+    Format, Progress, Table, age, brief, duration, known, note, payload, print, show,
+};
 
 const PAGE_MAX: u64 = 1_000;
 /// Letters that a dry run shows. It counts all.
@@ -194,6 +196,26 @@ pub(super) async fn dry_run(
     Ok(())
 }
 
+/// The letters that a drop would remove.
+pub(super) async fn count_droppable(
+    admin: &Admin,
+    store: &LetterStore,
+    filter: LetterFilter,
+    limit: u64,
+) -> Result<u64> {
+    let search = LetterSearch {
+        filter,
+        dry_run: Some(LetterAction::Drop),
+        ..LetterSearch::default()
+    };
+    let mut count = 0;
+    each(admin, store, search, limit, |letter| {
+        count += u64::from(letter.refusal.is_none())
+    })
+    .await?;
+    Ok(count)
+}
+
 async fn each(
     admin: &Admin,
     store: &LetterStore,
@@ -201,6 +223,7 @@ async fn each(
     mut limit: u64,
     mut take: impl FnMut(Letter),
 ) -> Result<()> {
+    let mut progress = Progress::new();
     while limit > 0 {
         search.limit = u32::try_from(limit.min(PAGE_MAX)).ok();
         let page = admin.search_letters(store, &search).await?;
@@ -208,6 +231,7 @@ async fn each(
         page.letters.into_iter().for_each(&mut take);
         let Some(next) = page.next else { break };
         search.from = next;
+        progress.update(&format!("searching at {next}"));
     }
     Ok(())
 }

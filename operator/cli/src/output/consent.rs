@@ -1,0 +1,90 @@
+//! `--dry-run`, `--yes` and the question of a verb that destroys something.
+
+use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
+
+use anyhow::{Result, ensure};
+use serde_json::json;
+
+use super::{Format, done, note};
+
+const ANSWER_BYTES_MAX: u64 = 4_096;
+
+#[derive(clap::Args, Clone, Copy, Debug, Default)]
+pub(crate) struct Consent {
+    /// Show what would happen, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Do not ask for confirmation; MILLRACE_YES=1 does the same
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+}
+
+pub(crate) struct Loss {
+    action: String,
+    lost: String,
+}
+
+impl Loss {
+    /// Such as `purge queue 'mail'` and `3 ready messages`.
+    pub(crate) fn new(action: impl Into<String>, lost: impl Into<String>) -> Self {
+        Self {
+            action: action.into(),
+            lost: lost.into(),
+        }
+    }
+}
+
+impl Consent {
+    /// Whether to act; false after a dry run. `loss` is awaited only if it is shown.
+    ///
+    /// # Errors
+    /// The user has declined, or there is neither a terminal nor `--yes`.
+    pub(crate) async fn required(
+        &self,
+        format: Format,
+        loss: impl Future<Output = Result<Loss>>,
+    ) -> Result<bool> {
+        let is_given = self.yes || std::env::var_os("MILLRACE_YES").is_some_and(|yes| yes == "1");
+        if is_given && !self.dry_run {
+            return Ok(true);
+        }
+        let Loss { action, lost } = loss.await?;
+        if self.dry_run {
+            let value = json!({ "dry_run": true, "action": action, "lost": lost });
+            done(format, &value, &format!("would {action}; lost: {lost}"))?;
+            return Ok(false);
+        }
+        ensure!(
+            can_ask(),
+            "this would {action}; lost: {lost}; add --yes to confirm"
+        );
+        note(&format!("This will {action}."));
+        note(&format!("Lost: {lost}."));
+        eprint!("Continue? [y/N] ");
+        let mut answer = String::new();
+        io::stdin()
+            .lock()
+            .take(ANSWER_BYTES_MAX)
+            .read_line(&mut answer)?;
+        ensure!(
+            matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"),
+            "not confirmed; nothing was changed"
+        );
+        Ok(true)
+    }
+
+    /// As [`Self::required`], for a verb that existing scripts call without `--yes`. It acts at once unless all three
+    /// standard streams are terminals.
+    pub(crate) async fn on_terminal(
+        &self,
+        format: Format,
+        loss: impl Future<Output = Result<Loss>>,
+    ) -> Result<bool> {
+        let yes = self.yes || !(can_ask() && io::stdout().is_terminal());
+        Self { yes, ..*self }.required(format, loss).await
+    }
+}
+
+fn can_ask() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
