@@ -100,7 +100,7 @@ pub const SUBSCRIPTION_MATCHES: &str = "SubscriptionMatches";
     validation = Rule::new("!has(self.deadLetter) || !has(self.deadLetter.topic) || !(self.deadLetter.topic in self.topics)")
         .message("the dead-letter topic must not be a topic that the group reads").field_path(".deadLetter.topic"),
     validation = Rule::new("!has(self.reset) || !has(self.type) || self.type != 'Share'")
-        .message("reset a share group with kafka-share-groups.sh").field_path(".reset"),
+        .message("reset a share group with millrace group seek").field_path(".reset"),
     validation = Rule::new("has(self.retries) || has(self.deadLetter) || has(self.park) || has(self.orderBy) || (!has(self.topicPrefix) && !has(self.maxHeldRecords))")
         .message("topicPrefix and maxHeldRecords need retries, deadLetter, orderBy or park")
 )]

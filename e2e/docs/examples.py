@@ -38,6 +38,7 @@ class Workspace:
         (directory / ".bin/millrace").symlink_to(os.environ["MILLRACE"])
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("MILLRACE_")}
         self.environment["PATH"] = f"{directory}/.bin:{os.environ['PATH']}"
+        self.environment["XDG_CONFIG_HOME"] = str(directory / ".config")
         self.environment["PYTHONUNBUFFERED"] = "1"
 
     def spawn(self, command: list[str], log: str) -> subprocess.Popen[bytes]:

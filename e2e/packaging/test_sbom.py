@@ -16,6 +16,7 @@ from license_expression import get_spdx_licensing
 
 ASSEMBLE = ROOT / "charts/image/assemble"
 SBOM = ROOT / "charts/image/sbom"
+SCRIPTS = {"idiomorph@0.8.0", "uplot@1.6.32", "@dagrejs/dagre@3.1.5"}
 
 
 @pytest.fixture(scope="module")
@@ -53,6 +54,8 @@ def test_it_has_the_crates_and_edges_of_the_release_build(bill: Any) -> None:
             libraries = [index for index in inputs if not {"proc-macro", "custom-build"} & set(units[index]["target"]["kind"])]
             linked[names[unit["pkg_id"]]] = {names[units[index]["pkg_id"]] for index in libraries}
             unvisited += libraries
+    linked[bill["metadata"]["component"]["bom-ref"]] |= SCRIPTS
+    linked |= {script: set() for script in SCRIPTS}
     assert {each["ref"]: set(each["dependsOn"]) for each in bill["dependencies"]} == linked
     assert sorted(each["bom-ref"] for each in [bill["metadata"]["component"], *bill["components"]]) == sorted(linked)
 
@@ -64,6 +67,9 @@ def test_checksums_are_those_of_the_binary_and_of_the_lock_file(bill: Any, unpac
     assert bill["metadata"]["component"]["hashes"] == sha256(hashlib.sha256((unpacked / "millrace").read_bytes()).hexdigest())
     locked = {(each["name"], each["version"]): each for each in tomllib.loads((ROOT / "Cargo.lock").read_text())["package"]}
     for component in bill["components"]:
+        if component["bom-ref"] in SCRIPTS:
+            assert component["purl"].startswith("pkg:npm/")
+            continue
         package = locked[component["name"], component["version"]]
         if "source" in package:
             assert component["hashes"] == sha256(package["checksum"])

@@ -37,9 +37,14 @@ pub enum Edit {
     /// For a resource of any kind.
     Nothing,
     /// `None` removes a config. Configs that are not named stay.
-    Topic { partitions: Option<i32>, configs: BTreeMap<String, Option<String>> },
+    Topic {
+        partitions: Option<i32>,
+        configs: BTreeMap<String, Option<String>>,
+    },
     /// `null` removes an argument. Arguments that are not named stay.
-    Queue { arguments: Arguments },
+    Queue {
+        arguments: Arguments,
+    },
     /// Of an `Exchange`.
     Bind(Binding),
     Unbind(Binding),

@@ -38,5 +38,5 @@ cases:
   - { name: dead letters in their source, create: { deadLetter: { topic: orders } }, refused: must not be a topic that the group reads }
   - { name: a prefix alone, create: { topicPrefix: orders }, refused: "need retries, deadLetter" }
   - { name: parking in a share group, create: { type: Share, park: { onLimit: DeadLetter }, maxHeldRecords: 500 } }
-  - { name: a reset of a share group, create: { type: Share, reset: { requestId: a, position: Latest } }, refused: kafka-share-groups.sh }
+  - { name: a reset of a share group, create: { type: Share, reset: { requestId: a, position: Latest } }, refused: millrace group seek }
   - { name: objective for dead letters alone, create: { slo: { maxLagTime: null, maxDeadLetterAge: 1h } } }

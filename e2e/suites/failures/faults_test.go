@@ -28,7 +28,7 @@ func (s *scene) awaitHealth() {
 	s.Helper()
 	s.await("partitions without all replicas", func() any {
 		var health map[string]struct{ Count int }
-		if err := decoded(&health, "cluster", "health"); err != nil {
+		if err := decoded(&health, "cluster", "health", "--exit-zero"); err != nil {
 			return err
 		}
 		return health["offline"].Count + health["under_replicated"].Count

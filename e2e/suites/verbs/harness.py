@@ -18,7 +18,7 @@ import yaml
 
 MILLRACE = os.environ["MILLRACE"]
 DEADLINE_S = 90
-# The arguments of each command that has succeeded or was spawned, for test_coverage.py.
+# The arguments of each command that has succeeded, for test_coverage.py.
 COMMANDS: list[list[str]] = []
 
 # None removes a variable.
@@ -72,7 +72,10 @@ class Cluster:
     def stop(self) -> None:
         for process in [*self.spawned, self.server]:
             process.terminate()
-            process.wait(DEADLINE_S)
+            try:
+                process.wait(DEADLINE_S)
+            except subprocess.TimeoutExpired:
+                process.kill()
 
     def variables(self, changes: Variables) -> dict[str, str]:
         return {key: value for key, value in {**self.env, **(changes or {})}.items() if value is not None}
@@ -110,15 +113,16 @@ class Cluster:
     def spawn(self, *words: object, env: Variables = None) -> subprocess.Popen[str]:
         """Starts a command with three pipes. It ends with the cluster at the latest."""
         command, pipe = [MILLRACE, *map(str, words)], subprocess.PIPE
-        COMMANDS.append(command[1:])
         self.spawned.append(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, env=self.variables(env)))
         return self.spawned[-1]
 
-    def terminal(self, *words: object, answer: str = "", env: Variables = None, redirected: str | None = None) -> tuple[int, str]:
+    def terminal(self, *words: object, answer: str = "", env: Variables = None, redirected: str | None = None, is_typed: bool = True) -> tuple[int, str]:
         """Runs a command on a terminal, and answers its question. `redirected` names a stream that goes to /dev/null instead."""
         ours, theirs = pty.openpty()
         stdin, stdout, stderr = (subprocess.DEVNULL if stream == redirected else theirs for stream in ("stdin", "stdout", "stderr"))
-        process = subprocess.Popen([MILLRACE, *map(str, words)], stdin=stdin, stdout=stdout, stderr=stderr, text=True, env=self.variables(env))
+        # An interactive shell gives each command a process group.
+        command, group = [MILLRACE, *map(str, words)], 0 if is_typed else None
+        process = subprocess.Popen(command, stdin=stdin, stdout=stdout, stderr=stderr, text=True, env=self.variables(env), process_group=group)
         self.spawned.append(process)
         os.close(theirs)
         screen = b""

@@ -44,7 +44,7 @@ def test_a_put_changes_only_what_it_names(cluster, name, tmp_path):
     assert cluster.json("user", "show", name) == changed
     cluster.run(*put, "--remove-tag", "monitoring", "--remove-vhost", "/")
     assert [row["RIGHT"] for row in cluster.table("user", "show", name)] == ["quota request_percentage=50", "tag editor"]
-    assert cluster.json("user", "delete", name) == {"user": name, "deleted": True}
+    assert cluster.json("user", "delete", name) == {"deleted": name}
     assert "no user" in cluster.fails("user", "show", name)
 
 

@@ -76,7 +76,7 @@ def test_live_groups_of_both_kinds(cluster, topic):
     assert "whole topic" in cluster.fails("group", "offset-delete", share, "--topic", topic, "-p", 0, "--yes")
     assert [one["partition"] for one in cluster.json("group", "offset-delete", share, "--topic", topic, "--yes")] == [0, 1]
     assert cluster.http("GET", f"v1/groups/{share}/offsets")["offsets"] == []
-    assert cluster.json("group", "delete", share) == {"group": share, "deleted": True}
+    assert cluster.json("group", "delete", share) == {"deleted": share}
     assert "no group" in cluster.fails(*seek, "--to", "latest")
 
 

@@ -102,7 +102,7 @@ def test_a_terminal_is_asked(cluster, name, verb):
     assert bodies(cluster, declare(cluster, name)) == []
 
 
-@pytest.mark.parametrize("how", [*({"redirected": stream} for stream in ["stdin", "stdout", "stderr"]), {"env": {"MILLRACE_YES": "1"}}])
+@pytest.mark.parametrize("how", [*({"redirected": stream} for stream in ["stdin", "stdout", "stderr"]), {"env": {"MILLRACE_YES": "1"}}, {"is_typed": False}])
 def test_a_script_that_deletes_is_not_asked(cluster, name, how):
     code, screen = cluster.terminal("queue", "delete", declare(cluster, name), **how)
     assert code == 0 and "[y/N]" not in screen
@@ -149,6 +149,7 @@ def test_a_move_leaves_what_the_destination_does_not_take(cluster, name):
         (name + "-absent", name + "-absent"),
         (declare(cluster, name + "-ring", max_length=1), "drops its oldest"),
         (declare(cluster, name + "-stream", kind="stream"), "is a stream"),
+        (declare(cluster, name + "-brief", message_ttl=0), "its TTL is 0"),
     ]:
         assert why in cluster.fails("queue", "move", name, "--to", target)
         assert why in cluster.fails("queue", "move", name, "--to", target, "--dry-run")
@@ -157,6 +158,13 @@ def test_a_move_leaves_what_the_destination_does_not_take(cluster, name):
     full = declare(cluster, name + "-full", kind="classic", max_length=2, overflow="reject-publish")
     assert "is full" in cluster.fails("queue", "move", name, "--to", full)
     assert [bodies(cluster, queue) for queue in (checked, full, name)] == [[], ["a", "b"], ["c", "d", "e"]]
+
+
+def test_no_message_overtakes_one_that_the_destination_refuses(cluster, name):
+    declare(cluster, name, ["a", "b" * 100, "c"], kind="classic")
+    small = declare(cluster, name + "-small", kind="classic", max_length_bytes=50, overflow="reject-publish")
+    cluster.fails("queue", "move", name, "--to", small)
+    assert (bodies(cluster, small), bodies(cluster, name)) == (["a"], ["b" * 100, "c"])
 
 
 def test_a_move_loses_nothing_when_its_broker_is_killed(private_cluster):

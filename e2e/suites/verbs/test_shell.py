@@ -1,7 +1,6 @@
 """Hints, completion, `--watch` and YAML."""
 
 import json
-import shutil
 import subprocess
 
 import pytest
@@ -39,8 +38,6 @@ def test_a_near_miss_gets_a_hint(cluster, typed, meant):
 )
 def test_a_shell_loads_its_completion(cluster, tmp_path, shell, script, expected):
     (tmp_path / "script").write_text(cluster.run("completion", shell).stdout)
-    if not shutil.which(shell):
-        pytest.skip(f"{shell} is not installed")
     start = "autoload compinit; compinit -uD; " if shell == "zsh" else ""
     command = [shell, "-c", f"{start}source ./script; {script}"]
     ended = subprocess.run(command, cwd=tmp_path, env=cluster.env, capture_output=True, text=True, check=True)

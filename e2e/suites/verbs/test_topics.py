@@ -178,3 +178,11 @@ def test_topics_that_the_brokers_write_are_refused(cluster, topic):
     for refused, reason in [(internal, "belongs to the cluster"), (f"{topic}.inbox", "the brokers write")]:
         assert reason in cluster.fails("topic", "produce", refused, stdin="x\n")
         assert reason in cluster.fails("topic", "trim", refused, "--before", "end", "--yes")
+
+
+def test_create_changes_no_existing_topic(cluster, name):
+    assert cluster.table("topic", "create", name, "--partitions", 1)[0]["PARTITIONS"] == "1"
+    assert "exists already" in cluster.fails("topic", "create", name, "--partitions", 3)
+    assert len(cluster.json("topic", "show", name)["partitions"]) == 1
+    assert cluster.json("topic", "create", name + "-2")["outcome"] == "created"
+    assert "--admin HOST:9644" in cluster.fails("topic", "list", "--bootstrap-server", "x")

@@ -115,6 +115,9 @@ pub struct AmqpDetails {
     pub delivery_count: u32,
     /// With the names of the management API, such as `content_type`. Without the headers.
     pub properties: BTreeMap<String, serde_json::Value>,
+    /// The headers whose values are JSON text, because they are no strings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub typed_headers: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -1,7 +1,5 @@
 //! A record of a topic or a message of a queue, in one form.
 
-use std::collections::BTreeMap;
-
 use amqp_wire::Properties;
 use api::admin::{AmqpDetails, Message};
 use broker_contract::Parts;
@@ -138,7 +136,8 @@ impl Entry {
                 exchange: shown.message.exchange.to_string(),
                 redelivered: shown.redelivered,
                 delivery_count: shown.delivery_count,
-                properties: named(properties),
+                properties: values::json::properties(properties).into_iter().collect(),
+                typed_headers: typed_headers(shown.message.headers()),
             }),
         };
         (message, cutter.kept_bytes)
@@ -154,29 +153,9 @@ fn header_bytes(value: Value) -> Option<Bytes> {
     }
 }
 
-fn named(properties: &Properties) -> BTreeMap<String, serde_json::Value> {
-    let texts = [
-        ("content_type", &properties.content_type),
-        ("content_encoding", &properties.content_encoding),
-        ("correlation_id", &properties.correlation_id),
-        ("reply_to", &properties.reply_to),
-        ("expiration", &properties.expiration),
-        ("message_id", &properties.message_id),
-        ("type", &properties.kind),
-        ("user_id", &properties.user_id),
-        ("app_id", &properties.app_id),
-        ("cluster_id", &properties.cluster_id),
-    ];
-    let numbers = [
-        ("delivery_mode", properties.delivery_mode.map(u64::from)),
-        ("priority", properties.priority.map(u64::from)),
-        ("timestamp", properties.timestamp),
-    ];
-    let texts = texts
+fn typed_headers(headers: machine::value::Table) -> Vec<String> {
+    let typed = headers
         .into_iter()
-        .filter_map(|(name, text)| Some((name.to_owned(), text.as_ref()?.as_str().into())));
-    let numbers = numbers
-        .into_iter()
-        .filter_map(|(name, number)| Some((name.to_owned(), number?.into())));
-    texts.chain(numbers).collect()
+        .filter(|(_, value)| !matches!(value, Value::Void | Value::Bytes(_) | Value::String(_)));
+    typed.map(|(name, _)| name).collect()
 }

@@ -5,7 +5,7 @@
 
 const HEIGHT = 190;
 /** A young history still gets a time axis of this many points. */
-const POINTS_MIN = 19;
+const POINTS_MIN = 7;
 /** A mark further above the data would flatten it, so only the caption names that mark. */
 const MARK_FACTOR_MAX = 6;
 /** Lines differ in their dashes too, not only in colour. */

@@ -5,6 +5,8 @@
 /** @typedef {{x: number, y: number}} Point */
 
 const [WIDTH, HEIGHT, GAP] = [184, 52, 18];
+/** Between the columns of one part, and between parts, so that all nodes line up. */
+const COLUMN_GAP = 92;
 const LABEL_CHARS_MAX = 23;
 /** A wider drawing scrolls. */
 const SCALE_MIN = 0.75;
@@ -48,9 +50,9 @@ const drawNode = (svg, nodes, number, { x, y }) => {
  * @type {(svg: Element, nodes: MapNode[], edges: MapEdge[], members: number[]) => {width: number, height: number}}
  */
 const drawPart = (svg, nodes, edges, members) => {
-  const graph = new dagre.graphlib.Graph({ multigraph: true }).setGraph({ rankdir: "LR", nodesep: GAP, edgesep: 14, ranksep: 44 });
+  const graph = new dagre.graphlib.Graph({ multigraph: true }).setGraph({ rankdir: "LR", nodesep: GAP, edgesep: 14, ranksep: COLUMN_GAP / 2 });
   for (const number of members) graph.setNode(String(number), { width: WIDTH, height: HEIGHT });
-  edges.forEach(([from, to], number) => members.includes(from) && graph.setEdge(String(from), String(to), { width: 48, height: 14, labelpos: "c" }, String(number)));
+  edges.forEach(([from, to], number) => members.includes(from) && graph.setEdge(String(from), String(to), { width: COLUMN_GAP / 2, height: 14, labelpos: "c" }, String(number)));
   dagre.layout(graph);
   for (const edge of graph.edges()) {
     const [from, to, { points, x, y }] = [graph.node(edge.v), graph.node(edge.w), graph.edge(edge)];
@@ -66,12 +68,14 @@ const drawPart = (svg, nodes, edges, members) => {
   return graph.graph();
 };
 
-/** The connected parts, largest first. @type {(nodes: MapNode[], edges: MapEdge[]) => number[][]} */
+/** The connected parts. Pairs and single nodes come last. @type {(nodes: MapNode[], edges: MapEdge[]) => number[][]} */
 const parts = (nodes, edges) => {
   const graph = new dagre.graphlib.Graph();
   nodes.forEach((_, number) => graph.setNode(String(number)));
   for (const [from, to] of edges) graph.setEdge(String(from), String(to));
-  return dagre.graphlib.alg.components(graph).map((part) => part.map(Number)).sort((a, b) => b.length - a.length);
+  /** @type {(part: number[]) => string} */
+  const rank = (part) => `${3 - Math.min(3, part.length)}${nodes[part[0]][1]}`;
+  return dagre.graphlib.alg.components(graph).map((part) => part.map(Number)).sort((a, b) => rank(a).localeCompare(rank(b)));
 };
 
 /** Parts fill rows, as words fill lines. @type {(figure: HTMLElement, nodes: MapNode[], edges: MapEdge[]) => void} */
@@ -80,14 +84,14 @@ const layOut = (figure, nodes, edges) => {
   const svg = add(figure, "svg");
   const arrow = add(svg, "marker", { id: "arrow", viewBox: "0 0 8 8", refX: 2, refY: 4, markerWidth: 5, markerHeight: 5, orient: "auto" });
   add(arrow, "path", { d: "M0 0l8 4-8 4z" });
-  let [x, y, right, bottom, afterFlow] = [GAP, GAP, 0, -GAP, true];
+  let [x, y, right, bottom] = [GAP, GAP, 0, 0];
   for (const members of parts(nodes, edges)) {
     const group = add(svg, "g");
     const { width, height } = drawPart(group, nodes, edges, members);
-    if (afterFlow || x + width + GAP > Math.max(right, figure.clientWidth)) [x, y] = [GAP, bottom + (afterFlow ? 2 : 1) * GAP];
+    if (x > GAP && x + width + GAP > Math.max(right, figure.clientWidth)) [x, y] = [GAP, bottom + 2 * GAP];
     group.setAttribute("transform", `translate(${x} ${y})`);
-    x += width + GAP;
-    [right, bottom, afterFlow] = [Math.max(right, x), Math.max(bottom, y + height), members.length > 1];
+    [right, bottom] = [Math.max(right, x + width + GAP), Math.max(bottom, y + height)];
+    x += width + COLUMN_GAP;
   }
   svg.setAttribute("viewBox", `0 0 ${right} ${bottom + GAP}`);
   svg.style.maxWidth = `${right}px`;

@@ -96,6 +96,15 @@
     }
   });
 
+  // A dry run or a plan is void once its options are edited.
+  document.addEventListener("input", ({ target }) => {
+    const confirm = document.querySelector("main form[method=post] button");
+    if (target instanceof Element && target.closest("#filter") && confirm instanceof HTMLButtonElement) {
+      confirm.disabled = true;
+      confirm.textContent = `Choose “${document.querySelector("#filter button")?.textContent}” first`;
+    }
+  });
+
   document.addEventListener("change", ({ target }) => {
     if (!(target instanceof HTMLInputElement) || !target.files?.length) return;
     const area = target.parentElement?.querySelector("textarea");

@@ -3,16 +3,15 @@
 //! Queues and exchanges go by RabbitMQ's permissions. Topics and groups go by their ACLs. Without an authorizer they go
 //! by the permissions of the virtual host `/`, as they do for an AMQP client.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use broker_auth::{Login, Permissions};
 use machine::access::acl::{CLUSTER, Operation, ResourceType};
 use machine::access::{Action, Rights};
-use machine::metadata::failure::named;
 use machine::metadata::image::{Image, Queue, QueueKind};
-use machine::metadata::topology::SOURCE_TOPIC;
+use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::value::Value;
 
 use crate::object::{Kind, Object};
@@ -32,6 +31,7 @@ pub(crate) struct Access {
     permissions: Permissions,
     /// By virtual host.
     rights: RefCell<BTreeMap<Arc<str>, Rights>>,
+    queues_by_topic: OnceCell<BTreeMap<Arc<str>, Arc<Queue>>>,
 }
 
 impl Role {
@@ -52,6 +52,7 @@ impl Access {
             login,
             permissions,
             rights: RefCell::default(),
+            queues_by_topic: OnceCell::new(),
         }
     }
 
@@ -87,11 +88,7 @@ impl Access {
         let Some(object) = self.denied(operation, object) else {
             return Ok(());
         };
-        let vhost = if object.kind.is_amqp() {
-            object.vhost
-        } else {
-            "/"
-        };
+        let (vhost, _) = self.permission_name(object);
         let needed = match action(operation) {
             _ if self.has_acls() && !object.kind.is_amqp() => {
                 format!("an ACL for {operation:?} on the {object}")
@@ -136,6 +133,10 @@ impl Access {
         if self.is(Role::Administrator) {
             return true;
         }
+        // The brokers create their own topics on first use, with their own settings.
+        if operation == Operation::Create && object.name.starts_with("__") {
+            return false;
+        }
         if self.has_acls() {
             let allows = |resource, name| {
                 self.permissions
@@ -152,9 +153,9 @@ impl Access {
             };
         }
         // The brokers' own topics hold data of all virtual hosts.
-        let is_internal = object.kind == Kind::Topic
-            && named(&self.image, object.name).is_some_and(|topic| topic.internal);
-        let allows = |action| !is_internal && self.allows("/", action, object.name);
+        let is_internal = object.kind == Kind::Topic && object.name.starts_with("__");
+        let (vhost, name) = self.permission_name(object);
+        let allows = |action| !is_internal && self.allows(vhost, action, name);
         match action(operation) {
             Some(action) => allows(action),
             None => {
@@ -162,6 +163,21 @@ impl Access {
                     || [Action::Read, Action::Write, Action::Configure]
                         .into_iter()
                         .any(allows)
+            }
+        }
+    }
+
+    /// The virtual host and the name that permissions match. A topic that holds the messages of a queue goes by that queue.
+    fn permission_name<'a>(&'a self, object: Object<'a>) -> (&'a str, &'a str) {
+        match object.kind {
+            Kind::Queue | Kind::Exchange => (object.vhost, object.label()),
+            Kind::Group => ("/", object.name),
+            Kind::Topic => {
+                let queue = self
+                    .queues_by_topic
+                    .get_or_init(|| queues_by_topic(&self.image))
+                    .get(object.name);
+                queue.map_or(("/", object.name), |queue| (&queue.vhost, &queue.name))
             }
         }
     }
@@ -191,6 +207,22 @@ pub(crate) fn topic_behind<'a>(image: &'a Image, queue: &'a Queue) -> Option<&'a
         (_, Some(Value::String(source))) => Some(source),
         _ => None,
     }
+}
+
+/// The streams with topics of their own, and the queues that retain their messages.
+fn queues_by_topic(image: &Image) -> BTreeMap<Arc<str>, Arc<Queue>> {
+    let queues = image
+        .vhosts
+        .values()
+        .flat_map(|vhost| vhost.queues.values().chain(vhost.histories.values()));
+    let with_topic = queues.filter_map(|queue| {
+        let topic = match queue.kind {
+            QueueKind::Stream { topic, owned } => owned.then_some(topic),
+            _ => retention::topic_of(image, queue),
+        };
+        Some((image.topics.get(&topic?)?.name.clone(), queue.clone()))
+    });
+    with_topic.collect()
 }
 
 /// `None` for an operation that only describes.

@@ -316,7 +316,7 @@ fn dead_letter_route(policies: &Matcher, queue: &Queue) -> Option<(String, Optio
     ))
 }
 
-fn text(arguments: &Table, name: &str) -> Option<String> {
+pub(crate) fn text(arguments: &Table, name: &str) -> Option<String> {
     match arguments.get(name)? {
         Value::String(text) => Some(text.clone()),
         _ => None,

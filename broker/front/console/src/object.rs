@@ -130,7 +130,7 @@ impl<'a> Object<'a> {
     /// `millrace KIND VERB NAME`.
     pub(crate) fn command(self, verb: &str) -> Command {
         Command::new(&format!("{} {verb}", self.kind.name()))
-            .word(self.label())
+            .word(self.name)
             .vhost(self.vhost)
     }
 

@@ -7,6 +7,7 @@ mod definitions;
 mod delete;
 mod exchange;
 mod group;
+mod ledger;
 mod letter;
 mod manifest;
 mod map;
@@ -95,9 +96,9 @@ const ROUTES: &[Route] = &[
     page("schema", "schemas", schema::show),
     page("schema-trial", "schemas", schema::trial_form).post(schema::trial),
     page("contract", "schemas", contract::show),
-    page("ledger", "schemas", contract::ledger),
-    page("effect", "schemas", contract::effect_form)
-        .post(contract::resolve)
+    page("ledger", "schemas", ledger::show),
+    page("effect", "schemas", ledger::effect_form)
+        .post(ledger::resolve)
         .needs(Role::Administrator),
     page("connections", "connections", connection::list),
     page("connection", "connections", connection::show).post(connection::close),
@@ -170,7 +171,7 @@ impl Route {
         {
             return page.problem(problem).into();
         }
-        Page::of_problem(problem).into()
+        Page::of_problem(problem).unsent(visit.form.as_ref()).into()
     }
 
     fn run(&self, visit: &Visit) -> Result<Reply> {

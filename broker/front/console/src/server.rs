@@ -121,6 +121,11 @@ async fn admit(console: Arc<Console>, browser: Browser, request: Request) -> Res
         None => None,
     };
     let Some((token, login)) = login else {
+        if is_post && path != "logout" {
+            return Err(Problem::forbidden(
+                "your session has ended, so nothing was changed. Go back and copy your input, then log in again",
+            ));
+        }
         let back = Link::to(route.path).with_all(&query);
         return Ok(redirect(&Link::to("login").with("next", back)));
     };

@@ -64,3 +64,31 @@ fn table_at(map: &Map<String, Json>, depth: usize) -> Option<Table> {
         .map(|(name, json)| Some((name.clone(), value_within(json, depth)?)))
         .collect()
 }
+
+/// The properties that are set, by their names in the management API. Without the headers.
+pub fn properties(properties: &amqp_wire::Properties) -> Map<String, Json> {
+    let texts = [
+        ("content_type", &properties.content_type),
+        ("content_encoding", &properties.content_encoding),
+        ("correlation_id", &properties.correlation_id),
+        ("reply_to", &properties.reply_to),
+        ("expiration", &properties.expiration),
+        ("message_id", &properties.message_id),
+        ("type", &properties.kind),
+        ("user_id", &properties.user_id),
+        ("app_id", &properties.app_id),
+        ("cluster_id", &properties.cluster_id),
+    ];
+    let numbers = [
+        ("delivery_mode", properties.delivery_mode.map(u64::from)),
+        ("priority", properties.priority.map(u64::from)),
+        ("timestamp", properties.timestamp),
+    ];
+    let texts = texts
+        .into_iter()
+        .filter_map(|(name, text)| Some((name.to_owned(), text.as_ref()?.as_str().into())));
+    let numbers = numbers
+        .into_iter()
+        .filter_map(|(name, number)| Some((name.to_owned(), number?.into())));
+    texts.chain(numbers).collect()
+}

@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 
 use machine::metadata::image::Image;
 use machine::routing::Routed;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 
 /// Exchanges and pairs beyond this are not counted until others are deleted.
 const TABLE_BYTES_MAX: usize = 2 << 20;
@@ -134,18 +134,27 @@ impl PublishTally {
         }
     }
 
+    /// Never waits. While the totals are being read, the counts stay here for the next call.
     pub fn flush(&mut self) {
-        let (true, Some(table)) = (std::mem::take(&mut self.has_counted), &self.table) else {
+        self.add_to_totals(Mutex::try_lock);
+    }
+
+    fn add_to_totals(&mut self, lock: impl Fn(&Mutex<Table>) -> Option<MutexGuard<'_, Table>>) {
+        let Some(mut table) = self
+            .table
+            .as_deref()
+            .filter(|_| self.has_counted)
+            .and_then(lock)
+        else {
             return;
         };
+        self.has_counted = false;
         for (name, counts) in self
             .exchanges
             .iter_mut()
             .filter(|(_, counts)| counts.published > 0)
         {
-            table
-                .lock()
-                .add((Arc::clone(&self.vhost), Arc::clone(name)), counts);
+            table.add((Arc::clone(&self.vhost), Arc::clone(name)), counts);
             let used = counts.queues.len();
             (counts.published, counts.unroutable) = (0, 0);
             counts.queues.clear();
@@ -159,7 +168,7 @@ impl PublishTally {
 
 impl Drop for PublishTally {
     fn drop(&mut self) {
-        self.flush();
+        self.add_to_totals(|table| Some(table.lock()));
     }
 }
 

@@ -367,7 +367,7 @@ spec:
               message: the dead-letter topic must not be a topic that the group reads
               rule: "!has(self.deadLetter) || !has(self.deadLetter.topic) || !(self.deadLetter.topic in self.topics)"
             - fieldPath: .reset
-              message: reset a share group with kafka-share-groups.sh
+              message: reset a share group with millrace group seek
               rule: "!has(self.reset) || !has(self.type) || self.type != 'Share'"
             - message: topicPrefix and maxHeldRecords need retries, deadLetter, orderBy or park
               rule: >-

@@ -3,6 +3,7 @@
 use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 
 use anyhow::{Result, ensure};
+use rustix::process::{getpid, getppid, getsid, test_kill_process_group};
 use serde_json::json;
 
 use super::{Format, done, note};
@@ -73,16 +74,23 @@ impl Consent {
         Ok(true)
     }
 
-    /// As [`Self::required`], for a verb that existing scripts call without `--yes`. It acts at once unless all three
-    /// standard streams are terminals.
+    /// As [`Self::required`], for a verb that existing scripts call without `--yes`. It acts at once unless it was
+    /// typed at a prompt, and all three standard streams are terminals.
     pub(crate) async fn on_terminal(
         &self,
         format: Format,
         loss: impl Future<Output = Result<Loss>>,
     ) -> Result<bool> {
-        let yes = self.yes || !(can_ask() && io::stdout().is_terminal());
+        let yes = self.yes || !(can_ask() && io::stdout().is_terminal() && is_job_of_a_shell());
         Self { yes, ..*self }.required(format, loss).await
     }
+}
+
+/// An interactive shell makes each command the leader of a process group. A script does not, although it passes its terminal
+/// on. `ssh -t` and `docker run -t` make their command the leader of a session.
+fn is_job_of_a_shell() -> bool {
+    // `getpgrp` has no answer in a container whose group leader is outside its PID namespace.
+    test_kill_process_group(getpid()).is_ok() && getppid().is_some() && getsid(None) != Ok(getpid())
 }
 
 fn can_ask() -> bool {

@@ -27,9 +27,33 @@ const SYNONYMS: [(&[&str], &[&str]); 7] = [
     (&["consume", "read", "tail", "receive"], &["consume", "get"]),
     (&["peek"], &["browse", "consume"]),
 ];
+/// Flags of other tools, and the advice for each.
+const FLAGS: [(&[&str], &str); 3] = [
+    (
+        &["--bootstrap-server", "--brokers"],
+        "the verbs use the admin API; write --admin HOST:9644",
+    ),
+    (
+        &["--password"],
+        "passwords come from files: --password-file logs in, and --new-password-file of user put sets one",
+    ),
+    (&["--from-beginning"], "write --from first"),
+];
 const HINTS_MAX: usize = 3;
 
 pub(super) fn add(mut error: Error, root: &Command, words: &[OsString]) -> Error {
+    if let (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) =
+        (error.kind(), error.get(ContextKind::InvalidArg))
+        && let Some((_, advice)) = FLAGS
+            .iter()
+            .find(|(flags, _)| flags.contains(&flag.as_str()))
+    {
+        error.remove(ContextKind::SuggestedArg);
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![(*advice).into()]),
+        );
+    }
     let (ErrorKind::InvalidSubcommand, Some(ContextValue::String(unknown))) =
         (error.kind(), error.get(ContextKind::InvalidSubcommand))
     else {

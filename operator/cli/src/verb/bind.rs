@@ -21,7 +21,7 @@ pub(crate) struct Args {
     #[arg(long, group = "destination")]
     exchange: Option<String>,
     /// The binding key [default: empty]
-    #[arg(long)]
+    #[arg(long, alias = "routing-key")]
     key: Option<String>,
     /// An argument, such as x-match=any; a JSON value keeps its type
     #[arg(long = "argument", value_name = "KEY=VALUE", value_parser = typed_key_value)]

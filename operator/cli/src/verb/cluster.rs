@@ -161,6 +161,20 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
 }
 
+/// The brokers that give no answer now. The metadata does not know of them while it has no quorum.
+pub(super) async fn unanswered(admin: &api::client::Admin) -> Vec<i32> {
+    // Below this level a broker may be too old for the survey.
+    const SURVEY_LEVEL: i16 = 9;
+    match admin.features().await {
+        Ok(features) if features.supported >= SURVEY_LEVEL => admin
+            .figures()
+            .await
+            .map(|figures| figures.unanswered)
+            .unwrap_or_default(),
+        _ => Vec::new(),
+    }
+}
+
 pub(super) fn note_unanswered(brokers: &[i32]) {
     for broker in brokers {
         note(&format!(

@@ -10,8 +10,8 @@ use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary, Resolution};
 use clap::Subcommand;
 use operator::migrate::export::Kind;
 
-use super::Target;
 use super::export::manifests;
+use super::{Target, cluster};
 use crate::output::{Consent, Format, Table, done, known, print, show};
 
 #[derive(clap::Args)]
@@ -78,7 +78,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Show { group } if format == Format::Yaml => {
             manifests(&admin, Kind::Group, None, Some(&group)).await
         }
-        Verb::List => show(format, &admin.groups().await?, |groups| summary(groups)),
+        Verb::List => list(&admin, format).await,
         Verb::Show { group } => show(format, &admin.group(&group).await?, members),
         Verb::Create { group } => anyhow::bail!(
             "a group exists once a consumer joins it or commits an offset; then see it with millrace group show {}",
@@ -118,7 +118,7 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
     let format = args.target.output;
     match args.group {
         only if args.watch => watch::run(&admin, format, only.as_deref()).await,
-        None => show(format, &admin.groups().await?, |groups| summary(groups)),
+        None => list(&admin, format).await,
         Some(group) => {
             let group = admin.group(&group).await?;
             show(format, &group, partitions)?;
@@ -129,6 +129,12 @@ pub(crate) async fn lag(args: LagArgs) -> Result<()> {
             Ok(())
         }
     }
+}
+
+async fn list(admin: &api::client::Admin, format: Format) -> Result<()> {
+    show(format, &admin.groups().await?, |groups| summary(groups))?;
+    cluster::note_unanswered(&cluster::unanswered(admin).await);
+    Ok(())
 }
 
 fn summary(groups: &[GroupSummary]) -> Table<9> {

@@ -24,7 +24,7 @@ pub(crate) struct Args {
     #[arg(required_unless_present = "queue")]
     exchange: Option<String>,
     /// The routing key [default: empty]
-    #[arg(long)]
+    #[arg(long, alias = "routing-key")]
     key: Option<String>,
     /// Publish straight to this queue
     #[arg(long, conflicts_with_all = ["exchange", "key"])]
@@ -183,7 +183,7 @@ impl Publisher<'_> {
             bail!("queue '{key}' has refused the message; check whether it is full or unavailable");
         }
         bail!(
-            "exchange '{exchange}' routes key '{key}' to no queue, or a queue has refused the message; see millrace exchange show {exchange}"
+            "exchange '{exchange}' routes key '{key}' to no queue, or a queue has refused the message; millrace route shows why"
         )
     }
 }

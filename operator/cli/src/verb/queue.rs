@@ -408,8 +408,8 @@ fn letters(letters: &[DeadLetter]) -> Table<5> {
 /// Where in a topic.
 pub(super) fn place(text: &str) -> Result<RewindFrom, String> {
     match text {
-        "first" => return Ok(RewindFrom::First),
-        "next" => return Ok(RewindFrom::Next),
+        "first" | "earliest" => return Ok(RewindFrom::First),
+        "next" | "latest" => return Ok(RewindFrom::Next),
         _ => {}
     }
     if let Ok(offset) = text.parse() {

@@ -22,7 +22,7 @@ pub(crate) struct Args {
     /// The exchange; '' is the default exchange
     exchange: String,
     /// The routing key [default: empty]
-    #[arg(long)]
+    #[arg(long, alias = "routing-key")]
     key: Option<String>,
     /// A header; a JSON value keeps its type; may be repeated
     #[arg(long = "header", value_name = "KEY=VALUE", value_parser = typed_key_value)]
@@ -58,7 +58,11 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         None => args.body.map(Payload::Text),
     };
     let test = RouteTest {
-        exchange: args.exchange,
+        exchange: if args.exchange == "amq.default" {
+            String::new()
+        } else {
+            args.exchange
+        },
         routing_key: args.key.unwrap_or_default(),
         headers: args.headers.into_iter().collect(),
         content_type: args.content_type,

@@ -35,22 +35,9 @@ enum Verb {
     #[command(visible_alias = "describe")]
     Show { name: String },
     /// Create a topic, or change what can be changed of it
-    #[command(visible_alias = "create")]
-    Put {
-        name: String,
-        /// Grows only [default for a new topic: the cluster's num.partitions]
-        #[arg(long)]
-        partitions: Option<i32>,
-        /// Replicas of each partition of a new topic; `topic replicas` changes it later [default: the cluster's default.replication.factor]
-        #[arg(long)]
-        replication_factor: Option<i16>,
-        /// A config to set; may be given more than once
-        #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
-        configs: Vec<(String, String)>,
-        /// A config to take back to its default; may be given more than once
-        #[arg(long = "delete-config", value_name = "KEY")]
-        removed: Vec<String>,
-    },
+    Put(Settings),
+    /// Create a topic, and fail if it exists
+    Create(Settings),
     /// Change the replication factor of a topic. The controller adds or removes the replicas
     Replicas {
         name: String,
@@ -71,6 +58,24 @@ enum Verb {
     },
 }
 
+#[derive(clap::Args)]
+struct Settings {
+    /// Name of the topic
+    name: String,
+    /// Grows only [default for a new topic: the cluster's num.partitions]
+    #[arg(long)]
+    partitions: Option<i32>,
+    /// Replicas of each partition of a new topic; `topic replicas` changes it later [default: the cluster's default.replication.factor]
+    #[arg(long)]
+    replication_factor: Option<i16>,
+    /// A config to set; may be given more than once
+    #[arg(long = "config", value_name = "KEY=VALUE", value_parser = key_value)]
+    configs: Vec<(String, String)>,
+    /// A config to take back to its default; may be given more than once
+    #[arg(long = "delete-config", value_name = "KEY")]
+    removed: Vec<String>,
+}
+
 pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
@@ -87,30 +92,14 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             show(format, &topics, |topics| summary(topics))
         }
         Verb::Show { name } => show(format, &admin.topic(&name).await?, partitions),
-        Verb::Put {
-            name,
-            partitions,
-            replication_factor,
-            configs,
-            removed,
-        } => {
-            let set = configs.into_iter().map(|(key, value)| (key, Some(value)));
-            let spec = TopicSpec {
-                partitions,
-                replication_factor,
-                configs: set
-                    .chain(removed.into_iter().map(|key| (key, None)))
-                    .collect(),
-            };
-            let before = admin.topic(&name).await.map(|topic| topic.partitions.len());
-            let put: Put<Topic> = admin.put_topic(&name, &spec).await?;
-            let after = put.object.partitions.len();
-            if let Some(before) = before.ok().filter(|before| *before < after) {
-                crate::output::note(&operator::plan::topic::split_warning(before, after));
-            }
-            show(format, &put, |put| {
-                summary(std::slice::from_ref(&put.object))
-            })
+        Verb::Put(settings) => put(&admin, format, settings).await,
+        Verb::Create(settings) => {
+            let name = &settings.name;
+            anyhow::ensure!(
+                admin.topic(name).await.is_err(),
+                "topic '{name}' exists already; change it with millrace topic put"
+            );
+            put(&admin, format, settings).await
         }
         Verb::Replicas { name, factor } => {
             let topic = admin.set_replication_factor(&name, factor).await?;
@@ -126,6 +115,33 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Trim(args) => deletion::trim(&admin, format, args).await,
         Verb::Delete { name, consent } => deletion::delete(&admin, format, &name, consent).await,
     }
+}
+
+async fn put(admin: &api::client::Admin, format: Format, settings: Settings) -> Result<()> {
+    let Settings {
+        name,
+        partitions,
+        replication_factor,
+        configs,
+        removed,
+    } = settings;
+    let set = configs.into_iter().map(|(key, value)| (key, Some(value)));
+    let spec = TopicSpec {
+        partitions,
+        replication_factor,
+        configs: set
+            .chain(removed.into_iter().map(|key| (key, None)))
+            .collect(),
+    };
+    let before = admin.topic(&name).await.map(|topic| topic.partitions.len());
+    let put: Put<Topic> = admin.put_topic(&name, &spec).await?;
+    let after = put.object.partitions.len();
+    if let Some(before) = before.ok().filter(|before| *before < after) {
+        crate::output::note(&operator::plan::topic::split_warning(before, after));
+    }
+    show(format, &put, |put| {
+        summary(std::slice::from_ref(&put.object))
+    })
 }
 
 fn summary(topics: &[Topic]) -> Table<6> {

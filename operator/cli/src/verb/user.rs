@@ -20,12 +20,13 @@ pub(crate) struct Args {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// All users
+    /// All users, except guest and those of the users file; amqpctl list_users has those too
     List,
     /// The rights of one user
     #[command(visible_alias = "describe")]
     Show { name: String },
     /// Create a user, or change its password, tags or permissions; what is not named stays
+    #[command(visible_alias = "create")]
     Put(put::Args),
     /// Delete a user with its rights, and end its connections
     Delete {
@@ -58,7 +59,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             admin.delete_user(&name).await?;
             done(
                 format,
-                &json!({"user": name, "deleted": true}),
+                &json!({"deleted": name}),
                 &format!("user '{name}' is deleted"),
             )
         }

@@ -45,7 +45,7 @@ pub(super) fn list(visit: &Visit) -> Result<Page> {
             address: Span::whole(name.split(' ').next().unwrap_or_default())
                 .link(Link::to("connection").with("name", &name)),
             protocol: "AMQP",
-            broker: at(of, "/node"),
+            broker: broker_of(&at(of, "/node")),
             is_blocked: at(of, "/state") == "blocked",
             since_ms: at(of, "/connected_at").parse().unwrap_or(visit.now_ms),
             searched: format!("amqp {name} {user} {client}"),
@@ -133,7 +133,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         });
     let close = Card::new("Close")
         .text("Its unacknowledged messages are requeued, and its exclusive queues are deleted.")
-        .add(Form::post(visit, "Close the connection"));
+        .add(Form::post(visit, "Close the connection").dangerous());
     Ok(Page::new(name)
         .under("connections")
         .card(Card::new("Connection").half().add(facts))
@@ -170,6 +170,14 @@ fn named(visit: &Visit) -> Result<(&str, Value)> {
             problem.if_missing("the connection has ended, or it belongs to another user")
         })?,
     ))
+}
+
+/// The management API names a broker `millrace-ID@HOST`.
+fn broker_of(node: &str) -> String {
+    let id = node
+        .strip_prefix("millrace-")
+        .and_then(|rest| rest.split('@').next());
+    id.map_or_else(|| node.to_owned(), |id| format!("Broker {id}"))
 }
 
 fn may_close(visit: &Visit, connection: &Value) -> bool {

@@ -36,18 +36,20 @@ pub(super) fn delete(visit: &Visit, form: &Input) -> Result<Reply> {
 
 pub(super) fn purge_form(visit: &Visit) -> Result<Page> {
     let object = visit.object(&[Kind::Queue], Operation::Read)?;
-    let ready = visit
+    let waiting = visit
         .get_soon::<Queue>(&object.admin_path())
         .ok()
-        .and_then(|queue| queue.ready);
+        .and_then(|queue| {
+            Some(queue.ready? + queue.delayed.unwrap_or(0) + queue.parked.unwrap_or(0))
+        });
     Ok(confirmation(
         visit,
         object,
         "Purge",
         line![
             "This deletes ",
-            amount(ready, "ready message"),
-            ". Purged messages do not become dead letters."
+            amount(waiting, "message"),
+            ": the ready, delayed and parked ones. They do not become dead letters."
         ],
     ))
 }

@@ -81,7 +81,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .fold(Page::of(object), |page, (is_set, flag)| {
             page.badge(is_set.then(|| Span::tag(flag)))
         })
-        .badge(Span::tag(kind_of(visit, object)))
+        .badge(Span::tag(format!("{} exchange", kind_of(visit, object))))
         .action(Span::primary(
             "Test a route",
             Link::to("route")
@@ -133,7 +133,11 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
                     .empty(line!["No other exchange routes to this one."]),
             ),
         )
-        .command(object.command("show"));
+        .command(if is_default {
+            Command::new("queue list").vhost(object.vhost)
+        } else {
+            object.command("show")
+        });
     Ok(manifest::finish(visit, object, page))
 }
 

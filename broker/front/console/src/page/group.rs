@@ -21,6 +21,9 @@ use crate::view::{
 };
 use crate::visit::Visit;
 
+/// Less lag is normal: by default, a consumer commits only every 5 s.
+const KEEPING_UP_SECONDS: f64 = 10.0;
+
 pub(super) fn list(visit: &Visit) -> Result<Page> {
     let groups = visit
         .figures()
@@ -71,7 +74,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
     let retention = summary
         .risk
         .seconds_to_loss
-        .map(|left| format!("loss in {}", seconds(left)));
+        .map(|left| format!("{} left if the group stops", seconds(left)));
     let page = Page::of(object)
         .badge(line![state(summary), Span::tag(&summary.kind)])
         .action(
@@ -95,7 +98,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .tile(
             Tile::new(
                 "Retention used",
-                known(summary.risk.retention_used, |used| {
+                known(summary.risk.retention_used.filter(|_| is_known), |used| {
                     format!("{:.0} %", used * 100.0)
                 }),
             )
@@ -152,9 +155,6 @@ pub(super) fn objective_seconds(visit: &Visit, group: Object<'_>) -> Option<f64>
         .as_ref()?
         .lag_objective_seconds(visit.image.applied.get(&group.owned())?)
 }
-
-/// A consumer that commits every 5 s is that far behind while it keeps up.
-const KEEPING_UP_SECONDS: f64 = 10.0;
 
 fn catch_up(of: &GroupFigures) -> String {
     let GroupSummary {
@@ -265,7 +265,18 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
                 .map(|(topic, number)| (topic, number, None)),
         )
         .collect();
-    all.sort_by_key(|(topic, number, _)| (*topic, *number));
+    // Partitions that are behind come first, and empty ones last. Exact figures would reorder the rows at each update.
+    all.sort_by_key(|(topic, number, of)| {
+        let keeps_up = of
+            .and_then(|of| of.lag_seconds)
+            .is_none_or(|lag| lag < KEEPING_UP_SECONDS);
+        (
+            keeps_up,
+            of.is_some_and(|of| of.end == Some(0)),
+            *topic,
+            *number,
+        )
+    });
     let table = Table::new(&[
         "Topic",
         ">Partition",
@@ -282,7 +293,6 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
             topic
                 .link("messages")
                 .with("partition", number)
-                .with("from", "offset")
                 .with("at", of.committed)
         };
         row![
@@ -293,7 +303,7 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
             known(of.and_then(|of| of.lag_records), count),
             known(of.and_then(|of| of.lag_seconds), seconds),
             of.filter(|_| visit.access.may(Operation::Read, topic))
-                .map(|of| Span::button("Unread", unread(of))),
+                .map(|of| Span::button("Show unread", unread(of))),
         ]
     })
 }

@@ -48,7 +48,11 @@ pub(super) fn stores(visit: &Visit) -> Result<Page> {
         .figure("Oldest", seconds, |store| store.oldest_seconds)
         .figure("Arriving", rate, |store| store.rate);
     let parked = Table::new(&["Name", "Kind", ">Parked"])
-        .empty("No key is parked.")
+        .empty(if visit.figures().unanswered.is_empty() {
+            "No key is parked."
+        } else {
+            "No key is parked on the brokers that answer."
+        })
         .page(
             visit,
             "parked",
@@ -250,9 +254,12 @@ fn table(visit: &Visit, store: Object<'_>, letters: &[Letter], replay: &Link) ->
             letter
                 .error
                 .as_deref()
-                .map(|error| Span::excerpt(error, 200)),
+                .map(|error| Span::clipped(error, 200)),
             letter.attempts.map(count),
-            is_topic.then(|| Span::button("Dry run", alone)),
+            line![
+                Span::button("Open", single::link(store, at.partition, at.offset)),
+                is_topic.then(|| Span::button("Dry run", alone))
+            ],
         ]
     })
 }

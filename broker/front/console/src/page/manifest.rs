@@ -139,7 +139,7 @@ pub(super) fn edit_page(
         Notice::new(
             Tone::Info,
             format!(
-                "{owner} owns this {}. This form changes nothing: it gives the YAML to commit.",
+                "A manifest ({owner}) owns this {}. This form changes nothing: it gives the YAML to commit.",
                 object.kind.name()
             ),
         )

@@ -17,12 +17,7 @@ use crate::visit::Visit;
 pub(super) const KINDS: [Kind; 2] = [Kind::Topic, Kind::Queue];
 const ROWS: u32 = 50;
 const EXCERPT_CHARS: usize = 140;
-const STARTS: [(&str, &str); 4] = [
-    ("last", "Newest"),
-    ("first", "Oldest"),
-    ("offset", "An offset"),
-    ("time", "A time"),
-];
+const STARTS: [(&str, &str); 2] = [("last", "Newest"), ("first", "Oldest")];
 
 pub(super) fn browse(visit: &Visit) -> Result<Page> {
     if !visit.query.has("kind") {
@@ -35,7 +30,7 @@ pub(super) fn browse(visit: &Visit) -> Result<Page> {
         .is_ok_and(|(_, queue)| retention::is_asked(&queue.arguments));
     let form = Form::filter(visit, "Search")
         .field(Field::select("from", "From", STARTS).value(if is_log { "last" } else { "first" }))
-        .field(Field::text("at", "Offset or time").example("120, 15m, 2026-07-31"))
+        .field(Field::text("at", "Or offset, time").example("120 or 15m"))
         .field(is_log.then(|| Field::text("partition", "Partition").example("all")))
         .field(Field::text(
             "key",
@@ -101,11 +96,9 @@ fn is_log(visit: &Visit, object: Object<'_>) -> bool {
 }
 
 fn is_newest_first(visit: &Visit, is_log: bool) -> bool {
-    visit.query.has("tail")
-        || visit
-            .query
-            .optional("from")
-            .map_or(is_log, |from| from == "last")
+    let query = &visit.query;
+    !query.has("at")
+        && (query.has("tail") || query.optional("from").map_or(is_log, |from| from == "last"))
 }
 
 fn chooser(visit: &Visit) -> Page {
@@ -132,21 +125,14 @@ fn chooser(visit: &Visit) -> Page {
 
 fn search_of(visit: &Visit, is_log: bool) -> Result<MessageSearch> {
     let query = &visit.query;
-    let from = match query.text("from") {
+    let from = match query.text("at").trim().parse() {
         _ if query.has("cursor") => query.optional("cursor").map(MessagesFrom::Cursor),
-        "" | "first" | "last" if query.has("at") => {
-            return Err(Problem::invalid(
-                "from",
-                "choose “An offset” or “A time”, or empty the next field",
-            ));
-        }
         _ if is_newest_first(visit, is_log) => Some(MessagesFrom::Last),
-        "offset" => query.number("at")?.map(MessagesFrom::Offset),
-        "time" => query.time_ms("at", visit.now_ms)?.map(MessagesFrom::TimeMs),
-        _ => Some(MessagesFrom::First),
+        Ok(offset) => Some(MessagesFrom::Offset(offset)),
+        Err(_) => query.time_ms("at", visit.now_ms)?.map(MessagesFrom::TimeMs),
     };
     Ok(MessageSearch {
-        from: from.ok_or_else(|| Problem::invalid("at", "fill in this field"))?,
+        from: from.unwrap_or_default(),
         partition: query.number("partition")?,
         retained: query.has("retained"),
         filter: MessageFilter {
@@ -180,7 +166,7 @@ fn table(visit: &Visit, object: Object<'_>, mut found: MessagePage) -> Table {
         };
         let body = message.decoded.as_ref().map_or_else(
             || Span::muted("no body"),
-            |decoded| Span::excerpt(&decoded.text, EXCERPT_CHARS),
+            |decoded| Span::clipped(&decoded.text, EXCERPT_CHARS),
         );
         row![
             Span::whole(position).link(link),
@@ -250,5 +236,5 @@ fn command(object: Object<'_>, search: &MessageSearch) -> Command {
         .option("text", filter.text.as_ref())
         .pairs("header", &filter.headers)
         .pairs("field", &filter.fields)
-        .option("count", search.limit)
+        .option("n", search.limit)
 }

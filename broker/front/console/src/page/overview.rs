@@ -75,7 +75,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         )
         .card(
             Card::new("Brokers by zone")
-                .action(Span::button("May one restart?", Link::to("brokers")))
+                .action(Span::button("Restart checks", Link::to("brokers")))
                 .add(broker::by_zone(visit)),
         ))
 }

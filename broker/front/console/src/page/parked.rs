@@ -122,6 +122,15 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .tile(Tile::new("Keys", count(keys)))
         .tile(Tile::new("Messages", count(messages)))
         .card(Card::new("The keys that have waited longest").add(table))
+        .card(
+            Card::new("Choices").add(
+                RESOLUTIONS
+                    .iter()
+                    .fold(Facts::default(), |facts, (_, title, effect)| {
+                        facts.with(title, *effect)
+                    }),
+            ),
+        )
         .command(object.command("parked")))
 }
 

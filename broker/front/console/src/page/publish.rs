@@ -30,6 +30,18 @@ const BROKER_HEADERS: [&str; 6] = [
     "x-acquired-count",
     "x-stream-offset",
 ];
+const TEXT_PROPERTIES: [&str; 10] = [
+    "content_type",
+    "content_encoding",
+    "correlation_id",
+    "reply_to",
+    "expiration",
+    "message_id",
+    "type",
+    "user_id",
+    "app_id",
+    "cluster_id",
+];
 
 pub(super) fn form(visit: &Visit) -> Result<Page> {
     let object = target(visit)?;
@@ -60,7 +72,11 @@ pub(super) fn form(visit: &Visit) -> Result<Page> {
         )
         .field(
             Field::area("headers", "Headers", 3)
-                .value(pairs_text(&draft.headers))
+                .value(if is_topic {
+                    pairs_text(&draft.headers)
+                } else {
+                    arguments_text(&draft.typed_headers())
+                })
                 .hint("One name=value on each line."),
         )
         .field((!is_topic).then(|| {
@@ -169,28 +185,7 @@ fn publish(visit: &Visit, object: Object<'_>, form: &Input, body: Option<String>
     } else {
         (object, form.text("key"))
     };
-    let mut properties = form.arguments("properties")?;
-    for (name, value) in &mut properties {
-        if !NUMERIC_PROPERTIES.contains(&&**name) {
-            *value = crate::input::plain(value).into();
-        }
-        if !NUMERIC_PROPERTIES
-            .iter()
-            .chain(&TEXT_PROPERTIES)
-            .any(|known| known == name)
-        {
-            return Err(Problem::invalid(
-                "properties",
-                format!(
-                    "'{name}' is no AMQP property; make it a header, or use one of {}",
-                    TEXT_PROPERTIES.join(", ")
-                ),
-            ));
-        }
-    }
-    properties
-        .entry("delivery_mode".to_owned())
-        .or_insert_with(|| 2.into());
+    let mut properties = properties(form, &visit.user.login.name)?;
     properties.insert("headers".to_owned(), json!(form.arguments("headers")?));
     let message = json!({"routing_key": key, "properties": properties, "payload": body.unwrap_or_default(), "payload_encoding": "base64"});
     let answer = visit
@@ -209,19 +204,29 @@ fn publish(visit: &Visit, object: Object<'_>, form: &Input, body: Option<String>
     Ok(Reply::done(object.page(), "published"))
 }
 
-const NUMERIC_PROPERTIES: [&str; 3] = ["delivery_mode", "priority", "timestamp"];
-const TEXT_PROPERTIES: [&str; 10] = [
-    "content_type",
-    "content_encoding",
-    "correlation_id",
-    "reply_to",
-    "expiration",
-    "message_id",
-    "type",
-    "user_id",
-    "app_id",
-    "cluster_id",
-];
+fn properties(form: &Input, user: &str) -> Result<Arguments> {
+    let mut properties = Arguments::from([("delivery_mode".to_owned(), json!(2))]);
+    for (name, text) in form.pairs("properties")? {
+        let value = match name.as_str() {
+            "delivery_mode" | "priority" => text
+                .parse::<u8>()
+                .map(|number| json!(number))
+                .or(Err("is a number from 0 to 255")),
+            "timestamp" => text
+                .parse::<u64>()
+                .map(|seconds| json!(seconds))
+                .or(Err("is a number of seconds")),
+            "expiration" if text.parse::<u64>().is_err() => Err("is a number of milliseconds"),
+            "user_id" if text != user => Err("must be your own user name"),
+            known if TEXT_PROPERTIES.contains(&known) => Ok(json!(text)),
+            _ => Err("is no AMQP property such as content_type or message_id; make it a header"),
+        };
+        let value =
+            value.map_err(|rule| Problem::invalid("properties", format!("'{name}' {rule}")))?;
+        properties.insert(name, value);
+    }
+    Ok(properties)
+}
 
 /// The parts of a message that a form can hold exactly.
 #[derive(Default)]
@@ -231,10 +236,25 @@ struct Draft {
     encoding: &'static str,
     headers: BTreeMap<String, String>,
     properties: Arguments,
+    /// The headers whose texts are JSON.
+    typed: Vec<String>,
     is_partial: bool,
 }
 
 impl Draft {
+    fn typed_headers(&self) -> Arguments {
+        let value = |name, text: &str| {
+            serde_json::from_str(text)
+                .ok()
+                .filter(|_| self.typed.contains(name))
+                .unwrap_or_else(|| json!(text))
+        };
+        self.headers
+            .iter()
+            .map(|(name, text)| (name.clone(), value(name, text)))
+            .collect()
+    }
+
     fn of(mut message: Message) -> Self {
         let text = |payload: &Option<Payload>| match payload {
             Some(Payload::Text(text)) => Some(text.clone()),
@@ -255,6 +275,7 @@ impl Draft {
             Some(Payload::Text(text)) if api::escape::lines(&text) == text => ("text", text),
             Some(other) => ("base64", STANDARD.encode(single::raw(&other))),
         };
+        let amqp = message.amqp.unwrap_or_default();
         Self {
             is_partial: message.cut
                 || headers.len() < message.headers.len()
@@ -263,7 +284,8 @@ impl Draft {
             body,
             encoding,
             headers,
-            properties: message.amqp.map(|amqp| amqp.properties).unwrap_or_default(),
+            properties: amqp.properties,
+            typed: amqp.typed_headers,
         }
     }
 }

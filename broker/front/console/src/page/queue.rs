@@ -16,7 +16,8 @@ use crate::object::{Kind, Object};
 use crate::problem::Result;
 use crate::view::unit::{bytes, count, joined, known, rate, seconds};
 use crate::view::{
-    Card, Chart, Command, Facts, Field, Link, List, Page, Span, Table, Tile, line, row,
+    Card, Chart, Command, Facts, Field, Link, List, Notice, Page, Span, Table, Tile, Tone, line,
+    row,
 };
 use crate::visit::Visit;
 
@@ -76,6 +77,10 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         if is_stream { &[][..] } else { &DEFAULTS },
     );
     let page = Page::of(object)
+        .notices(missing_dead_letter_exchange(
+            vhost,
+            &policies.queue_arguments(queue),
+        ))
         .badge(Span::tag(kind_name(queue)))
         .action(reads.then(|| Span::primary("Messages", object.link("messages"))))
         .action(
@@ -133,6 +138,18 @@ pub(super) fn ready(visit: &Visit, object: Object<'_>) -> Option<u64> {
         ),
         _ => Some(visit.queue_figures(object)?.ready),
     }
+}
+
+fn missing_dead_letter_exchange(
+    vhost: &Vhost,
+    arguments: &machine::value::Table,
+) -> Option<Notice> {
+    let name = flow::text(arguments, "x-dead-letter-exchange")
+        .filter(|name| !vhost.exchanges.contains_key(&**name))?;
+    Some(Notice::new(
+        Tone::Warning,
+        format!("The dead-letter exchange '{name}' does not exist."),
+    ))
 }
 
 fn kind_name(queue: &Queue) -> &'static str {

@@ -6,7 +6,7 @@ use machine::metadata::registry::Schema;
 use machine::metadata::registry::name::topic_of;
 use serde_json::{Value, json};
 
-use super::{contract, manifest};
+use super::{contract, ledger, manifest};
 use crate::backend::Path;
 use crate::input::{Input, at};
 use crate::object::Object;
@@ -215,7 +215,7 @@ fn versions(visit: &Visit, subject: &str, numbers: &[i32]) -> Table {
                 consumers
                     .iter()
                     .filter(|consumer| consumer.accepts.contains(number) == accepts)
-                    .map(|consumer| contract::ledger_span(consumer)),
+                    .map(|consumer| ledger::span(consumer)),
                 5,
             )
         };

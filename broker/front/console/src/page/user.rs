@@ -107,7 +107,14 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .map(|user| user.grants)
         .unwrap_or_default();
     let acls = Table::new(&["Effect", "Operation", "Resource", "Name", "From"])
-        .empty("No ACL names this user. millrace acl add grants one.")
+        .empty(if visit.console.parts.security.has_authorizer() {
+            line![
+                "No ACL names this user. To grant one: ",
+                Span::code("millrace acl add")
+            ]
+        } else {
+            line!["This cluster enforces no ACLs."]
+        })
         .page(visit, "acls", &grants.acls, |acl| {
             let effect = if acl.is_deny {
                 Span::badge(Tone::Bad, "deny")

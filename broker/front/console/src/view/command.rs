@@ -28,7 +28,8 @@ impl Command {
         let value = value.to_string();
         if !value.is_empty() {
             self.flags += &format!(
-                " --{name}{}{}",
+                " {}{name}{}{}",
+                if name.len() == 1 { "-" } else { "--" },
                 if value.starts_with('-') { '=' } else { ' ' },
                 quoted(&value)
             );

@@ -83,13 +83,17 @@ impl Form {
         }
     }
 
-    /// Asks for the name of the object. The handler calls [`Self::check_confirmed`].
-    pub(crate) fn confirm(self, name: &str) -> Self {
+    pub(crate) fn dangerous(self) -> Self {
         Self {
             is_dangerous: true,
             ..self
         }
-        .field(Field::text("confirm", &format!("Type “{name}” to confirm")).wide())
+    }
+
+    /// Asks for the name of the object. The handler calls [`Self::check_confirmed`].
+    pub(crate) fn confirm(self, name: &str) -> Self {
+        self.dangerous()
+            .field(Field::text("confirm", &format!("Type “{name}” to confirm")).wide())
     }
 
     pub(crate) fn check_confirmed(form: &Input, name: &str) -> Result<()> {

@@ -90,7 +90,7 @@ const CONFIRMATIONS: [(&str, &str); 8] = [
     ("created", "Created."),
     ("saved", "The change is saved."),
     ("deleted", "Deleted."),
-    ("purged", "The ready messages are deleted."),
+    ("purged", "The queue is purged."),
     ("published", "The message is published."),
     ("reset", "The group has its new offsets."),
     ("closed", "The connection is closed."),

@@ -4,6 +4,7 @@ use askama::Template;
 use axum::http::StatusCode;
 
 use super::{Block, Card, Command, Line, Link, Notice, Span, Text, Tile, line};
+use crate::input::Input;
 use crate::object::Object;
 use crate::problem::Problem;
 
@@ -138,6 +139,17 @@ impl Page {
             self.notices.insert(0, problem.into());
         }
         self
+    }
+
+    /// Shows the content of a form that cannot be shown again, so that the user can copy it.
+    pub(crate) fn unsent(self, form: Option<&Input>) -> Self {
+        let fields = form.iter().flat_map(|form| &form.0);
+        let typed = fields.filter(|(name, value)| {
+            !value.is_empty() && !["token", "password", "shown"].contains(&&**name)
+        });
+        typed.fold(self, |page, (name, value)| {
+            page.card(Card::new(&format!("Your input: {name}")).code(&value.replace("\r\n", "\n")))
+        })
     }
 
     pub(crate) fn is_unavailable(&self) -> bool {

@@ -85,6 +85,14 @@ impl Span {
         }
     }
 
+    /// An excerpt on one line. Its column takes the free width of the table.
+    pub(crate) fn clipped(text: &str, chars_max: usize) -> Self {
+        Self {
+            class: "code clipped",
+            ..Self::excerpt(text, chars_max)
+        }
+    }
+
     pub(crate) fn muted(text: impl AsRef<str>) -> Self {
         Self::new(text.as_ref(), "muted")
     }

@@ -3,7 +3,7 @@
 use amqp_wire::{Properties, ShortStr};
 use broker_queue_store::values;
 use broker_queue_store::values::json;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::super::body::{Body, short};
 use super::Failure;
@@ -46,34 +46,7 @@ pub(super) fn read(body: &Body) -> Result<Properties, Failure> {
 
 /// Those that are there.
 pub(super) fn shown(properties: &Properties) -> Value {
-    let mut shown = Map::new();
-    let texts = [
-        ("content_type", &properties.content_type),
-        ("content_encoding", &properties.content_encoding),
-        ("correlation_id", &properties.correlation_id),
-        ("reply_to", &properties.reply_to),
-        ("expiration", &properties.expiration),
-        ("message_id", &properties.message_id),
-        ("type", &properties.kind),
-        ("user_id", &properties.user_id),
-        ("app_id", &properties.app_id),
-        ("cluster_id", &properties.cluster_id),
-    ];
-    for (name, text) in texts {
-        if let Some(text) = text {
-            shown.insert(name.to_owned(), json!(text.as_str()));
-        }
-    }
-    let numbers = [
-        ("delivery_mode", properties.delivery_mode.map(u64::from)),
-        ("priority", properties.priority.map(u64::from)),
-        ("timestamp", properties.timestamp),
-    ];
-    for (name, number) in numbers {
-        if let Some(number) = number {
-            shown.insert(name.to_owned(), json!(number));
-        }
-    }
+    let mut shown = json::properties(properties);
     if let Some(headers) = &properties.headers {
         let headers = json::object(&values::from_wire(headers));
         shown.insert("headers".to_owned(), headers);

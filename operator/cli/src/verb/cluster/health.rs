@@ -21,8 +21,13 @@ struct Report {
 
 pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Result<()> {
     let (cluster, health) = tokio::try_join!(admin.cluster(), admin.health())?;
+    let unanswered = super::unanswered(admin).await;
     let mut brokers_down = Named::default();
-    for broker in cluster.brokers.iter().filter(|broker| broker.fenced) {
+    for broker in cluster
+        .brokers
+        .iter()
+        .filter(|broker| broker.fenced || unanswered.contains(&broker.id))
+    {
         brokers_down.add(|| broker.id);
     }
     let rows = [
@@ -52,7 +57,14 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
         .iter()
         .filter(|(fault, count, _)| *count > 0 && *fault != MISPLACED);
     let mut faults: Vec<&str> = found.map(|(fault, ..)| *fault).collect();
-    if cluster.controller.is_none() {
+    let silent_voters = cluster
+        .voters
+        .iter()
+        .filter(|id| unanswered.contains(id))
+        .count();
+    if cluster.controller.is_none()
+        || (silent_voters > 0 && 2 * silent_voters >= cluster.voters.len())
+    {
         faults.push("no controller, so the counts may be stale");
     }
     ensure!(

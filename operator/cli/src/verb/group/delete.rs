@@ -53,7 +53,7 @@ pub(super) async fn group(
     admin.delete_group(group).await?;
     done(
         format,
-        &json!({"group": group, "deleted": true}),
+        &json!({"deleted": group}),
         &format!("group '{group}' is deleted"),
     )
 }

@@ -197,7 +197,7 @@ fn loss(group: &str, plan: &ResetPlan) -> Loss {
 
 fn target(text: &str) -> Result<ResetTarget, String> {
     match (text, text.parse::<jiff::Timestamp>(), crate::verb::queue::place(text)) {
-        ("earliest", ..) => Ok(ResetTarget::Earliest),
+        ("earliest" | "first", ..) => Ok(ResetTarget::Earliest),
         ("latest", ..) => Ok(ResetTarget::Latest),
         (_, Ok(time), _) => Ok(ResetTarget::TimeMs(time.as_millisecond())),
         (.., Ok(RewindFrom::TimeMs(time_ms))) => Ok(ResetTarget::TimeMs(time_ms)),

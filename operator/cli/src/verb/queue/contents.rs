@@ -90,11 +90,13 @@ impl Get {
         let got: Vec<Got> =
             serde_json::from_value(got.context("the queue has just been deleted")?)?;
         let messages: Vec<Message> = got.into_iter().map(Message::from).collect();
-        show(target.output, &messages, |all| table(all))?;
-        note(&format!(
-            "{} {outcome}",
-            counted(messages.len() as u64, "message")
-        ));
+        let outcome = match messages.len() {
+            0 => format!("queue '{}' has no ready message", self.name),
+            taken => format!("{} {outcome}", counted(taken as u64, "message")),
+        };
+        show(target.output, &messages, |all| table(all))
+            .with_context(|| format!("{outcome}, but the output has failed"))?;
+        note(&outcome);
         Ok(())
     }
 
@@ -103,7 +105,10 @@ impl Get {
         let exchange = exchange
             .or_else(|| queue["effective_policy_definition"]["dead-letter-exchange"].as_str());
         let (verb, lost) = match (self.ack, self.reject, exchange) {
-            (true, ..) => ("acknowledge", "each message that is printed".to_owned()),
+            (true, ..) => (
+                "acknowledge",
+                "the messages, even if printing them fails".to_owned(),
+            ),
             (_, true, None) => (
                 "reject",
                 "each message that is not parked, because the queue has no dead-letter exchange"

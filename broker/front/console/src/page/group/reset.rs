@@ -69,6 +69,8 @@ pub(crate) fn form(visit: &Visit) -> Result<Page> {
 pub(crate) fn apply(visit: &Visit, form: &Input) -> Result<Reply> {
     let object = visit.object(&[Kind::Group], Operation::Read)?;
     Form::check_confirmed(form, object.name)?;
+    // A reset would create a group that does not exist.
+    super::described(visit, object)?;
     let (reset, _) = plan(visit, object, Some(form))?;
     let reset = GroupReset {
         dry_run: false,
@@ -135,8 +137,15 @@ fn confirmation(visit: &Visit, group: Object<'_>, reset: &GroupReset, plan: &Res
         changes().map(|change| -change.min(0)).sum(),
         changes().map(|change| change.max(0)).sum(),
     );
+    let moving = match reset.to {
+        ResetTarget::Latest => " It also skips the records that arrive before you confirm.",
+        ResetTarget::Shift(_) if plan.members > 0 => {
+            " The shift starts from the offsets that are committed when you confirm."
+        }
+        _ => "",
+    };
     let effect = format!(
-        "The group will read {} again, and will never read {}.",
+        "The group will read {} again and skip {}.{moving}",
         counted(again, "record"),
         counted(skipped, "record")
     );

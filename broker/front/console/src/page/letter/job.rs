@@ -109,10 +109,10 @@ fn named(visit: &Visit) -> Result<(Object<'_>, LetterJob)> {
 }
 
 fn title(job: &LetterJob) -> &'static str {
-    if job.spec.action == LetterAction::Drop {
-        "Drop"
-    } else {
-        "Replay"
+    match job.spec.action {
+        LetterAction::Drop => "Drop",
+        LetterAction::Replay => "Replay",
+        LetterAction::ReplayTo(_) => "Move",
     }
 }
 

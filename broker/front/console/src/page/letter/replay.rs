@@ -1,5 +1,5 @@
 //! The dry run of a replay or a drop, and the start of its job. The job takes no more letters than the dry run counted,
-//! and no newer ones.
+//! and none with a later time.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -130,6 +130,8 @@ pub(super) fn check(visit: &Visit, selection: &Selection<'_>, action: &LetterAct
     match (action, store.kind, &filter.source) {
         (LetterAction::Drop, Kind::Topic, _) => access.check(Operation::Delete, *store),
         (LetterAction::Drop, ..) => Ok(()),
+        // The job of `millrace queue move`.
+        (LetterAction::ReplayTo(_), Kind::Queue, _) => access.must_be(access::Role::Administrator),
         (LetterAction::ReplayTo(topic), ..) => access.check(Operation::Write, Object::topic(topic)),
         (LetterAction::Replay, Kind::Topic, _) => check_group(visit, selection),
         (LetterAction::Replay, _, Some(source)) => {
@@ -187,6 +189,7 @@ fn action(visit: &Visit) -> LetterAction {
         visit
             .query
             .optional("to")
+            .filter(|_| visit.query.text("kind") == Kind::Topic.name())
             .map_or(LetterAction::Replay, LetterAction::ReplayTo)
     }
 }

@@ -29,14 +29,14 @@ pub(super) struct Scan {
 
 pub(super) fn form(visit: &Visit, store: Object<'_>) -> Form {
     let is_topic = store.kind == Kind::Topic;
-    Form::filter(visit, "Select")
+    Form::filter(visit, "Filter")
         .field(Field::text("source", "Origin"))
         .field(is_topic.then(|| Field::text("group", "Group")))
-        .field(Field::text("reason", "Reason").example("rejected"))
+        .field(Field::text("reason", "Reason"))
         .field(is_topic.then(|| Field::text("error", "Error contains")))
         .field(Field::text("key", "Key"))
         .field(Field::text("header", "Header").example("name=value"))
-        .field(Field::text("since", "Since").example("2h"))
+        .field(Field::text("since", "Since").example("age or time"))
 }
 
 pub(super) fn path(store: Object<'_>) -> Path {

@@ -85,9 +85,17 @@ fn availability(visit: &Visit) -> Vec<Notice> {
                 .collect(),
         )
     };
-    let has_no_controller = visit.console.parts.metadata.controller().is_none();
+    let metadata = &visit.console.parts.metadata;
+    let voters = metadata.voters();
+    let silent = voters
+        .iter()
+        .filter(|id| visit.figures().unanswered.contains(&id.0))
+        .count();
+    // A controller that is cut off from the other voters may still count itself as the controller.
+    let has_no_controller =
+        metadata.controller().is_none() || (silent > 0 && 2 * silent >= voters.len());
     let troubles = [
-        has_no_controller.then(|| Notice::new(Tone::Bad, "The cluster has no controller. No leader can be elected, and nothing can be declared.")),
+        has_no_controller.then(|| Notice::new(Tone::Bad, "This broker reaches no metadata quorum. Without one, no leader is elected and nothing can be declared. The states shown may be stale.")),
         partitions(Tone::Bad, &health.offline, "offline"),
         partitions(Tone::Bad, &health.under_min_isr, "refusing writes with acks=all"),
         queues(Tone::Bad, &health.queues_unavailable, "unavailable"),

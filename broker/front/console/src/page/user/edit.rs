@@ -32,7 +32,7 @@ pub(crate) fn form(visit: &Visit) -> Result<Page> {
         .cancel(Link::to("users"))
         .field(known.is_none().then(|| Field::text("name", "Name")))
         .field(Field::password("password", "Password").example(if known.is_some() { "unchanged" } else { "" }))
-        .field(Field::text("tags", "Tags").value(tags).wide().hint("management, policymaker, monitoring or administrator opens the console. An application needs no tag."));
+        .field(Field::text("tags", "Tags").value(tags).wide().hint("Separated by commas. management, policymaker, monitoring or administrator opens the console. An application needs no tag."));
     let title = known.as_ref().map_or_else(
         || "New user".to_owned(),
         |user| format!("Edit {}", user.name),
@@ -91,7 +91,11 @@ pub(crate) fn delete_form(visit: &Visit) -> Result<Page> {
     Ok(Page::new(&format!("Delete {name}"))
         .under("users")
         .card(Card::plain().add(loss).add(form))
-        .command(Command::new("amqpctl delete_user").word(&name)))
+        .command(
+            Command::new("user delete")
+                .word(&name)
+                .switch("dry-run", true),
+        ))
 }
 
 pub(crate) fn delete(visit: &Visit, form: &Input) -> Result<Reply> {

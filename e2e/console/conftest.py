@@ -1,0 +1,55 @@
+import os
+import shutil
+
+import pytest
+from clients import Tab, origin
+from harness import DEADLINE_S, Cluster
+from playwright.sync_api import expect, sync_playwright
+
+expect.set_options(timeout=DEADLINE_S * 1000)
+
+
+@pytest.fixture(scope="session")
+def browser():
+    with sync_playwright() as playwright:
+        flags = ["--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
+        yield playwright.chromium.launch(executable_path=shutil.which("chromium") or "chromium", args=flags)
+
+
+@pytest.fixture(scope="module")
+def start(tmp_path_factory):
+    """Starts clusters that end with the module."""
+    started = []
+
+    def start(brokers, *arguments, manifests=""):
+        folder = tmp_path_factory.mktemp("cluster")
+        if manifests:
+            (folder / "manifests.yaml").write_text(manifests)
+            arguments = (*arguments, "-f", folder / "manifests.yaml")
+        started.append(Cluster(folder, int(os.environ["PORT_OFFSET"]) + 10 * len(started), brokers, arguments))
+        return started[-1]
+
+    yield start
+    for one in started:
+        one.stop()
+
+
+@pytest.fixture(scope="module")
+def cluster(start):
+    return start(1)
+
+
+@pytest.fixture(scope="module")
+def logged_in(browser, cluster):
+    tab = Tab(browser, f"{origin(cluster)}/console/")
+    tab.go("")
+    tab.submit("Log in", user="guest", password="guest")
+    yield tab
+    tab.page.close()
+
+
+@pytest.fixture
+def tab(logged_in):
+    logged_in.faults.clear()
+    yield logged_in
+    assert logged_in.faults == []
