@@ -33,6 +33,9 @@ def digests(checkout: Path) -> dict[str, str]:
         if name.endswith(".rs"):
             is_bound = any(variable in content for variable in CHECKOUT_PATHS)
             content += configurations + (bytes(checkout) if is_bound else b"")
+        if name.endswith("src/lib.rs"):
+            # Askama names templates by absolute path, so Cargo may be watching those of another checkout.
+            content += b"".join(template.read_bytes() for template in sorted(path.parents[1].glob("templates/*")))
         contents[name] = content
         for folder in map(str, Path(name).parents):
             contents[folder] = contents.get(folder, b"") + name.encode() + b"\0"

@@ -49,6 +49,10 @@ class Clones(unittest.TestCase):
         self.assertEqual(self.run_in_clone({"base/src/text": "two"})[:2], (["base", "app"], "two"))
         self.assertEqual(self.run_in_clone()[1], "one")
 
+    def test_a_changed_template_compiles_its_crate(self):
+        self.run_in_clone({"base/templates/page.html": "one"})
+        self.assertEqual(self.run_in_clone({"base/templates/page.html": "two"})[0], ["base", "app"])
+
     def test_a_build_of_another_checkout_is_not_trusted(self):
         self.run_in_clone()
         self.assertEqual(self.run_in_clone({"base/src/text": "other"}, is_ci=False)[1], "other")

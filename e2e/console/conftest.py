@@ -7,6 +7,7 @@ from harness import DEADLINE_S, Cluster
 from playwright.sync_api import expect, sync_playwright
 
 expect.set_options(timeout=DEADLINE_S * 1000)
+collect_ignore = [] if os.environ.get("EVERYTHING") else ["test_forms.py"]
 
 
 @pytest.fixture(scope="session")

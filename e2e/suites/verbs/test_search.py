@@ -125,7 +125,7 @@ def test_browsing_leaves_order_and_delivery_counts_alone(cluster, name, kind):
     assert texts(search(cluster, place, "last", limit=2, filter={"key": name, "headers": {"ten": "1"}})) == sent[18:20]
     [message] = search(cluster, place, filter={"fields": {"n": "23"}})["messages"]
     assert message["offset"] == 23
-    assert message["amqp"] == {"exchange": "", "redelivered": False, "delivery_count": 0, "properties": {"content_type": "application/json"}}
+    assert message["amqp"] == {"exchange": "", "redelivered": False, "delivery_count": 0, "properties": {"content_type": "application/json"}, "typed_headers": ["ten"]}
     channel.basic_qos(prefetch_count=30)
     deliveries = channel.consume(name, arguments={"x-stream-offset": "first"} if kind == "stream" else {}, inactivity_timeout=DEADLINE_S)
     for wanted, (method, properties, body) in zip(sent, deliveries, strict=False):

@@ -12,7 +12,6 @@ use api::config::{Scope, UpdateMode, catalogue};
 use axum::Json;
 use axum::extract::State;
 use broker_config::Config;
-use broker_config::effective::topic_settings;
 use machine::metadata::command::Command;
 use machine::metadata::image::{self, ConfigResource, Image};
 use model::BrokerId;
@@ -20,6 +19,7 @@ use serde::Deserialize;
 
 use super::Api;
 use super::error::{Body, Failure, Params};
+use super::topic::min_insync;
 
 pub(super) async fn overview(State(api): State<Api>) -> Json<Cluster> {
     let image = api.image();
@@ -83,7 +83,7 @@ fn endpoint(endpoint: &image::Endpoint) -> Option<Endpoint> {
 fn partitions(config: &Config, image: &Image) -> PartitionCounts {
     let mut counts = PartitionCounts::default();
     for topic in image.topics.values() {
-        let min_insync = topic_settings(config, image, &topic.name).min_insync_replicas;
+        let min_insync = min_insync(config, image, &topic.name);
         for partition in &topic.partitions {
             counts.total += 1;
             counts.offline += usize::from(partition.leader.is_none());

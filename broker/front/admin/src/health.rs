@@ -7,7 +7,6 @@ use api::admin::{Health, PartitionName, QueueName};
 use axum::Json;
 use axum::extract::State;
 use broker_config::Config;
-use broker_config::effective::topic_settings;
 use broker_metadata as metadata;
 use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::placement::zones::{Rules, is_crowded};
@@ -17,6 +16,7 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
 
+use super::topic::min_insync;
 use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
@@ -30,7 +30,7 @@ fn health(config: &Config, image: &Image) -> Health {
         .values()
         .filter_map(|id| image.topics.get(id))
     {
-        let min_insync = topic_settings(config, image, &topic.name).min_insync_replicas;
+        let min_insync = min_insync(config, image, &topic.name);
         let rules = Rules::of(image, &topic.name);
         for (partition, state) in (0..).zip(&topic.partitions) {
             let name = || PartitionName {

@@ -6,7 +6,6 @@ use api::admin::{
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use broker_config::effective::topic_settings;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Image, RestartPermit};
 use model::BrokerId;
@@ -14,6 +13,7 @@ use uuid::Uuid;
 
 use super::Api;
 use super::error::{Body, Failure};
+use super::topic::min_insync;
 use super::verdict::{self, Question};
 
 pub(super) async fn verdict(
@@ -105,7 +105,7 @@ pub(super) fn judge(api: &Api, broker: BrokerId) -> Result<Verdict, Failure> {
     Ok(verdict::judge(&Question {
         image: &image,
         voters: &api.parts.metadata.voters(),
-        min_insync: &|topic| topic_settings(config, &image, topic).min_insync_replicas,
+        min_insync: &|topic| min_insync(config, &image, topic),
         broker,
     }))
 }

@@ -9,7 +9,7 @@ use api::config::{Scope, catalogue};
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use broker_config::effective::{broker_value, topic_settings};
+use broker_config::effective::{broker_value, with_layers};
 use machine::metadata::command::{Assignment, Command};
 use machine::metadata::image::{self, ConfigResource, Image, QueueKind};
 use model::TopicId;
@@ -226,11 +226,24 @@ fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
     })
 }
 
+/// Resolves this one key. All settings of a topic are too slow for a walk over all topics.
+pub(super) fn min_insync(config: &broker_config::Config, image: &Image, name: &str) -> usize {
+    let value = with_layers(
+        config,
+        image,
+        &ConfigResource::Topic(name.into()),
+        |layers| catalogue(Scope::Topic).value("min.insync.replicas", layers),
+    );
+    value
+        .and_then(|value| value.trim().parse().ok())
+        .unwrap_or(1)
+}
+
 fn shown(parts: &super::Parts, image: &Image, topic: &image::Topic) -> Topic {
     let set = image
         .configs
         .get(&ConfigResource::Topic(topic.name.clone()));
-    let min_insync = topic_settings(&parts.config, image, &topic.name).min_insync_replicas;
+    let min_insync = min_insync(&parts.config, image, &topic.name);
     let ids = |brokers: &[model::BrokerId]| brokers.iter().map(|b| b.0).collect();
     Topic {
         name: topic.name.to_string(),

@@ -46,8 +46,5 @@ fn escaped_json_has_the_same_value() {
         printed,
         "{\n  \"name\": \"\\\\\\u001b\\u007f\\u009b\\u202e\\u2028\\n\\tä\"\n}"
     );
-    assert_eq!(
-        serde_json::from_str::<serde_json::Value>(&printed).unwrap(),
-        value
-    );
+    assert_eq!(serde_json::from_str::<Value>(&printed).unwrap(), value);
 }

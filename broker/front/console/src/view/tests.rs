@@ -1,5 +1,5 @@
 use super::unit::{bytes, count, known, rate, seconds};
-use super::*;
+use super::{Command, Link, Span, indent_json, line};
 
 #[test]
 fn figures_have_units() {

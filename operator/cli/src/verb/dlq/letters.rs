@@ -39,9 +39,7 @@ pub(super) async fn topics(admin: &Admin, format: Format) -> Result<()> {
         table
     })?;
     if format == Format::Table {
-        crate::output::note(
-            "queues are not listed; see the dead letters of one with millrace dlq list QUEUE",
-        );
+        note("queues are not listed; see the dead letters of one with millrace dlq list QUEUE");
     }
     Ok(())
 }
