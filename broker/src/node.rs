@@ -257,8 +257,8 @@ impl Node {
                 .as_ref()
                 .is_some_and(Registration::is_in)
         };
-        // The channel outlives this borrow of the node.
-        let _image = image.wait_for(|_| is_in()).await;
+        // `wait_for` would hold the image's lock while `is_in` takes it again, and a writer between the two would deadlock.
+        while !is_in() && image.changed().await.is_ok() {}
     }
 
     /// Waits for what ends a broker against its will.

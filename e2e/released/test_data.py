@@ -1,10 +1,12 @@
 """The data directory of each release opens whole."""
 
+import urllib.request
+
 import contents
 import feature_level
 import stored_amqp
 import stored_kafka
-from local_cluster import KAFKA, admin, eventually, running, unpack
+from local_cluster import KAFKA, MANAGEMENT_PORT, admin, eventually, running, unpack
 
 
 def assert_everything_is_found(release):
@@ -26,6 +28,12 @@ def assert_members_are_equal(shard):
     assert len(digests) == 3 and len(set(digests)) == 1 and None not in digests, f"shard {shard['id']}: {digests}"
 
 
+def assert_the_console_opens():
+    origin = f"http://127.0.0.1:{MANAGEMENT_PORT}"
+    login = urllib.request.Request(f"{origin}/console/login", b"user=guest&password=guest", {"Origin": origin})
+    assert b"<h1>Overview</h1>" in urllib.request.build_opener(urllib.request.HTTPCookieProcessor).open(login).read()
+
+
 def released_level(release):
     prefix = f"feature {feature_level.FEATURE} "
     return max(int(item.removeprefix(prefix)) for item in (release / "surface.txt").read_text().splitlines() if item.startswith(prefix))
@@ -34,6 +42,7 @@ def released_level(release):
 def test_everything_is_found_at_the_level_of_the_release(binary, release, tmp_path):
     with running(binary, unpack(release / "data.tar.xz", tmp_path)):
         assert_everything_is_found(release)
+        assert_the_console_opens()
         assert feature_level.levels(KAFKA)[0] == released_level(release), "the level rose by itself"
 
 

@@ -180,12 +180,15 @@ fn keys_in_the_code() -> BTreeSet<String> {
 #[test]
 fn every_own_key_in_the_code_is_in_the_catalogue() {
     let mut found = keys_in_the_code();
-    found.retain(|key| key.starts_with("millrace.") && key != "millrace.");
+    found.retain(|key| key.starts_with("millrace."));
     assert!(found.len() > 30, "the keys were not found in the code");
     let catalogues =
         [api::config::Scope::Broker, api::config::Scope::Topic].map(api::config::catalogue);
     for key in found {
-        let known = catalogues.iter().any(|keys| keys.get(&key).is_some());
+        // A text that ends in a dot is a prefix of keys.
+        let fits = |name: &str| name == key || (key.ends_with('.') && name.starts_with(&key));
+        let mut rows = catalogues.iter().flat_map(|keys| keys.iter());
+        let known = rows.any(|row| fits(row.name));
         assert!(known, "{key} is read but has no row in the catalogue");
     }
 }
