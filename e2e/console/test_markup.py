@@ -48,6 +48,7 @@ def test_text_stays_text_on_every_page_and_in_its_command(cluster, tab):
     assert VISIBLE in tab.text()
 
     # Each command must parse. Without a broker at the address it then fails with 1, and changes nothing.
+    # amqpctl also exits with 1 for a syntax error, so this does not check its commands.
     nowhere = f"http://127.0.0.1:{9644 + cluster.offset + 9}"
     env = os.environ | {"LC_ALL": "C.UTF-8", "MILLRACE_ADMIN": nowhere, "MILLRACE_MANAGEMENT": nowhere, "MILLRACE_REGISTRY": nowhere}
 

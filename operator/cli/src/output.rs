@@ -1,4 +1,4 @@
-//! What the verbs print: tables for people, JSON or YAML for programs, errors as one sentence. All of it passes
+//! The output of verbs: tables for people, JSON or YAML for programs, errors as one sentence. All of it passes
 //! through [`escape`].
 
 use std::cell::RefCell;
@@ -30,7 +30,7 @@ thread_local! {
     static CAPTURED: RefCell<Option<Captured>> = const { RefCell::new(None) };
 }
 
-/// What a verb would have printed, with its escapes.
+/// The captured output of a verb, with its escapes.
 #[derive(Default, PartialEq)]
 pub(crate) struct Captured {
     pub(crate) output: String,

@@ -1,4 +1,4 @@
-//! What all verbs have in common: parsing with hints, `--watch`, and the exit code.
+//! The parts that all verbs share: parsing with hints, `--watch`, and the exit code.
 
 mod hint;
 mod watch;

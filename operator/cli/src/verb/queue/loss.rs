@@ -1,4 +1,4 @@
-//! What the verbs of `millrace queue` destroy, for their dry runs and confirmations.
+//! The losses that the verbs of `millrace queue` cause, for their dry runs and confirmations.
 
 use anyhow::{Result, ensure};
 use api::admin::{Queue, QueueKind, Resolution, Resolve};
