@@ -1,6 +1,6 @@
 //! Deletes an object or purges a queue. Each form says what is lost, and asks for the name.
 
-use api::admin::{Queue, Topic};
+use api::admin::{PartitionOffsets, Queue, Topic};
 use axum::http::Method;
 use machine::access::acl::Operation;
 use machine::metadata::failure;
@@ -107,11 +107,12 @@ fn loss(visit: &Visit, object: Object<'_>) -> Result<Line> {
                 topic::readers(visit, object).into_iter().map(Object::span),
                 5,
             );
-            let records = visit
-                .figures()
-                .topics
-                .get(object.name)
-                .map(|topic| topic.records);
+            // The survey may be 2 s old, and would understate the loss.
+            let offsets =
+                visit.get_soon::<Vec<PartitionOffsets>>(&object.admin_path().and("offsets"));
+            let records = offsets
+                .ok()
+                .and_then(|all| all.iter().map(|of| Some(of.end?.abs_diff(of.start?))).sum());
             line![
                 "This deletes ",
                 amount(records, "record"),
