@@ -1,14 +1,23 @@
 """What the figures of a comparison are to reach: (how a row begins, unit) to a bound on Millrace's own figure or on its ratio
-to the peer's."""
+to the peer's or to an older build's."""
 
 import operator
 import statistics
 
-OWN, RATIO = "", "x"
-AT_LEAST, AT_MOST = (">=", operator.ge), ("<=", operator.le)
+OWN, RATIO, OLDER = "", "x", "x older"
+AT_LEAST, AT_MOST, BELOW = (">=", operator.ge), ("<=", operator.le), ("<", operator.lt)
 ROLES = ("leader", "follower", "controller")
 
 GOALS = {
+    ("kafka-consumer-perf-test,", "broker CPU s/GB"): (AT_MOST, 0.6, RATIO),
+    ("kafka-producer-perf-test,", "broker CPU s/GB"): (AT_MOST, 0.25, RATIO),
+    ("PerfTest classic,", "msg/s"): (AT_LEAST, 5, RATIO),
+    ("PerfTest classic,", "broker CPU us/msg"): (AT_MOST, 0.5, OLDER),
+    ("PerfTest quorum,", "msg/s"): (AT_LEAST, 6, RATIO),
+    ("PerfTest quorum,", "broker CPU us/msg"): (AT_MOST, 0.5, OLDER),
+    ("PerfTest classic at", "confirm p99 ms, median second"): (BELOW, 1, RATIO),
+    ("One by one,", "times the time"): (AT_MOST, 12, OWN),
+    ("Produce 1 KB", "of the rate into 12"): (AT_LEAST, 0.75, OWN),
     ("W1", "MB/s"): (AT_LEAST, 5, RATIO),
     ("W1", "broker CPU s/GB"): (AT_MOST, 0.125, RATIO),
     ("W2", "records/s"): (AT_LEAST, 2, RATIO),
@@ -38,10 +47,8 @@ GOALS = {
     ("X2 start over", "s"): (AT_MOST, 5, OWN),
     ("A1", "msg/s"): (AT_LEAST, 8, RATIO),
     ("A1", "confirm p99 ms"): (AT_MOST, 0.25, RATIO),
-    ("A1 classic durable 100 B,", "broker CPU us/msg"): (AT_MOST, 1.2, OWN),
     ("A2", "msg/s"): (AT_LEAST, 8, RATIO),
     ("A2", "confirm p99 ms"): (AT_MOST, 0.333, RATIO),
-    ("A2", "broker CPU us/msg"): (AT_MOST, 6, OWN),
     ("Quorum, one message in flight", "msg/s"): (AT_LEAST, 1, RATIO),
     ("A3", "deliveries/s"): (AT_LEAST, 8, RATIO),
     ("A4", "msg/s"): (AT_LEAST, 5, RATIO),
@@ -75,10 +82,12 @@ def begins_with(row: str, words: str) -> bool:
     return f"{row} ".startswith(f"{words} ")
 
 
-def verdict(row: str, unit: str, ours: float, ratio: float) -> str:
+def verdict(row: str, unit: str, ours: float, peer: float | None, older: float | None) -> str:
     """The goal of a row, and whether it is missed; nothing where it has none."""
     for (begins, of), ((sign, reaches), bound, kind) in GOALS.items():
         if begins_with(row, begins) and unit == of:
-            reached = reaches(ratio if kind == RATIO else ours, bound)
-            return f"{sign} {bound:g}{kind}" + ("" if reached else " **short**")
+            goal, base = f"{sign} {bound:g}{kind}", {OWN: 1, RATIO: peer, OLDER: older}[kind]
+            if not base:
+                return f"{goal}, not measured"
+            return goal if reaches(ours / base, bound) else f"{goal} **short**"
     return ""

@@ -3,11 +3,40 @@
 import time
 
 from meter import Meter, resident_mb
-from workloads import fault, kbench, produced
+from workloads import fault, kbench, produced, read_back
 
 # A created topic is left alone for so long before anything is measured: a tail in memory rests after 10 s.
 SETTLE_S = 12
 IDLE_S = 10
+
+
+def create(server, prefix: str, partitions: int) -> float:
+    """Seconds until the topic PREFIX-0 is usable."""
+    args = ["-count", "1", "-partitions", str(partitions), "-prefix", prefix, "-rf", str(server.replicas)]
+    return kbench(server, "topics", *args, timeout=600)["usable_s"]
+
+
+def produce(server, topic: str, records: int) -> tuple[float, float]:
+    """MB/s and broker CPU s/GB."""
+    # The first pass opens files and warms the JIT.
+    produced(server, topic, records, 1000, "-timeout", "300s")
+    with Meter(server.pids()) as m:
+        rate = produced(server, topic, records, 1000, "-timeout", "300s")["mb_s"]
+    return rate, m.cpu_s / (records * 1000 / 1e9)
+
+
+def wide_produce(server, scale: float) -> dict:
+    """Only the two rates of W7, without its pauses."""
+    count, records = max(12, int(10_000 * min(1.0, scale))), int(200_000 * scale)
+    create(server, "narrow", 12)
+    narrow, narrow_cpu = produce(server, "narrow-0", records)
+    create(server, "wide", count)
+    wide, wide_cpu = produce(server, "wide-0", records)
+    for topic in ("narrow-0", "wide-0"):
+        read_back(server, topic, 2 * records)
+    row = f"Produce 1 KB RF {server.replicas} into"
+    return {f"{row} 12 partitions": {"MB/s": narrow, "broker CPU s/GB": narrow_cpu},
+            f"{row} {count:,} partitions": {"MB/s": wide, "broker CPU s/GB": wide_cpu, "of the rate into 12": wide / narrow}}
 
 
 def partitions(server, scale: float) -> dict:
@@ -16,28 +45,17 @@ def partitions(server, scale: float) -> dict:
     count, records = int(10_000 * min(1.0, scale)), int(200_000 * scale)
     rf = server.replicas
 
-    def produce(topic: str) -> tuple[float, float]:
-        # The first pass opens files and warms the JIT.
-        produced(server, topic, records, 1000, "-timeout", "300s")
-        with Meter(server.pids()) as m:
-            rate = produced(server, topic, records, 1000, "-timeout", "300s")["mb_s"]
-        return rate, m.cpu_s / (records * 1000 / 1e9)
-
-    def create(prefix: str, partitions: int) -> float:
-        args = ["-count", "1", "-partitions", str(partitions), "-prefix", prefix, "-rf", str(rf)]
-        return kbench(server, "topics", *args, timeout=600)["usable_s"]
-
     def resident() -> float:
         return max(resident_mb(p) for p in server.pids())
 
-    create("narrow", 12)
-    narrow, narrow_cpu = produce("narrow-0")
-    created = create("wide", count)
+    create(server, "narrow", 12)
+    narrow, narrow_cpu = produce(server, "narrow-0", records)
+    created = create(server, "wide", count)
     time.sleep(SETTLE_S)
     fresh = resident()
     with Meter(server.pids()) as idle:
         time.sleep(IDLE_S)
-    wide, wide_cpu = produce("wide-0")
+    wide, wide_cpu = produce(server, "wide-0", records)
     time.sleep(SETTLE_S)
     with Meter(server.pids()) as after:
         time.sleep(IDLE_S)

@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 
 from meter import thread_seconds
@@ -19,6 +20,9 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "e2e/faults/campaign"))
 from brokers import Brokers, wait_for
+
+# Retention deletes segments and their files within seconds. The defaults take up to six minutes.
+RETENTION_KEYS = ("log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000")
 
 
 def binary() -> str:
@@ -33,13 +37,12 @@ def limit_descriptors() -> None:
 
 def script(name: str, *args: str, timeout: float | None = 180, env: dict | None = None) -> str:
     """Runs one of bin/; its output. Servers it leaves running must not hold our pipe, so files it is."""
-    out = os.path.join("/tmp", f"millrace-compare-{os.getpid()}.out")
-    with open(out, "w") as f:
+    with tempfile.TemporaryFile("w+") as f:
         subprocess.run(
             [os.path.join(HERE, "bin", name), *args],
             stdout=f, stdin=subprocess.DEVNULL, check=True, timeout=timeout, env={**os.environ, **(env or {})},
         )
-    with open(out) as f:
+        f.seek(0)
         return f.read()
 
 
@@ -185,6 +188,13 @@ class KafkaWithTls(Kafka):
         self.keys = [*tls_keys(folder), "listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:SSL"]
 
 
+class KafkaWithRetention(Kafka):
+    def __init__(self, work: str, nodes: int):
+        super().__init__(work, nodes)
+        # Kafka's first check comes after 30 s by default.
+        self.keys = [*RETENTION_KEYS, "log.initial.task.delay.ms=1000"]
+
+
 class Rabbit:
     """Version 4, unless RABBIT_VERSION=3 asks for that of the system."""
 
@@ -225,8 +235,10 @@ class Millrace(Server):
     name = "Millrace"
     patience_s = 5
 
-    def __init__(self, work: str, nodes: int, offset: int = 23000):
-        self.dir, self.nodes, self.offset = os.path.join(work, "millrace"), nodes, offset
+    # The default offset keeps every listener below the ports that the kernel gives to outgoing connections.
+    def __init__(self, work: str, nodes: int, offset: int = 13_000):
+        self.dir, self.nodes, self.offset = os.path.join(work, f"millrace-{offset}"), nodes, offset
+        self.binary = binary()
         self.bootstrap = ",".join(f"127.0.0.1:{9092 + offset + i}" for i in range(nodes))
         self.urls = ",".join(f"amqp://guest:guest@127.0.0.1:{5672 + offset + i}/" for i in range(nodes))
         self.process: subprocess.Popen | None = None
@@ -237,7 +249,7 @@ class Millrace(Server):
         began = time.monotonic()
         with open(os.path.join(self.dir, "log"), "w") as log:
             self.process = subprocess.Popen(
-                [binary(), "local", "--brokers", str(self.nodes), "--data", os.path.join(self.dir, "data"),
+                [self.binary, "local", "--brokers", str(self.nodes), "--data", os.path.join(self.dir, "data"),
                  "--port-offset", str(self.offset)],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors,
             )
@@ -283,38 +295,60 @@ class Millrace(Server):
         shutil.rmtree(self.dir, ignore_errors=True)
 
 
+class OlderMillrace(Millrace):
+    """Another build, as a third side of a comparison."""
+
+    name = "Millrace, older"
+
+    def __init__(self, work: str, nodes: int, program: str):
+        super().__init__(work, nodes, 13_100)
+        self.binary = program
+
+
+class MillraceWithoutChecks(Millrace):
+    """The side of the row `perf-schemas` whose topics check no schema."""
+
+    name = "Millrace without the check"
+
+
 class FromProperties(Server):
     """Millrace brokers that start from properties files, with the defaults of local mode."""
 
     name = "Millrace"
     first_port = 23400
+    listeners = ("KAFKA", "AMQP", "PEER")
 
     def __init__(self, work: str, nodes: int, keys: tuple = ()):
         self.dir, self.nodes, self.keys = os.path.join(work, f"millrace-{self.first_port}"), nodes, keys
         self.bootstrap = ",".join(self.address("KAFKA", node) for node in range(nodes))
+        self.urls = ",".join(f"amqp://guest:guest@{self.address('AMQP', node)}/" for node in range(nodes))
         self.processes: list[subprocess.Popen] = []
 
     def address(self, listener: str, node: int) -> str:
-        return f"127.0.0.1:{self.first_port + 10 * node + ('KAFKA', 'AMQP', 'PEER').index(listener)}"
+        return f"127.0.0.1:{self.first_port + 10 * node + self.listeners.index(listener)}"
 
     def properties(self, node: int) -> list[str]:
         peers = ",".join(f"{n}@{self.address('PEER', n)}" for n in range(self.nodes))
         return [
             f"node.id={node}", "cluster.id=suite", f"log.dirs={self.dir}/{node}",
-            "listeners=" + ",".join(f"{name}://{self.address(name, node)}" for name in ("KAFKA", "AMQP", "PEER")),
+            "listeners=" + ",".join(f"{name}://{self.address(name, node)}" for name in self.listeners),
             f"controller.quorum.voters={peers}", f"millrace.cluster.brokers={peers}",
             f"default.replication.factor={self.replicas}", f"min.insync.replicas={max(1, self.replicas - 1)}",
             "millrace.amqp.guest.loopback=true", *self.keys,
         ]
 
+    def launch(self, node: int) -> subprocess.Popen:
+        """Starts one broker, on its data if it has any."""
+        config = pathlib.Path(self.dir, f"{node}.properties")
+        config.write_text("\n".join(self.properties(node)) + "\n")
+        with open(config.with_suffix(".log"), "a") as log:
+            return subprocess.Popen([binary(), "broker", "--config", config], stdout=log, stderr=log,
+                                    stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors)
+
     def start(self) -> None:
         os.makedirs(self.dir)
         for node in range(self.nodes):
-            config = pathlib.Path(self.dir, f"{node}.properties")
-            config.write_text("\n".join(self.properties(node)) + "\n")
-            with open(config.with_suffix(".log"), "w") as log:
-                self.processes.append(subprocess.Popen([binary(), "broker", "--config", config], stdout=log, stderr=log,
-                                                       stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors))
+            self.processes.append(self.launch(node))
         try:
             self.await_produce()
         except subprocess.CalledProcessError as error:
@@ -322,6 +356,10 @@ class FromProperties(Server):
 
     def pids(self) -> list[int]:
         return [process.pid for process in self.processes]
+
+    def log_tails(self) -> str:
+        logs = sorted(pathlib.Path(self.dir).glob("*.log"))
+        return "\n".join(f"{log.name}: {line}" for log in logs for line in log.read_text(errors="replace").splitlines()[-15:])
 
     def stop(self) -> None:
         # Their data is removed next, so nothing needs an orderly end.
@@ -340,6 +378,17 @@ class MillraceWithTls(FromProperties):
         super().__init__(work, nodes, (*tls_keys(folder), "listener.security.protocol.map=KAFKA:SSL,AMQP:SSL,PEER:SSL"))
         self.ca = f"{folder}/ca.crt"
         self.urls = ",".join(f"amqps://guest:guest@{self.address('AMQP', node)}/?cacertfile={self.ca}" for node in range(nodes))
+
+
+class MillraceWithRetention(FromProperties):
+    def __init__(self, work: str, nodes: int, first_port: int = FromProperties.first_port):
+        self.first_port = first_port
+        super().__init__(work, nodes, RETENTION_KEYS)
+
+
+class MillraceWithAdmin(FromProperties):
+    first_port = 23500
+    listeners = (*FromProperties.listeners, "ADMIN")
 
 
 class MillraceWithAcls(FromProperties):

@@ -20,7 +20,7 @@ FANOUT = ((1, 20_000), (10, 10_000), (50, 2_000))
 
 def kbench(server, mode: str, *args: str, timeout: float = 300) -> dict:
     found = last_json(script("kbench", mode, "-brokers", server.bootstrap, *args, timeout=timeout, env=server.client_env))
-    if found.get("errors") or found.get("complete") is False or found.get("hook_err"):
+    if found.get("errors") or found.get("missing") or found.get("complete") is False or found.get("hook_err"):
         raise RuntimeError(f"{server.name}: {mode} {args}: {found}")
     return found
 
@@ -39,6 +39,14 @@ def warm(server, scale: float) -> None:
 def produced(server, topic: str, records: int, size: int, *more: str) -> dict:
     return kbench(server, "produce", "-rf", str(server.replicas), "-size", str(size), "-topic", topic, "-records",
                   str(records), *more)
+
+
+def read_back(server, topic: str, records: int) -> dict:
+    """Reads the whole topic, which must hold exactly so many records."""
+    found = kbench(server, "consume", "-topic", topic, "-timeout", "280s")
+    if found["records"] != records:
+        raise RuntimeError(f"{server.name}: {found['records']} of {records} records were in {topic}")
+    return found
 
 
 def producing(server, name: str, records: int, size: int, *more: str) -> dict:

@@ -107,18 +107,21 @@ func payloads(size int) [][]byte {
 	return p
 }
 
-func ensure(ctx context.Context, cl *kgo.Client) {
-	if !*create {
-		return
-	}
-	a := kadm.NewClient(cl)
+func topicConfig() map[string]*string {
 	cfg := map[string]*string{}
 	for _, kv := range strings.Split(*topicCfg, ",") {
 		if k, v, ok := strings.Cut(kv, "="); ok {
 			cfg[k] = &v
 		}
 	}
-	_, err := a.CreateTopic(ctx, int32(*partitions), int16(*rf), cfg, *topic)
+	return cfg
+}
+
+func ensure(ctx context.Context, cl *kgo.Client) {
+	if !*create {
+		return
+	}
+	_, err := kadm.NewClient(cl).CreateTopic(ctx, int32(*partitions), int16(*rf), topicConfig(), *topic)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		die(err)
 	}

@@ -12,21 +12,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+func topicNames() (names []string) {
+	for i := range *count {
+		names = append(names, fmt.Sprintf("%s-%d", *prefix, i))
+	}
+	return names
+}
+
 func doTopics(ctx context.Context) {
 	c := client(append(base(), kgo.MetadataMinAge(50*time.Millisecond))...)
 	a := kadm.NewClient(c)
 	die(c.Ping(ctx))
-	var names []string
-	for i := 0; i < *count; i++ {
-		names = append(names, fmt.Sprintf("%s-%d", *prefix, i))
-	}
+	names := topicNames()
 	k := *perReq
 	if k <= 0 {
 		k = *count
 	}
 	start := now()
 	for i := 0; i < len(names); i += k {
-		r, err := a.CreateTopics(ctx, int32(*partitions), int16(*rf), nil, names[i:min(i+k, len(names))]...)
+		r, err := a.CreateTopics(ctx, int32(*partitions), int16(*rf), topicConfig(), names[i:min(i+k, len(names))]...)
 		die(err)
 		for _, t := range r.Sorted() {
 			die(t.Err)

@@ -39,6 +39,14 @@ func endOffsets(ctx context.Context) (kadm.ListedOffsets, int64) {
 	}
 }
 
+// doOffsets prints how many records were ever written to the topic, and how many offsets retention has left.
+func doOffsets(ctx context.Context) {
+	ends, retained := endOffsets(ctx)
+	var written int64
+	ends.Each(func(o kadm.ListedOffset) { written += o.Offset })
+	emit(map[string]any{"written": written, "retained": retained})
+}
+
 func doConsume(ctx context.Context) {
 	_, total := endOffsets(ctx)
 	if *records > 0 {

@@ -30,9 +30,9 @@ func doLatency(ctx context.Context) {
 	done := make(chan struct{})
 	start := now()
 	cctx, stop := context.WithTimeout(ctx, *duration+20*time.Second)
+	var k int64
 	go func() {
 		defer close(done)
-		var k int64
 		for k < total && cctx.Err() == nil {
 			f := cons.PollFetches(cctx)
 			t := now()
@@ -74,7 +74,7 @@ func doLatency(ctx context.Context) {
 	die(prod.Flush(ctx))
 	<-done
 	stop()
-	emit(map[string]any{"rate": *rate, "records": total, "size": *size, "acks": *acks, "profile": *profile, "compression": *comp, "errors": errs.Load(), "sent_late_5ms": late.Load(), "e2e": pct(e2e), "ack": pct(ack)})
+	emit(map[string]any{"rate": *rate, "records": total, "size": *size, "acks": *acks, "profile": *profile, "compression": *comp, "errors": errs.Load(), "missing": total - k, "sent_late_5ms": late.Load(), "e2e": pct(e2e), "ack": pct(ack)})
 	cons.Close()
 	prod.Close()
 }

@@ -1,0 +1,83 @@
+"""Every row of `compare` with the servers that it needs, and the named sets of rows."""
+
+from functools import partial
+from typing import Any
+
+import coordinators
+import kafka_tools
+import memory
+import objects
+import partitions
+import production
+import queues
+import rabbit_tools
+import schema_checks
+import workloads
+from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceWithAcls, MillraceWithoutAcls, MillraceWithoutChecks,
+                     MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls)
+from turns import Group, Row, Side, rehearse
+
+KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
+KAFKA_TLS, RABBIT_TLS = (KafkaWithTls, MillraceWithTls), (RabbitWithTls, MillraceWithTls)
+
+
+def light_load(side: Side, scale: float) -> None:
+    """For three JVMs, which a full load would leave no CPU to compile."""
+    workloads.warm(side.server, scale)
+
+
+def separately(rows: dict[str, Row], servers: tuple[Any, ...], nodes: int, **options: Any) -> list[Group]:
+    """Each row gets new brokers, so it meets nothing that another row left behind."""
+    return [Group({name: row}, servers, nodes, **options) for name, row in rows.items()]
+
+
+APPLICATIONS = [
+    Group({"perf-kafka": kafka_tools.write_and_read}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"perf-classic": rabbit_tools.classic, "perf-paced": rabbit_tools.paced}, RABBIT, 1),
+    Group({"perf-quorum": rabbit_tools.quorum}, RABBIT, 3),
+    # The peers need minutes for 5,000 objects. Kafka would run out of descriptors with 10,000 partitions.
+    *separately({"queue-growth": objects.queues, "topic-growth": objects.topics, "wide": partitions.wide_produce}, ALONE, 3),
+]
+FEATURES = [
+    Group({"perf-tls-kafka": kafka_tools.write_and_read}, KAFKA_TLS, 1, kept=True, warm=rehearse),
+    Group({"perf-tls-classic": rabbit_tools.classic}, RABBIT_TLS, 1),
+    Group({"perf-transactions": kafka_tools.transactions}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"perf-schemas": schema_checks.produce}, (MillraceWithoutChecks, Millrace), 1),
+]
+PRODUCTION = [
+    *separately({"keyed": production.keyed, "drain-topic": production.drain_topic}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"retention": production.retention}, (KafkaWithRetention, MillraceWithRetention), 1, kept=True, warm=rehearse),
+    *separately({f"drain-{kind}": partial(production.drain_queue, kind) for kind in ("classic", "quorum")}, RABBIT, 1),
+]
+METADATA = [
+    Group({"few-topics": objects.few_topics}, KAFKA, 1, kept=True, warm=rehearse),
+    Group({"few-queues": objects.few_queues}, RABBIT, 1),
+]
+GROUPS = [
+    *APPLICATIONS, *FEATURES, *PRODUCTION, *METADATA,
+    Group(workloads.WARM, KAFKA, 3, kept=True, warm=light_load, has_floor=True),
+    Group(coordinators.WARM, KAFKA, 3, kept=True, warm=light_load),
+    Group(workloads.TLS, KAFKA_TLS, 3, kept=True, warm=light_load),
+    Group({"acls": workloads.acls}, (MillraceWithoutAcls, MillraceWithAcls), 1, kept=True, warm=light_load),
+    Group(workloads.READ, KAFKA, 1, times_start=True, has_floor=True),
+    Group(workloads.FRESH, KAFKA, 1, ratios=False, times_start=True, has_floor=True),
+    Group(workloads.HURT, KAFKA, 3, kept=True, ratios=False, has_floor=True),
+    *separately({**workloads.APART, "quorum-cut-off": queues.cut_off}, (Apart,), 3, kept=True, has_floor=True),
+    Group({"partitions": partitions.partitions}, ALONE, 3, times_start=True, has_floor=True),
+    *separately(memory.ROWS, ALONE, 1, times_start=True, has_floor=True),
+    Group({"idle-groups": coordinators.idle_groups}, ALONE, 1, times_start=True),
+    *separately(queues.ALONE, RABBIT, 1, has_floor=True),
+    *separately(queues.REPLICATED, RABBIT, 3, has_floor=True),
+    *separately(queues.TLS, RABBIT_TLS, 3),
+]
+
+
+def names(groups: list[Group]) -> list[str]:
+    return [name for group in groups for name in group.rows]
+
+
+ROWS = names(GROUPS)
+SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "production": names(PRODUCTION), "metadata": names(METADATA)}
+# Their goals are relative to an older build.
+NEED_OLDER = {"perf-classic", "perf-quorum"}
+NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}
