@@ -1,5 +1,6 @@
 """Rows with kafka-producer-perf-test and kafka-consumer-perf-test. The clients keep their defaults: acks=all and idempotence."""
 
+import pathlib
 from typing import Any
 
 import tool_output
@@ -19,10 +20,12 @@ def create(server: Any, name: str, config: str = "") -> str:
 
 
 def client_flags(server: Any, topic: str, records: int, *properties: str) -> list[object]:
+    """The properties go into a file, because the producer's tool keeps only the last of several --command-property options."""
     if server.ca:
         properties += ("security.protocol=SSL", "ssl.truststore.type=PEM", f"ssl.truststore.location={server.ca}")
-    return ["--bootstrap-server", server.bootstrap, "--topic", topic, "--num-records", records,
-            *(word for setting in properties for word in ("--command-property", setting))]
+    config = pathlib.Path(server.dir, "client.properties")
+    config.write_text("\n".join(properties))
+    return ["--bootstrap-server", server.bootstrap, "--topic", topic, "--num-records", records, "--command-config", config]
 
 
 def figures(records: int, records_s: float, cpu_s: float) -> Figures:

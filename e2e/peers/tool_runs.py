@@ -9,7 +9,7 @@ from meter import Meter
 from servers import HERE
 from tool_output import Invalid
 
-RUN_S_MAX = 600
+RUN_S_MAX = 180
 
 
 @dataclass(frozen=True)
