@@ -27,6 +27,8 @@ def produce(server, topic: str, records: int) -> tuple[float, float]:
 
 def wide_produce(server, scale: float) -> dict:
     """Only the two rates of W7, without its pauses."""
+    # Removing 30,000 logs can take minutes. That happens after the table is printed.
+    server.leaves_data = True
     count, records = max(12, int(10_000 * min(1.0, scale))), int(200_000 * scale)
     create(server, "narrow", 12)
     narrow, narrow_cpu = produce(server, "narrow-0", records)

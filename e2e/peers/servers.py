@@ -234,6 +234,8 @@ class RabbitWithTls(Rabbit):
 class Millrace(Server):
     name = "Millrace"
     patience_s = 5
+    # A stop moves the data aside, to be removed with the work folder.
+    leaves_data = False
 
     # The default offset keeps every listener below the ports that the kernel gives to outgoing connections.
     def __init__(self, work: str, nodes: int, offset: int = 13_000):
@@ -292,6 +294,8 @@ class Millrace(Server):
             self.process.send_signal(signal.SIGTERM)
             self.process.send_signal(signal.SIGCONT)
             self.process.wait(60)
+        if self.leaves_data and os.path.exists(self.dir):
+            os.rename(self.dir, tempfile.mkdtemp(dir=os.path.dirname(self.dir)))
         shutil.rmtree(self.dir, ignore_errors=True)
 
 
