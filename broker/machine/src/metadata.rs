@@ -10,6 +10,7 @@
 
 pub mod bindings;
 mod broker;
+pub mod changes;
 pub mod command;
 mod config;
 pub mod contract;
@@ -22,8 +23,8 @@ pub mod feature;
 pub mod group;
 pub mod growth;
 pub mod image;
+pub mod indexes;
 pub mod kafka_feature;
-mod leading;
 pub mod owner;
 pub mod parameter;
 mod partition;
@@ -74,6 +75,7 @@ impl Image {
         if self.brokers != brokers || self.cordoned.len() != cordoned {
             rebalance::zones_changed(self, now_ms);
         }
+        self.update_indexes();
         reply.unwrap_or_else(Reply::Refused)
     }
 

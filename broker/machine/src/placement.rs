@@ -162,9 +162,9 @@ fn striped(image: &Image) -> Vec<Candidate<'_>> {
 
 /// Position of the active broker that is preferred leader of the fewest partitions.
 fn least_leading(image: &Image, active: &[&Candidate<'_>]) -> usize {
-    let leading = image.leading.counted(&image.topics);
+    let indexes = image.indexes();
     (0..active.len())
-        .min_by_key(|i| leading.of(active[*i].id))
+        .min_by_key(|i| indexes.partitions.preferring(active[*i].id))
         .unwrap_or(0)
 }
 

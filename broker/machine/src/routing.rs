@@ -265,7 +265,7 @@ impl<'a> Walk<'a> {
 
     fn choose(&mut self, exchange: &'a Exchange, bindings: &'a Bindings) -> Vec<&'a Destination> {
         let keys = self.publish.keys.iter();
-        let by_key = bindings.by_key();
+        let (indexed, by_key) = (bindings, bindings.by_key());
         let bindings = bindings.all();
         let kind = match exchange.kind {
             // One that cannot be routed by was refused when it was declared.
@@ -292,7 +292,7 @@ impl<'a> Walk<'a> {
                 consistent_hash::choose(bindings, hash)
             }
             ExchangeKind::ModulusHash => modulus_hash::choose(bindings, self.publish.keys),
-            ExchangeKind::Random => random::choose(bindings, self.random()),
+            ExchangeKind::Random => random::choose(indexed, self.random()),
             ExchangeKind::LocalRandom => {
                 let random = self.random();
                 local_random::choose(self.vhost, bindings, self.publish.broker, random)

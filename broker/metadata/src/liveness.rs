@@ -147,17 +147,9 @@ pub(super) fn decide(
 }
 
 fn has_imbalance(image: &Image) -> bool {
-    image
-        .topics
-        .values()
-        .flat_map(|topic| &topic.partitions)
-        .any(|partition| {
-            partition.replicas.first().is_some_and(|preferred| {
-                partition.leader != Some(*preferred)
-                    && partition.isr.contains(preferred)
-                    && image.is_active(*preferred)
-            })
-        })
+    let indexes = image.indexes();
+    let mut brokers = image.brokers.keys();
+    brokers.any(|id| image.is_active(*id) && indexes.partitions.displacing(*id) > 0)
 }
 
 async fn act(metadata: &Handle, group: &Group, step: Step) {

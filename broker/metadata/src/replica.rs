@@ -13,6 +13,9 @@ use tokio::sync::watch;
 
 use super::unclean::{self, UncleanElections};
 
+#[cfg(test)]
+mod tests;
+
 pub(super) struct Replica {
     image: Image,
     publish: watch::Sender<Arc<Image>>,
@@ -64,6 +67,7 @@ impl StateMachine for Replica {
 
     fn restore(&mut self, snapshot: &mut dyn Read) -> io::Result<()> {
         self.image = serde_json::from_reader(snapshot)?;
+        self.image.update_indexes();
         self.publish();
         Ok(())
     }

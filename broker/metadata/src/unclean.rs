@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use imbl::OrdMap;
+use machine::metadata::changes::Change;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Partition, Topic};
 use model::TopicId;
@@ -56,17 +57,17 @@ pub(super) fn may_elect(command: &Command) -> bool {
 
 fn elected(before: &Topics, after: &Topics) -> Vec<String> {
     let mut names = Vec::new();
-    if before.ptr_eq(after) {
-        return names;
-    }
-    for (id, topic) in after {
-        let Some(earlier) = before.get(id).filter(|t| !Arc::ptr_eq(t, topic)) else {
+    for (_, change) in Change::both(before, after).entries() {
+        let Some((_, topic)) = change.before.zip(change.after) else {
             continue;
         };
-        let pairs = earlier.partitions.iter().zip(&topic.partitions);
-        for (number, (was, is)) in pairs.enumerate() {
-            if is_unclean(was, is) {
-                names.push(format!("{}-{number}", topic.name));
+        for (id, partition) in change.partitions() {
+            if partition
+                .before
+                .zip(partition.after)
+                .is_some_and(|(was, is)| is_unclean(was, is))
+            {
+                names.push(format!("{}-{}", topic.name, id.partition));
             }
         }
     }

@@ -213,8 +213,7 @@ fn lacks_a_replica(image: &Image, partition: TopicPartition) -> bool {
 }
 
 fn offline(image: &Image) -> i64 {
-    let partitions = image.topics.values().flat_map(|t| t.partitions.iter());
-    let count = partitions.filter(|p| p.leader.is_none()).count();
+    let count = image.indexes().partitions.leaderless().len();
     i64::try_from(count).unwrap_or(i64::MAX)
 }
 

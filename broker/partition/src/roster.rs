@@ -9,9 +9,11 @@ use std::{
 
 use api::config::{Scope, catalogue, topic};
 use broker_config::effective::layered;
-use imbl::ordmap::DiffItem;
 use machine::{
-    metadata::image::{ConfigResource, Image, Partition, Topic},
+    metadata::{
+        changes::{Change, Changes},
+        image::{ConfigResource, Image, Partition, Topic},
+    },
     replica::Membership,
 };
 use model::{BrokerId, TopicPartition, batch::Header};
@@ -142,21 +144,8 @@ impl Follower {
 
     /// Tells the drivers what differs between this image and the last.
     pub(super) fn follow(&mut self, image: &Image) {
-        for difference in self.told.topics.diff(&image.topics) {
-            match difference {
-                DiffItem::Add(_, topic) => self.topic(image, None, topic),
-                DiffItem::Update {
-                    old: (_, old),
-                    new: (_, new),
-                } => self.topic(image, Some(old), new),
-                DiffItem::Remove(_, topic) => {
-                    for (partition, replicas) in partitions(topic) {
-                        if replicas.replicas.contains(&self.this) {
-                            self.tell(partition, Job::Remove { partition });
-                        }
-                    }
-                }
-            }
+        for (_, change) in Changes::between(&self.told, image).topics() {
+            self.topic(image, change);
         }
         self.reconfigure(image);
         self.throttles.adopt(image, self.this);
@@ -172,25 +161,23 @@ impl Follower {
         rate?.trim().parse().ok()
     }
 
-    fn topic(&self, image: &Image, before: Option<&Arc<Topic>>, topic: &Arc<Topic>) {
+    fn topic(&self, image: &Image, change: Change<&Arc<Topic>>) {
         let mut settings = None;
-        // A delay that was lowered and raised again between two images shows in no config.
-        let is_due_alike = before.is_some_and(|before| before.due_up_to_ms == topic.due_up_to_ms);
-        for (partition, agreed) in partitions(topic) {
-            let known = before.and_then(|t| {
-                let number = usize::try_from(partition.partition).ok()?;
-                t.partitions.get(number)
-            });
-            if is_due_alike && known.is_some_and(|known| Arc::ptr_eq(known, agreed)) {
-                continue;
-            }
-            if agreed.replicas.contains(&self.this) {
+        for (partition, Change { before, after }) in change.partitions() {
+            let is_here = |agreed: &&Arc<Partition>| agreed.replicas.contains(&self.this);
+            if let Some((topic, agreed)) = change.after.zip(after.filter(is_here)) {
                 let settings =
                     settings.get_or_insert_with(|| Arc::new(self.settings(image, topic)));
                 self.assign(partition, topic, agreed, settings);
-            } else if known.is_some_and(|known| known.replicas.contains(&self.this)) {
+            } else if before.as_ref().is_some_and(is_here) {
                 self.tell(partition, Job::Remove { partition });
             }
+        }
+        // A delay that was lowered and raised again between two images shows in no config.
+        if let Some((before, after)) = change.before.zip(change.after)
+            && before.due_up_to_ms != after.due_up_to_ms
+        {
+            self.assign_all(image, after);
         }
     }
 
@@ -198,14 +185,7 @@ impl Follower {
     fn reconfigure(&self, image: &Image) {
         let mut all = self.told.in_sync_default != image.in_sync_default;
         let mut named = Vec::new();
-        for difference in self.told.configs.diff(&image.configs) {
-            let resource = match difference {
-                DiffItem::Add(resource, _)
-                | DiffItem::Remove(resource, _)
-                | DiffItem::Update {
-                    new: (resource, _), ..
-                } => resource,
-            };
+        for (resource, _) in Changes::between(&self.told, image).configs() {
             match resource {
                 ConfigResource::Topic(name) => named.push(name.clone()),
                 ConfigResource::Broker(id) => all |= *id == self.this,
@@ -214,18 +194,26 @@ impl Follower {
             }
         }
         let ids = named.iter().filter_map(|name| image.topic_names.get(name));
-        let named = ids.filter_map(|id| image.topics.get(id));
+        // The replicas of a new topic were assigned with these settings.
+        let known = ids.filter(|id| self.told.topics.contains_key(*id));
+        let named = known.filter_map(|id| image.topics.get(id));
         let topics: Vec<&Arc<Topic>> = if all {
             image.topics.values().collect()
         } else {
             named.collect()
         };
         for topic in topics {
-            let settings = Arc::new(self.settings(image, topic));
-            for (partition, agreed) in partitions(topic) {
-                if agreed.replicas.contains(&self.this) {
-                    self.assign(partition, topic, agreed, &settings);
-                }
+            self.assign_all(image, topic);
+        }
+    }
+
+    fn assign_all(&self, image: &Image, topic: &Topic) {
+        let mut settings = None;
+        for (partition, agreed) in partitions(topic) {
+            if agreed.replicas.contains(&self.this) {
+                let settings =
+                    settings.get_or_insert_with(|| Arc::new(self.settings(image, topic)));
+                self.assign(partition, topic, agreed, settings);
             }
         }
     }

@@ -18,8 +18,8 @@ pub(crate) mod wire;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use imbl::ordmap::DiffItem;
-use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
+use machine::metadata::changes::Changes;
+use machine::metadata::image::{Image, Queue, QueueKind};
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -96,7 +96,8 @@ pub(crate) fn follow(links: &Arc<Links>, before: &Image, image: &Image) {
     let here = QueueKind::Classic {
         home: links.broker(),
     };
-    changes(before, image, |old, new| {
+    for change in Changes::between(before, image).queues() {
+        let (old, new) = (change.before, change.after);
         if let Some(old) = old {
             let has_moved = new.is_some_and(|new| new.kind != old.kind);
             if has_moved || (new.is_none() && links.routes().knows(old.id)) {
@@ -110,35 +111,6 @@ pub(crate) fn follow(links: &Arc<Links>, before: &Image, image: &Image) {
             && old.is_none_or(|old| old.move_attempt != new.move_attempt)
         {
             links.spawn(attempt::run(links.clone(), new.clone()));
-        }
-    });
-}
-
-/// Shows `each` every queue that differs, before and after. Both sides have the same id.
-fn changes(
-    before: &Image,
-    image: &Image,
-    mut each: impl FnMut(Option<&Arc<Queue>>, Option<&Arc<Queue>>),
-) {
-    let none = Vhost::default();
-    for change in before.vhosts.diff(&image.vhosts) {
-        let (old, new): (&Vhost, &Vhost) = match change {
-            DiffItem::Add(_, new) => (&none, new),
-            DiffItem::Update { old, new } => (old.1, new.1),
-            DiffItem::Remove(_, old) => (old, &none),
-        };
-        for change in old.queues.diff(&new.queues) {
-            match change {
-                DiffItem::Add(_, new) => each(None, Some(new)),
-                DiffItem::Update { old, new } if old.1.id == new.1.id => {
-                    each(Some(old.1), Some(new.1));
-                }
-                DiffItem::Update { old, new } => {
-                    each(Some(old.1), None);
-                    each(None, Some(new.1));
-                }
-                DiffItem::Remove(_, old) => each(Some(old), None),
-            }
         }
     }
 }

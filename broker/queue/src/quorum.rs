@@ -16,6 +16,7 @@ mod batch;
 mod bodies;
 mod body_log;
 pub(crate) mod command;
+mod deadlines;
 mod effects;
 pub(crate) mod feeder;
 pub(crate) mod keeper;
@@ -52,6 +53,7 @@ use self::ahead::Ahead;
 use self::bodies::Bodies;
 use self::body_log::{BodyLog, Shelving};
 use self::command::Command;
+use self::deadlines::Deadlines;
 use self::keeper::Outlook;
 use self::ledgers::writer::Writers;
 use self::ledgers::{Ledgers, Stores};
@@ -93,7 +95,9 @@ pub(crate) struct Shard {
     retainer: Option<Retainer>,
     outlook: Arc<Outlook>,
     outbox: Outbox,
+    /// Queues whose machines this entry has changed.
     touched: BTreeSet<QueueId>,
+    deadlines: Deadlines,
     /// Of messages that were acknowledged since the last entry.
     spent: TimeInQueue,
     memory: Share,
@@ -195,6 +199,7 @@ impl Shard {
             outlook,
             outbox: Outbox::default(),
             touched: BTreeSet::new(),
+            deadlines: Deadlines::default(),
             spent: TimeInQueue::default(),
         }
     }
@@ -254,23 +259,36 @@ impl Shard {
             if !self.state.ledgers.is_empty() {
                 self.tell_ledger_writers(&touched);
             }
-            for id in touched {
-                if let Some(hosted) = self.state.queues.get(&id) {
+            for id in &touched {
+                if let Some(hosted) = self.state.queues.get(id) {
                     hosted.observe(&self.metrics, now_ms);
                 }
             }
             self.metrics.spent(Kind::Quorum, &mut self.spent);
             self.links.answer(&mut self.outbox);
         }
-        let deadlines = self.state.queues.values();
-        let deadlines = deadlines.filter_map(|hosted| hosted.machine.next_deadline_ms());
-        let deadlines = deadlines.chain(
-            self.state
-                .ledgers
-                .values()
-                .filter_map(|ledger| ledger.next_deadline_ms()),
+        self.publish_deadline(&touched);
+    }
+
+    fn publish_deadline(&mut self, touched: &BTreeSet<QueueId>) {
+        let State {
+            queues, ledgers, ..
+        } = &self.state;
+        let deadline = |hosted: &Hosted| hosted.machine.next_deadline_ms();
+        for id in touched {
+            self.deadlines.set(*id, queues.get(id).and_then(deadline));
+        }
+        let of_queues = self.deadlines.earliest_ms();
+        debug_assert_eq!(
+            of_queues,
+            queues.values().filter_map(deadline).min(),
+            "a machine has changed, and its queue is not in `touched`"
         );
-        self.outlook.set_deadline(deadlines.min().unwrap_or(NEVER));
+        let of_ledgers = ledgers
+            .values()
+            .filter_map(|ledger| ledger.next_deadline_ms());
+        self.outlook
+            .set_deadline(of_ledgers.chain(of_queues).min().unwrap_or(NEVER));
     }
 
     /// Bodies that were read ahead are the first to go when memory is tight.
@@ -372,6 +390,7 @@ impl StateMachine for Shard {
             }
         }
         self.state = state;
+        self.deadlines = Deadlines::default();
         self.stores.close();
         self.ledger_writers.clear();
         self.ahead.clear();

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use machine::metadata::changes::{Change, Changes};
 use machine::metadata::image::{Image, Vhost};
 use tokio::sync::watch;
 
@@ -18,13 +19,16 @@ pub(super) async fn report(mut images: watch::Receiver<Arc<Image>>, changed: wat
 
 /// Compares by identity, so it may say false for equal grants.
 fn grants_the_same(before: &Image, after: &Image) -> bool {
-    let has_same_permissions = |(name, vhost): (_, &Arc<Vhost>)| {
-        after
-            .vhosts
-            .get::<Arc<str>>(name)
-            .is_some_and(|now| now.permissions.ptr_eq(&vhost.permissions))
+    let keeps_permissions = |vhost: Change<&Arc<Vhost>>| {
+        vhost.before.is_none_or(|before| {
+            vhost
+                .after
+                .is_some_and(|after| after.permissions.ptr_eq(&before.permissions))
+        })
     };
     before.security.acls.is_same(&after.security.acls)
         && before.users.ptr_eq(&after.users)
-        && (before.vhosts.ptr_eq(&after.vhosts) || before.vhosts.iter().all(has_same_permissions))
+        && Changes::between(before, after)
+            .vhosts()
+            .all(|(_, vhost)| keeps_permissions(vhost))
 }

@@ -1,7 +1,6 @@
 //! The cluster as a whole: brokers, partition counts, cluster-wide configs, the change stream.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hasher};
 use std::time::Duration;
 
 use api::admin::{
@@ -180,20 +179,6 @@ pub(super) async fn changes(
     let image = api.image();
     Ok(Json(Changes {
         index: image.index,
-        queues: Some(queues_digest(&image)),
+        queues: Some(image.indexes().queues.digest()),
     }))
-}
-
-/// A queue's id is never used again, and of its declaration only the overrides change.
-fn queues_digest(image: &Image) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    for queue in image.vhosts.values().flat_map(|v| v.queues.values()) {
-        if queue.exclusive.is_none() && !queue.auto_delete {
-            hasher.write_u64(queue.id);
-            if let Some(overrides) = &queue.overrides {
-                hasher.write(format!("{overrides:?}").as_bytes());
-            }
-        }
-    }
-    hasher.finish()
 }

@@ -56,11 +56,5 @@ pub(super) async fn watch_catch_up(mut parts: Parts, caught_up: watch::Sender<bo
 
 /// Partitions without a leader have nobody to catch up with and do not count. Neither do replicas that a move is adding.
 fn in_sync(image: &Image, broker: BrokerId) -> bool {
-    image
-        .topics
-        .values()
-        .flat_map(|topic| &topic.partitions)
-        .filter(|p| p.leader.is_some() && p.replicas.contains(&broker))
-        .filter(|p| !p.adding.contains(&broker))
-        .all(|p| p.isr.contains(&broker))
+    image.indexes().partitions.lagging_on(broker) == 0
 }

@@ -213,8 +213,9 @@ fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
         topic: topic.id,
         owned: true,
     };
-    let mut queues = image.vhosts.values().flat_map(|v| v.queues.values());
-    let stream = queues
+    let streams = image.indexes().queues.streams_of(topic.id);
+    let stream = streams
+        .iter()
         .find(|queue| queue.kind == own)
         .map(|queue| QueueName {
             vhost: queue.vhost.to_string(),

@@ -123,16 +123,21 @@ pub(super) fn adopt_default(image: &mut Image, min: usize) -> Result<Reply, Refu
 /// `min.insync.replicas` was set or removed there. Watermarks may have begun to move: as in Kafka nobody is
 /// eligible any more. Without a leader no watermark moves.
 pub(super) fn requirement_changed(image: &mut Image, resource: &ConfigResource) {
-    let concerns = |topic: &Arc<str>| match resource {
-        ConfigResource::Topic(name) => name == topic,
-        ConfigResource::BrokerDefault => true,
-        ConfigResource::Broker(_) | ConfigResource::Group(_) => false,
-    };
-    let topics = image.topics.values().filter(|topic| concerns(&topic.name));
-    let concerned: Vec<_> = topics.map(|topic| topic.id).collect();
-    for (topic, number) in partition::all(image, |p| p.leader.is_some() && !p.elr.is_empty()) {
-        if concerned.contains(&topic) {
-            partition::change(image, topic, number, |changed| changed.elr.clear());
+    let has_eligible = |p: &Partition| p.leader.is_some() && !p.elr.is_empty();
+    let concerned = match resource {
+        ConfigResource::Topic(name) => {
+            let topic = image
+                .topic_names
+                .get(name)
+                .and_then(|id| image.topics.get(id));
+            topic.map_or_else(Vec::new, |topic| {
+                partition::of(topic, has_eligible).collect()
+            })
         }
+        ConfigResource::BrokerDefault => partition::all(image, has_eligible),
+        ConfigResource::Broker(_) | ConfigResource::Group(_) => Vec::new(),
+    };
+    for (topic, number) in concerned {
+        partition::change(image, topic, number, |changed| changed.elr.clear());
     }
 }

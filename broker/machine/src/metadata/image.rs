@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::bindings::Bindings;
 use super::contract::{self, Contracts};
 use super::feature::{Level, Levels};
-use super::leading::Leading;
+use super::indexes::Cached;
 use super::owner::{Applied, Owners};
 use super::parameter::Parameters;
 use super::policy::Policies;
@@ -92,8 +92,9 @@ pub struct Image {
     pub contracts: Contracts,
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub failure_policies: super::failure::Policies,
+    /// See [`Image::indexes`].
     #[serde(skip)]
-    pub leading: Leading,
+    pub cached: Cached,
 }
 
 /// Which metadata these are: the registration that they began with. Other metadata, as of a cluster that
@@ -153,7 +154,7 @@ pub enum Listener {
     Registry,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Topic {
     pub id: TopicId,
     pub name: Arc<str>,
@@ -166,7 +167,7 @@ pub struct Topic {
     pub due_up_to_ms: Option<i64>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Partition {
     /// First one is the preferred leader.
     pub replicas: Vec<BrokerId>,

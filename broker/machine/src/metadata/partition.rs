@@ -10,7 +10,7 @@ use model::{BrokerId, Epoch, TopicId};
 
 use super::command::{Refusal, Reply};
 use super::eligible;
-use super::image::{ConfigResource, Image, Partition};
+use super::image::{ConfigResource, Image, Partition, Topic};
 use super::reassignment;
 
 /// Config that lets a replica lead that is not in sync.
@@ -208,7 +208,8 @@ fn forget(image: &mut Image, id: BrokerId, keeps: Keeps) {
 
 /// A broker became active, or more may lead: partitions without a leader may have one again.
 pub(super) fn elect_for_leaderless(image: &mut Image) {
-    for (topic, number) in all(image, |p| p.leader.is_none()) {
+    for id in image.update_indexes().partitions.leaderless().clone() {
+        let (topic, number) = (id.topic, id.partition);
         let Ok(partition) = find(image, topic, number) else {
             continue;
         };
@@ -317,16 +318,18 @@ pub(super) fn in_replica_order(replicas: &[BrokerId], isr: &[BrokerId]) -> Vec<B
 }
 
 pub(super) fn all(image: &Image, wanted: impl Fn(&Partition) -> bool) -> Vec<(TopicId, i32)> {
-    image
-        .topics
-        .iter()
-        .flat_map(|(id, topic)| {
-            (0..)
-                .zip(&topic.partitions)
-                .filter(|(_, partition)| wanted(partition))
-                .map(|(number, _)| (*id, number))
-        })
-        .collect()
+    let topics = image.topics.values();
+    topics.flat_map(|topic| of(topic, &wanted)).collect()
+}
+
+pub(super) fn of(
+    topic: &Topic,
+    wanted: impl Fn(&Partition) -> bool,
+) -> impl Iterator<Item = (TopicId, i32)> {
+    (0..)
+        .zip(&topic.partitions)
+        .filter(move |(_, partition)| wanted(partition))
+        .map(|(number, _)| (topic.id, number))
 }
 
 pub(super) fn find(image: &Image, topic: TopicId, number: i32) -> Result<&Partition, Refusal> {
@@ -388,8 +391,6 @@ fn replace_forgetting(
             .get_mut(usize::try_from(number).ok()?)
     });
     if let Some(slot) = slot {
-        image.leading.remove(slot);
-        image.leading.add(&partition);
         *slot = Arc::new(partition);
     }
 }

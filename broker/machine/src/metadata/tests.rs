@@ -12,6 +12,7 @@ mod eligible;
 mod feature;
 mod growth;
 mod histories;
+mod indexes;
 mod invariants;
 mod overrides;
 mod queue_moves;

@@ -38,7 +38,6 @@ pub(super) fn create(
             "Topic '{name}' collides with existing topic: {other}"
         )));
     }
-    image.leading = image.leading.counted(&image.topics);
     let rules = Rules::parse(configs.iter().map(|(key, value)| (&**key, &**value)));
     let assignment = match assignment {
         Assignment::Spread {
@@ -70,9 +69,6 @@ pub(super) fn create(
         .into_iter()
         .map(|replicas| Arc::new(partition::fresh(image, replicas)))
         .collect();
-    for partition in &partitions {
-        image.leading.add(partition);
-    }
     image.topics.insert(
         id,
         Arc::new(Topic {
@@ -108,9 +104,6 @@ pub(super) fn is_internal(name: &str) -> bool {
 
 pub(super) fn delete(image: &mut Image, id: TopicId) -> Result<Reply, Refusal> {
     let topic = image.topics.remove(&id).ok_or(Refusal::UnknownTopic)?;
-    for partition in &topic.partitions {
-        image.leading.remove(partition);
-    }
     image.topic_names.remove(&topic.name);
     image.rebalance.factors.remove(&id);
     image
@@ -170,9 +163,6 @@ pub(super) fn create_partitions(
         .into_iter()
         .map(|replicas| Arc::new(partition::fresh(image, replicas)))
         .collect();
-    for partition in &fresh {
-        image.leading.add(partition);
-    }
     if let Some(topic) = image.topics.get_mut(&id) {
         Arc::make_mut(topic).partitions.extend(fresh);
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::command::{Command, Refusal, Reply};
 use super::image::{Binding, Destination, Exchange, ExchangeKind, Image, Queue, QueueKind, Vhost};
+use super::indexes::Sources;
 use super::queues;
 use crate::value::Table;
 
@@ -84,8 +85,8 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             vhost,
             name,
             if_unused,
-        } => in_vhost(image, &vhost, |v| {
-            delete_exchange(v, &vhost, &name, if_unused)
+        } => unbinding_in(image, &vhost, |v, sources| {
+            delete_exchange(v, sources, &vhost, &name, if_unused)
         }),
         Command::DeclareQueue {
             vhost,
@@ -163,8 +164,16 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             destination,
             routing_key,
             arguments,
-        } => in_vhost(image, &vhost, |v| {
-            unbind(v, &source, &destination, &routing_key, &arguments)
+        } => unbinding_in(image, &vhost, |v, sources| {
+            let binding = Binding {
+                source: source.into(),
+                destination,
+                routing_key: routing_key.into(),
+                arguments,
+            };
+            // Unbinding what is not bound is no error, as in RabbitMQ.
+            unbinding::one(v, sources, &binding);
+            Ok(Reply::Done)
         }),
         other => {
             debug_assert!(false, "not of the topology family: {other:?}");
@@ -215,6 +224,16 @@ pub(super) fn in_vhost(
     Ok(reply)
 }
 
+/// As [`in_vhost`], for a command that removes bindings.
+fn unbinding_in(
+    image: &mut Image,
+    name: &str,
+    act: impl FnOnce(&mut Vhost, &Sources) -> Result<Reply, Refusal>,
+) -> Result<Reply, Refusal> {
+    let sources = image.update_indexes().sources(name);
+    in_vhost(image, name, |vhost| act(vhost, &sources))
+}
+
 fn declare_exchange(image: &mut Image, in_: &str, exchange: Exchange) -> Result<Reply, Refusal> {
     let vhost = image.vhosts.get(in_);
     let vhost = vhost.ok_or_else(|| Refusal::NotFound(in_.into()))?;
@@ -237,6 +256,7 @@ fn declare_exchange(image: &mut Image, in_: &str, exchange: Exchange) -> Result<
 /// Deleting what is not there is no error, as in RabbitMQ.
 fn delete_exchange(
     vhost: &mut Vhost,
+    sources: &Sources,
     in_: &str,
     name: &str,
     if_unused: bool,
@@ -248,7 +268,7 @@ fn delete_exchange(
     }
     if vhost.exchanges.remove(name).is_some() {
         vhost.bindings.remove(name);
-        unbinding::to(vhost, Destination::Exchange(name.into()));
+        unbinding::to(vhost, sources, Destination::Exchange(name.into()));
     }
     Ok(Reply::Done)
 }
@@ -349,20 +369,4 @@ fn bind(vhost: &mut Vhost, binding: Binding) -> Result<Reply, Refusal> {
         bindings.push(Arc::new(binding));
     }
     Ok(Reply::Declared { created })
-}
-
-/// Unbinding what is not bound is no error, as in RabbitMQ.
-fn unbind(
-    vhost: &mut Vhost,
-    source: &str,
-    destination: &Destination,
-    routing_key: &str,
-    arguments: &Table,
-) -> Result<Reply, Refusal> {
-    unbinding::from(vhost, source, |binding| {
-        binding.destination == *destination
-            && binding.routing_key.as_ref() == routing_key
-            && binding.arguments == *arguments
-    });
-    Ok(Reply::Done)
 }

@@ -4,7 +4,7 @@ use model::{BrokerId, TopicPartition};
 
 use super::holdings::{movable_queues, move_queue};
 use super::plan::Plan;
-use super::{shard_move, zones};
+use super::shard_move;
 use crate::metadata::command::Command;
 use crate::metadata::image::{Image, Partition};
 use crate::metadata::rebalance::{Request, Run};
@@ -16,13 +16,10 @@ const MOVES_OF_EACH_MAX: u64 = 4;
 
 /// The partitions that the controller is moving.
 pub fn moving_partitions(image: &Image) -> impl Iterator<Item = (TopicPartition, &Partition)> {
-    image.topics.values().flat_map(|topic| {
-        let numbered = (0..).zip(&topic.partitions);
-        let own = numbered.filter(|(_, state)| state.moved_for.is_some());
-        own.map(|(partition, state)| {
-            let topic = topic.id;
-            (TopicPartition { topic, partition }, &**state)
-        })
+    let moved = image.indexes().partitions.moved().clone();
+    moved.into_iter().filter_map(|id| {
+        let partitions = &image.topics.get(&id.topic)?.partitions;
+        Some((id, &**partitions.get(usize::try_from(id.partition).ok()?)?))
     })
 }
 
@@ -127,11 +124,10 @@ pub fn is_endless(image: &Image, run: Run) -> bool {
 
 /// False if no move can be required. It is much cheaper than a plan.
 pub fn may_require_moves(image: &Image) -> bool {
-    let mut keys = image.configs.values().flat_map(|configs| configs.keys());
     !image.cordoned.is_empty()
         || moving_partitions(image).any(|(_, state)| !state.can_revert())
         || !image.rebalance.factors.is_empty()
-        || keys.any(|key| key.starts_with(zones::PREFIX))
+        || image.indexes().has_zone_rules()
 }
 
 /// Whether a plan made from `before` still serves at `now`.

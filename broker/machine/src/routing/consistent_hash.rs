@@ -12,18 +12,16 @@ mod subject;
 
 use std::collections::BTreeSet;
 use std::num::IntErrorKind;
-use std::sync::Arc;
-
-use imbl::Vector;
 
 pub(crate) use self::subject::Subject;
 use super::hash;
-use crate::metadata::image::{Binding, Destination};
+use crate::metadata::bindings::List;
+use crate::metadata::image::Destination;
 
 const WEIGHT_MAX: u64 = 10_000;
 
 /// `message` is the hash of what the exchange looks at.
-pub(super) fn choose(bindings: &Vector<Arc<Binding>>, message: u64) -> Option<&Destination> {
+pub(super) fn choose(bindings: &List, message: u64) -> Option<&Destination> {
     let mut seen = BTreeSet::new();
     let mut best: Option<(u64, u64, &Destination)> = None;
     for binding in bindings {

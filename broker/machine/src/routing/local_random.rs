@@ -4,17 +4,15 @@
 //! It is for requests that their consumer answers at once, so it never costs a way to another broker. Only
 //! classic queues have one broker that they live on: others cannot be bound.
 
-use std::sync::Arc;
-
-use imbl::Vector;
 use model::BrokerId;
 
 use super::hash;
+use crate::metadata::bindings::List;
 use crate::metadata::image::{Binding, Destination, Queue, QueueKind, Vhost};
 
 pub(super) fn choose<'a>(
     vhost: &Vhost,
-    bindings: &'a Vector<Arc<Binding>>,
+    bindings: &'a List,
     broker: BrokerId,
     random: u64,
 ) -> Option<&'a Destination> {

@@ -4,17 +4,11 @@
 //! A key stays with its queue as long as the bindings stay; one more or less moves most keys. A queue that
 //! is bound twice gets twice as many.
 
-use std::sync::Arc;
-
-use imbl::Vector;
-
 use super::hash;
-use crate::metadata::image::{Binding, Destination};
+use crate::metadata::bindings::List;
+use crate::metadata::image::Destination;
 
-pub(super) fn choose<'a>(
-    bindings: &'a Vector<Arc<Binding>>,
-    keys: &[&str],
-) -> Option<&'a Destination> {
+pub(super) fn choose<'a>(bindings: &'a List, keys: &[&str]) -> Option<&'a Destination> {
     let keys = keys.iter().map(|key| hash::text(key));
     let place = hash::place(keys.fold(0, hash::join), bindings.len())?;
     // By name, so that bindings which are made anew in another order leave every key where it was.

@@ -2,14 +2,12 @@
 //!
 //! A queue that is bound twice gets twice as much.
 
-use std::sync::Arc;
-
-use imbl::Vector;
-
 use super::hash;
-use crate::metadata::image::{Binding, Destination};
+use crate::metadata::bindings::Bindings;
+use crate::metadata::image::Destination;
 
-pub(super) fn choose(bindings: &Vector<Arc<Binding>>, random: u64) -> Option<&Destination> {
+pub(super) fn choose(bindings: &Bindings, random: u64) -> Option<&Destination> {
+    let bindings = bindings.by_position();
     let binding = bindings.get(hash::place(random, bindings.len())?)?;
     Some(&binding.destination)
 }

@@ -10,8 +10,8 @@ use broker_peer::Alive;
 use broker_raft::Group;
 use broker_runtime::clock::{now, sleep, sleep_until};
 use bytes::Bytes;
-use imbl::OrdMap;
-use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
+use machine::metadata::changes::Changes;
+use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::queue::NEVER;
 use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
@@ -37,8 +37,6 @@ const AGAIN: Duration = Duration::from_millis(200);
 /// Dead letters of one command.
 const BURIED_MAX: usize = 8_192;
 
-type Vhosts = OrdMap<Arc<str>, Arc<Vhost>>;
-
 /// What the shard tells its keeper after each entry.
 #[derive(Default)]
 pub(crate) struct Outlook {
@@ -60,8 +58,10 @@ struct Known {
     next_deadline_ms: Option<i64>,
     /// With what they go by.
     declared: BTreeMap<QueueId, Arc<Queue>>,
-    /// Whether those have changed since the keeper compared them with the metadata.
-    unseen: bool,
+    /// On the leader, the declared queues that have changed since the keeper compared them with the metadata.
+    unseen: BTreeSet<QueueId>,
+    /// The keeper has to compare every queue.
+    is_all_unseen: bool,
     /// Dead letters and acknowledged messages that are safe elsewhere.
     settled: Vec<u64>,
 }
@@ -81,7 +81,7 @@ impl Outlook {
     pub(super) fn set_leading(&self, leading: bool) {
         let mut known = self.known.lock();
         known.leading = leading;
-        known.unseen = true;
+        known.is_all_unseen = true;
         known.settled.clear();
         drop(known);
         self.fed.send_modify(|fed| fed.leading = leading);
@@ -89,14 +89,18 @@ impl Outlook {
     }
 
     pub(super) fn set_level(&self, level: i16) {
-        self.known.lock().level = level;
+        let mut known = self.known.lock();
+        known.level = level;
+        known.is_all_unseen = true;
     }
 
     /// The shard has a queue, or goes by other arguments of it.
     pub(super) fn declared(&self, queue: &Arc<Queue>) {
         let mut known = self.known.lock();
         known.declared.insert(queue.id, queue.clone());
-        known.unseen = true;
+        if known.leading {
+            known.unseen.insert(queue.id);
+        }
     }
 
     pub(super) fn removed(&self, queue: QueueId) {
@@ -109,7 +113,7 @@ impl Outlook {
         let mut known = self.known.lock();
         known.level = level;
         known.declared = queues.map(|queue| (queue.id, queue.clone())).collect();
-        known.unseen = true;
+        known.is_all_unseen = true;
     }
 
     /// Those dead letters or acknowledged messages need not be kept any more.
@@ -130,7 +134,6 @@ impl Outlook {
             leading: known.leading,
             level: known.level,
             deadline_ms: known.next_deadline_ms,
-            unseen: std::mem::take(&mut known.unseen),
             settled: std::mem::take(&mut known.settled),
         }
     }
@@ -168,7 +171,6 @@ struct Due {
     leading: bool,
     level: i16,
     deadline_ms: Option<i64>,
-    unseen: bool,
     settled: Vec<u64>,
 }
 
@@ -182,8 +184,8 @@ impl Keeper {
         mut alive: watch::Receiver<Alive>,
     ) {
         let mut silent: BTreeMap<BrokerId, Instant> = BTreeMap::new();
-        // Virtual hosts whose queues the shard has.
-        let mut compared = None;
+        // The image whose queues the shard has.
+        let mut compared: Option<Arc<Image>> = None;
         loop {
             let due = self.outlook.due();
             let mut carried_out = true;
@@ -193,18 +195,21 @@ impl Keeper {
                     let level = image.level.0;
                     carried_out &= self.propose(&Command::Adopt { level }).await;
                 }
-                let same = |vhosts: &Vhosts| vhosts.ptr_eq(&image.vhosts);
-                if due.unseen || !compared.as_ref().is_some_and(same) {
-                    for command in changes(self.shard, &self.outlook, &image, self.links.policies())
-                    {
-                        if has_terms(&command) {
-                            // Every broker stamps messages before the ledger asks for stamps.
-                            self.links.await_others().await;
-                        }
-                        carried_out &= self.propose(&command).await;
+                let ids = to_compare(self.shard, &self.outlook, compared.as_deref(), &image);
+                for command in changes(
+                    self.shard,
+                    &self.outlook,
+                    ids,
+                    &image,
+                    self.links.policies(),
+                ) {
+                    if has_terms(&command) {
+                        // Every broker stamps messages before the ledger asks for stamps.
+                        self.links.await_others().await;
                     }
-                    compared = carried_out.then(|| image.vhosts.clone());
+                    carried_out &= self.propose(&command).await;
                 }
+                compared = carried_out.then_some(image);
                 let buries = !due.settled.is_empty();
                 carried_out &= self.bury(due.settled, due.level).await;
                 let is_due = due.deadline_ms.is_some_and(|at| at <= self.group.now_ms());
@@ -225,6 +230,7 @@ impl Keeper {
             } else {
                 // Nobody looks at it any more, and what is due would stay so.
                 silent.clear();
+                compared = None;
             }
             let now = now();
             let deadline = due.deadline_ms.filter(|_| due.leading && carried_out);
@@ -275,39 +281,91 @@ impl Keeper {
     }
 }
 
-/// What of the image the shard does not have yet, has no longer, or goes by otherwise.
-pub(super) fn changes(
+/// The queues in which the shard may differ from `image`. It agreed with `compared`, apart from its unseen queues.
+pub(super) fn to_compare(
     shard: ShardId,
     outlook: &Outlook,
+    compared: Option<&Image>,
     image: &Image,
-    policies: &Policies,
-) -> Vec<Command> {
-    let known = outlook.known.lock();
-    let queues = image
-        .vhosts
-        .values()
-        .flat_map(|vhost| vhost.queues.values());
-    let mut wanted = BTreeSet::new();
-    let mut commands = Vec::new();
-    for queue in queues.filter(|queue| queue.kind == QueueKind::Quorum { shard }) {
-        wanted.insert(queue.id);
-        match known.declared.get(&queue.id) {
-            None => commands.push(declare(queue, image, policies)),
-            // Before that nobody could set policies.
-            Some(_) if known.level < LEVEL_4 => {}
-            Some(declared) => {
-                let arguments = policies.arguments_of(image, queue);
-                if *declared.arguments != arguments {
-                    let queue = queue.id;
-                    commands.push(Command::Configure { queue, arguments });
+) -> BTreeSet<QueueId> {
+    let mut known = outlook.known.lock();
+    let mut ids = std::mem::take(&mut known.unseen);
+    let is_all_unseen = std::mem::take(&mut known.is_all_unseen);
+    let compared = compared.filter(|_| !is_all_unseen);
+    if compared.is_none() {
+        ids.extend(known.declared.keys());
+    }
+    drop(known);
+    let own = |queue: &Arc<Queue>| (queue.kind == QueueKind::Quorum { shard }).then_some(queue.id);
+    match compared {
+        None => {
+            let queues = image
+                .vhosts
+                .values()
+                .flat_map(|vhost| vhost.queues.values());
+            ids.extend(queues.filter_map(own));
+        }
+        // The keeper of a busy shard comes here after each entry.
+        Some(before) if before.vhosts.ptr_eq(&image.vhosts) => {}
+        Some(before) => {
+            for (_, vhost) in Changes::between(before, image).vhosts() {
+                ids.extend(vhost.queues().filter_map(|queue| own(queue.latest()?)));
+                if let Some(after) = vhost.after.filter(|_| vhost.has_other_policies()) {
+                    ids.extend(after.queues.values().filter_map(own));
                 }
             }
         }
     }
-    // An image that has not come to the queue's declaration yet says nothing about it.
-    let dropped = known.declared.keys();
-    let dropped = dropped.filter(|id| image.has_declared(**id) && !wanted.contains(id));
-    commands.extend(dropped.map(|id| Command::Remove { queue: *id }));
+    ids
+}
+
+/// The commands that bring these queues of the shard in line with the image.
+pub(super) fn changes(
+    shard: ShardId,
+    outlook: &Outlook,
+    ids: BTreeSet<QueueId>,
+    image: &Image,
+    policies: &Policies,
+) -> Vec<Command> {
+    let mut commands = Vec::new();
+    if ids.is_empty() {
+        return commands;
+    }
+    let indexes = image.indexes();
+    let mut known = outlook.known.lock();
+    for id in ids {
+        let wanted = indexes.queues.get(id);
+        let wanted = wanted.filter(|queue| queue.kind == QueueKind::Quorum { shard });
+        match (wanted, known.declared.get(&id)) {
+            (None, None) => {}
+            (Some(queue), None) => commands.push(declare(queue, image, policies)),
+            // Before that nobody could set policies.
+            (Some(_), Some(_)) if known.level < LEVEL_4 => {}
+            (Some(queue), Some(declared)) => {
+                let arguments = policies.arguments_of(image, queue);
+                if *declared.arguments != arguments {
+                    commands.push(Command::Configure {
+                        queue: id,
+                        arguments,
+                    });
+                }
+            }
+            (None, Some(_)) if image.has_declared(id) => {
+                commands.push(Command::Remove { queue: id })
+            }
+            // The image has not come to the declaration yet. The next one may be past the deletion, and show no change.
+            (None, Some(_)) => {
+                known.unseen.insert(id);
+            }
+        }
+    }
+    // A ledger is declared before its predecessor is suspended or removed. Otherwise no ledger would judge the publishes in
+    // between. A shard knows its queues by id, so it may hold two queues of one name meanwhile.
+    commands.sort_by_key(|command| match command {
+        Command::Declare { .. } => 0,
+        Command::Configure { .. } => 1,
+        _ => 2,
+    });
     commands
 }
 

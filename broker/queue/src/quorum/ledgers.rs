@@ -10,6 +10,7 @@ pub(crate) mod tree;
 pub(crate) mod writer;
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use machine::ledger::{Decision, Delivery, Event, Ledger, Note, Outcome, Stamp, Terms};
 use machine::queue::{Effect, Reason};
@@ -29,6 +30,11 @@ pub(super) type Ledgers = BTreeMap<QueueId, Ledger>;
 impl State {
     /// Finds the ledger of each queue that a consumer reads. One that is in force comes before a suspended one.
     pub(super) fn bind_ledgers(&mut self) {
+        self.ledger_of.clear();
+        self.bind_ledgers_of(0..=QueueId::MAX);
+    }
+
+    fn bind_ledgers_of(&mut self, queues: RangeInclusive<QueueId>) {
         let mut by_name = BTreeMap::new();
         for is_in_force in [false, true] {
             for (id, ledger) in self
@@ -46,8 +52,7 @@ impl State {
                 }
             }
         }
-        self.ledger_of.clear();
-        for (id, hosted) in &mut self.queues {
+        for (id, hosted) in self.queues.range_mut(queues) {
             let found = by_name
                 .get(&(hosted.queue.vhost.clone(), &*hosted.queue.name))
                 .copied();
@@ -87,8 +92,11 @@ impl Shard {
                     .send_if_modified(|fed| fed.queues.remove(&id).is_some());
             }
         }
-        if !self.state.ledgers.is_empty() {
+        if self.state.ledgers.contains_key(&id) {
             self.state.bind_ledgers();
+        } else if !self.state.ledgers.is_empty() {
+            // No ledger has changed, so the other queues keep theirs.
+            self.state.bind_ledgers_of(id..=id);
         }
     }
 

@@ -122,10 +122,14 @@ impl Shard {
         }
         self.metrics.deleted(&hosted.labels);
         self.touched.remove(&id);
+        self.deadlines.set(id, None);
     }
 
     pub(super) fn tick(&mut self, now_ms: i64) {
         self.advance_ledgers(now_ms);
+        // The machines decide which queues tick, because `deadlines` is not replicated. An entry of it that is too early
+        // must not make the keeper propose ticks for ever.
+        self.touched.extend(self.deadlines.due(now_ms));
         let due: Vec<QueueId> = self
             .state
             .queues

@@ -737,7 +737,91 @@ fn an_image_before_the_declaration_of_a_queue_does_not_remove_it() {
     let outlook = Outlook::default();
     outlook.declared(&queue(7));
     let policies = Policies::default();
-    let changes = |queues| keeper::changes(ShardId(0), &outlook, &image(queues), &policies);
-    assert_eq!(changes(7), []);
-    assert_eq!(changes(8), [Command::Remove { queue: 7 }]);
+    let changes = |compared: Option<&Image>, image: &Image| {
+        let ids = keeper::to_compare(ShardId(0), &outlook, compared, image);
+        keeper::changes(ShardId(0), &outlook, ids, image, &policies)
+    };
+    assert_eq!(changes(None, &image(7)), []);
+    assert_eq!(
+        changes(Some(&image(7)), &image(8)),
+        [Command::Remove { queue: 7 }]
+    );
+}
+
+#[test]
+fn the_keeper_compares_only_the_changed_queues_until_a_policy_changes() {
+    let with = |image: &Image, edit: &dyn Fn(&mut machine::metadata::image::Vhost)| {
+        let mut image = image.clone();
+        edit(Arc::make_mut(&mut image.vhosts["/"]));
+        image
+    };
+    let named = |id| {
+        Arc::new(Queue {
+            name: format!("q{id}").into(),
+            ..Queue::clone(&queue(id))
+        })
+    };
+    let many = with(&Image::genesis(), &|vhost| {
+        vhost.queues = (0..5_000)
+            .map(named)
+            .map(|queue| (queue.name.clone(), queue))
+            .collect();
+    });
+    let fewer = with(&many, &|vhost| drop(vhost.queues.remove("q7")));
+    let with_policy = with(&fewer, &|vhost| {
+        let policy = Policy {
+            name: "p".into(),
+            pattern: "^q".into(),
+            apply_to: ApplyTo::Queues,
+            priority: 0,
+            definition: Default::default(),
+        };
+        vhost.policies.insert(policy.name.clone(), Arc::new(policy));
+    });
+    let outlook = Outlook::default();
+    let compared = |before, image| keeper::to_compare(ShardId(0), &outlook, before, image);
+    assert_eq!(compared(None, &many).len(), 5_000);
+    assert_eq!(Vec::from_iter(compared(Some(&many), &fewer)), [7]);
+    assert_eq!(compared(Some(&fewer), &with_policy).len(), 4_999);
+    outlook.set_leading(true);
+    assert_eq!(compared(Some(&fewer), &fewer).len(), 4_999);
+    outlook.declared(&named(9));
+    assert_eq!(Vec::from_iter(compared(Some(&fewer), &fewer)), [9]);
+    assert!(compared(Some(&fewer), &fewer).is_empty());
+}
+
+#[test]
+fn the_keeper_declares_before_it_configures_and_removes() {
+    let named = |id, name: &str, arguments: Table| {
+        Arc::new(Queue {
+            name: name.into(),
+            arguments: arguments.into(),
+            ..Queue::clone(&queue(id))
+        })
+    };
+    let outlook = Outlook::default();
+    outlook.set_level(LEVEL_4);
+    outlook.declared(&named(1, "again", Table::new()));
+    outlook.declared(&named(2, "changed", Table::new()));
+    let limit = Table::from([("x-max-length".to_owned(), Value::Int(1))]);
+    let mut image = Image {
+        next_queue_id: 4,
+        ..Image::genesis()
+    };
+    let queues = [named(2, "changed", limit), named(3, "again", Table::new())];
+    let queues = queues.map(|queue| (queue.name.clone(), queue));
+    Arc::make_mut(&mut image.vhosts["/"]).queues.extend(queues);
+    let ids = keeper::to_compare(ShardId(0), &outlook, None, &image);
+    let commands = keeper::changes(ShardId(0), &outlook, ids, &image, &Policies::default());
+    assert!(
+        matches!(
+            commands[..],
+            [
+                Command::Declare { queue: 3, .. },
+                Command::Configure { queue: 2, .. },
+                Command::Remove { queue: 1 }
+            ]
+        ),
+        "{commands:?}"
+    );
 }

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::metadata::indexes::Indexes;
 use machine::metadata::topology::deletion::STRANDED_LEVEL;
 use model::BrokerId;
 use tokio::time::Instant;
@@ -52,8 +53,7 @@ struct Publish {
 struct Home {
     id: BrokerId,
     image: Arc<Image>,
-    /// Whether each would go with it.
-    queues: BTreeMap<QueueId, bool>,
+    indexes: Arc<Indexes>,
 }
 
 // === impl Open ===
@@ -65,7 +65,7 @@ impl Open {
             home: Home {
                 id: home,
                 image: Arc::default(),
-                queues: BTreeMap::new(),
+                indexes: Arc::default(),
             },
             sent: BTreeMap::new(),
             doubted: BTreeMap::new(),
@@ -252,24 +252,26 @@ impl Home {
         if Arc::ptr_eq(&self.image, image) {
             return;
         }
-        let kind = QueueKind::Classic { home: self.id };
-        let all = image.vhosts.values().flat_map(|v| v.queues.values());
-        // A durable one may have moved away. That does not make it a deleted one.
-        let may_move =
-            |queue: &Queue| queue.durable && matches!(queue.kind, QueueKind::Classic { .. });
-        let own = all.filter(|queue| queue.kind == kind || may_move(queue));
-        let are_swept = image.level >= STRANDED_LEVEL;
-        self.queues = own.map(|q| (q.id, are_swept && !q.durable)).collect();
+        self.indexes = image.indexes();
         self.image = image.clone();
     }
 
+    /// A durable queue may have moved away. That does not make it a deleted one.
+    fn queue(&self, id: QueueId) -> Option<&Arc<Queue>> {
+        self.indexes.queues.get(id).filter(|queue| {
+            matches!(queue.kind, QueueKind::Classic { home } if home == self.id || queue.durable)
+        })
+    }
+
     fn has_lost(&self, queue: QueueId) -> bool {
-        self.image.has_declared(queue) && !self.queues.contains_key(&queue)
+        self.image.has_declared(queue) && self.queue(queue).is_none()
     }
 
     /// Whether none of the queues of `publish` outlives this home.
     fn takes_along(&self, publish: &Publish) -> bool {
-        let goes = |queue| self.queues.get(&queue) == Some(&true) || self.has_lost(queue);
+        let are_swept = self.image.level >= STRANDED_LEVEL;
+        let is_transient = |id| self.queue(id).is_some_and(|queue| !queue.durable);
+        let goes = |id| (are_swept && is_transient(id)) || self.has_lost(id);
         publish.queues().all(goes)
     }
 }

@@ -161,11 +161,8 @@ impl Shards {
         let Ok(image) = image.map(|image| image.clone()) else {
             return false;
         };
-        let all = image
-            .vhosts
-            .values()
-            .flat_map(|vhost| vhost.queues.values());
-        let named = all.filter(|queue| queues.binary_search(&queue.id).is_ok());
+        let indexes = image.indexes();
+        let named = queues.iter().filter_map(|id| indexes.queues.get(*id));
         let missing = named.filter(|queue| !carried.outlook.declares([queue.id]));
         for queue in missing {
             let declare = keeper::declare(queue, &image, self.0.links.policies());

@@ -4,7 +4,7 @@
 //! That ends when its configs are changed, or after a day. Later the stream holds messages that it was meant to keep,
 //! and a change of one config must not reset the retention. The topic's id is a version 7 UUID, which tells its age.
 
-use machine::metadata::image::{ConfigResource, Image, QueueKind, Topic};
+use machine::metadata::image::{ConfigResource, Image, Topic};
 use model::TopicId;
 use uuid::{Builder, Uuid};
 
@@ -27,13 +27,10 @@ pub fn is_provisional(image: &Image, topic: &Topic, now_ms: i64, message_bytes_m
         return false;
     }
     let set = image.configs_of(&ConfigResource::Topic(topic.name.clone()));
-    let queues = image.vhosts.values();
-    let mut queues = queues.flat_map(|vhost| vhost.queues.values());
-    queues.any(|queue| {
-        matches!(queue.kind, QueueKind::Stream { topic: shown, .. } if shown == topic.id) && {
-            let mut configs = declaration::configs(&queue.arguments, message_bytes_max);
-            configs.sort();
-            configs == set
-        }
+    let streams = image.indexes().queues.streams_of(topic.id);
+    streams.iter().any(|queue| {
+        let mut configs = declaration::configs(&queue.arguments, message_bytes_max);
+        configs.sort();
+        configs == set
     })
 }

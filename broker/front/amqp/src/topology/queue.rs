@@ -105,10 +105,6 @@ async fn await_absence(client: &Client, queue: &Queue) {
 
 /// The exclusive queues of a connection, to be deleted at its end.
 pub(crate) fn exclusive_queues(client: &Client) -> Vec<Arc<Queue>> {
-    let vhost = client.vhost();
-    let owned = vhost.queues.values();
-    owned
-        .filter(|queue| queue.exclusive == Some(client.owner.id()))
-        .cloned()
-        .collect()
+    let indexes = client.front.metadata.image().indexes();
+    indexes.queues.owned_by(client.owner.id())
 }

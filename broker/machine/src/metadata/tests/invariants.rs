@@ -202,12 +202,7 @@ proptest! {
                 let arrived = p.target().all(|id| p.isr.contains(&id));
                 prop_assert!(!(p.is_moving() && arrived), "{p:?}");
             }
-            let leading = cluster.image.leading.counted(&cluster.image.topics);
-            for id in (0..4).map(BrokerId) {
-                let mut preferred = partitions(&cluster.image);
-                preferred.retain(|(.., p)| p.replicas.first() == Some(&id));
-                prop_assert_eq!(leading.of(id), preferred.len());
-            }
+            super::indexes::check(&cluster.image);
             for (topic, number, old) in before {
                 let number = usize::try_from(number).expect("index");
                 let new = cluster.partition(topic, number);

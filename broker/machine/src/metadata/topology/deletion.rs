@@ -4,7 +4,7 @@ use super::super::command::{Command, Refusal, Reply};
 use super::super::feature::Level;
 use super::super::image::{Destination, Image, Queue, QueueKind};
 use super::super::{contract, topic};
-use super::{in_vhost, stream, unbinding};
+use super::{stream, unbinding, unbinding_in};
 
 /// From this level on a queue can be deleted for being stranded.
 pub const STRANDED_LEVEL: Level = Level(5);
@@ -51,11 +51,11 @@ pub(super) fn by_name(image: &mut Image, vhost: &str, name: &str) -> Result<Repl
         contract::check_deletion(queue)?;
         topics.extend(contract::topics_of(image, queue));
     }
-    let deleted = in_vhost(image, vhost, |vhost| {
+    let deleted = unbinding_in(image, vhost, |vhost, sources| {
         if vhost.queues.remove(name).is_none() {
             return Err(Refusal::NotFound(name.into()));
         }
-        unbinding::to(vhost, Destination::Queue(name.into()));
+        unbinding::to(vhost, sources, Destination::Queue(name.into()));
         Ok(Reply::Done)
     })?;
     for topic in topics {
@@ -81,9 +81,9 @@ pub(super) fn stranded(
             "queue '{name}' in vhost '{vhost}' in use"
         )));
     }
-    in_vhost(image, vhost, |vhost| {
+    unbinding_in(image, vhost, |vhost, sources| {
         vhost.queues.remove(name);
-        unbinding::keeping_exchanges(vhost, &Destination::Queue(name.into()));
+        unbinding::keeping_exchanges(vhost, sources, &Destination::Queue(name.into()));
         Ok(Reply::Done)
     })
 }

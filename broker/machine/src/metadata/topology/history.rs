@@ -99,6 +99,9 @@ pub(super) fn end(image: &mut Image, vhost: &str) {
 
 /// Who deletes the topic of an exchange has it forget, and remember anew.
 pub(super) fn topic_gone(image: &mut Image, topic: TopicId) {
+    if topic.0.as_u64_pair().0 != TOPIC_IDS {
+        return;
+    }
     let all = image.vhosts.values().flat_map(|v| v.histories.values());
     let gone = all.filter(|history| stream::owned(history) == Some(topic));
     let gone: Vec<_> = gone.cloned().collect();

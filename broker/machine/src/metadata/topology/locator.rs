@@ -62,10 +62,9 @@ pub(in crate::metadata) fn locate(
     }
     let is_open = |id: &&BrokerId| image.is_active(**id) && image.accepts_replicas(**id);
     let active = image.brokers.keys().filter(is_open);
-    let homes = active.map(|id| QueueKind::Classic { home: *id });
-    Ok(homes
-        .min_by_key(|kind| queues_of(image, *kind))
-        .unwrap_or(queue.kind))
+    let indexes = image.indexes();
+    let home = active.min_by_key(|id| indexes.queues.on_broker(**id));
+    Ok(home.map_or(queue.kind, |id| QueueKind::Classic { home: *id }))
 }
 
 /// The locator of the policy that holds for a new queue.
@@ -108,8 +107,9 @@ fn choose_shard(
             .map(|shard| (shard.id, Arc::new(shard)))
             .collect();
     }
+    let indexes = image.indexes();
     let chosen = image.shards.values().min_by_key(|shard| {
-        let queues = queues_of(image, QueueKind::Quorum { shard: shard.id });
+        let queues = indexes.queues.in_shard(shard.id);
         let is_small = shard.members.len() < size;
         (is_small, Some(shard.preferred) != leader, queues, shard.id)
     });
@@ -118,12 +118,4 @@ fn choose_shard(
             "no broker is available to carry a quorum queue".to_owned(),
         )
     })
-}
-
-fn queues_of(image: &Image, kind: QueueKind) -> usize {
-    let queues = image
-        .vhosts
-        .values()
-        .flat_map(|vhost| vhost.queues.values());
-    queues.filter(|queue| queue.kind == kind).count()
 }

@@ -120,20 +120,14 @@ pub(super) fn owned_topics(image: &Image, vhost: &str) -> Vec<TopicId> {
 
 /// Removes the queues that showed a deleted topic.
 pub(in crate::metadata) fn topic_gone(image: &mut Image, id: TopicId) {
-    let showing =
-        |queue: &Queue| matches!(queue.kind, QueueKind::Stream { topic, .. } if topic == id);
-    let mut gone = Vec::new();
-    for (name, vhost) in &image.vhosts {
-        let queues = vhost.queues.values().filter(|queue| showing(queue));
-        gone.extend(queues.map(|queue| (Arc::clone(name), Arc::clone(&queue.name))));
-    }
-    for (name, queue) in gone {
-        if let Some(vhost) = image.vhosts.get_mut(&name) {
+    for queue in image.update_indexes().queues.streams_of(id) {
+        let sources = image.update_indexes().sources(&queue.vhost);
+        if let Some(vhost) = image.vhosts.get_mut(&queue.vhost) {
             let vhost = Arc::make_mut(vhost);
-            vhost.queues.remove(&queue);
-            unbinding::to(vhost, Destination::Queue(queue));
+            vhost.queues.remove(&queue.name);
+            unbinding::to(vhost, &sources, Destination::Queue(Arc::clone(&queue.name)));
         }
-        history::end(image, &name);
+        history::end(image, &queue.vhost);
     }
     history::topic_gone(image, id);
 }

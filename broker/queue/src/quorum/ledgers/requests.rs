@@ -200,6 +200,8 @@ impl Shard {
         let recall_end = self.state.retention.ends.get(&queue).copied();
         let is_beyond = |offset| recall_end.is_some_and(|end| offset >= end);
         let mut to = part.to;
+        // A queue that refuses a message may have expired others.
+        self.touched.insert(queue);
         for (offset, message) in part
             .messages
             .iter()

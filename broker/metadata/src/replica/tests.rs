@@ -1,0 +1,158 @@
+//! The cost of one command in a small cluster and in a large one.
+#![allow(clippy::unwrap_used)]
+
+mod allocated;
+
+use machine::metadata::changes::Changes;
+use machine::metadata::command::{Assignment, Command};
+use machine::metadata::feature::Levels;
+use machine::metadata::image::Destination;
+use machine::value::Table;
+use model::{BrokerId, Epoch, TopicId};
+use uuid::Uuid;
+
+use super::*;
+
+/// A map of 5,000 entries has four levels, and one of 100 has two. A change copies one node of each level.
+const GROWTH_MAX: usize = 3;
+
+fn topic_id(number: u32) -> TopicId {
+    TopicId(Uuid::from_u128(number.into()))
+}
+
+fn create_topic(number: u32) -> Command {
+    Command::CreateTopic {
+        name: format!("t{number}"),
+        id: topic_id(number),
+        assignment: Assignment::Spread {
+            partitions: 1,
+            replication_factor: 3,
+        },
+        configs: vec![("min.insync.replicas".to_owned(), "2".to_owned())],
+    }
+}
+
+fn declare(number: u32) -> Command {
+    Command::DeclareQueue {
+        vhost: "/".to_owned(),
+        name: format!("q{number}"),
+        quorum: true,
+        home: BrokerId(0),
+        durable: true,
+        auto_delete: false,
+        exclusive: None,
+        arguments: Table::new(),
+    }
+}
+
+fn bind(number: u32, source: &str, routing_key: String) -> Command {
+    Command::Bind {
+        vhost: "/".to_owned(),
+        source: source.to_owned(),
+        destination: Destination::Queue(format!("q{number}").into()),
+        routing_key,
+        arguments: Table::new(),
+    }
+}
+
+fn apply(image: &mut Image, command: Command) -> Reply {
+    let reply = image.apply(command, 0, image.index + 1);
+    assert!(!matches!(reply, Reply::Refused(_)), "{reply:?}");
+    reply
+}
+
+/// A replica that has restored a snapshot of three brokers with `size` topics and `size` queues.
+fn replica(size: u32) -> Replica {
+    let mut image = Image::genesis();
+    for id in (0..3).map(BrokerId) {
+        let register = Command::RegisterBroker {
+            id,
+            incarnation: Uuid::nil(),
+            rack: None,
+            endpoints: Vec::new(),
+            previous_epoch: None,
+            levels: Levels::BUILD,
+        };
+        let Reply::Registered { epoch } = apply(&mut image, register) else {
+            panic!("a broker registers");
+        };
+        apply(&mut image, Command::UnfenceBroker { id, epoch });
+    }
+    for number in 0..size {
+        apply(&mut image, create_topic(number));
+        apply(&mut image, declare(number));
+        apply(&mut image, bind(number, "amq.fanout", String::new()));
+        apply(&mut image, bind(number, "amq.direct", format!("k{number}")));
+    }
+    let mut replica = Replica::new(watch::Sender::default(), UncleanElections::default());
+    replica
+        .restore(&mut serde_json::to_vec(&image).unwrap().as_slice())
+        .unwrap();
+    replica
+}
+
+/// For each command: the bytes that it and a subscriber allocate, and the objects that the subscriber gets.
+fn costs(size: u32) -> Vec<(String, usize, usize)> {
+    let mut replica = replica(size);
+    let leader = replica.image.topics[&topic_id(7)].partitions[0]
+        .leader
+        .unwrap();
+    let commands = [
+        create_topic(size),
+        Command::CreatePartitions {
+            topic: topic_id(7),
+            count: 2,
+            assignments: Vec::new(),
+        },
+        Command::AlterPartition {
+            topic: topic_id(7),
+            partition: 0,
+            leader,
+            leader_epoch: Epoch(0),
+            partition_epoch: 0,
+            isr: vec![leader],
+        },
+        Command::DeleteTopic { id: topic_id(8) },
+        declare(size),
+        bind(size, "amq.fanout", String::new()),
+        Command::Unbind {
+            vhost: "/".to_owned(),
+            source: "amq.fanout".to_owned(),
+            destination: Destination::Queue("q7".into()),
+            routing_key: String::new(),
+            arguments: Table::new(),
+        },
+        Command::DeleteQueue {
+            vhost: "/".to_owned(),
+            name: "q8".to_owned(),
+        },
+    ];
+    let cost = |command: Command| {
+        let (shown, before) = (format!("{command:?}"), replica.publish.borrow().clone());
+        let mut objects = 0;
+        let bytes = allocated::bytes_during(|| {
+            apply(&mut replica.image, command);
+            replica.publish();
+            let after = replica.publish.borrow();
+            let changes = Changes::between(&before, &after);
+            objects =
+                changes.partitions().count() + changes.configs().count() + changes.queues().count();
+        });
+        (shown, bytes, objects)
+    };
+    commands.into_iter().map(cost).collect()
+}
+
+#[test]
+fn one_change_costs_about_the_same_among_100_and_5000_objects() {
+    for ((command, few, objects), (_, many, objects_of_many)) in
+        costs(100).into_iter().zip(costs(5_000))
+    {
+        assert!(
+            many <= GROWTH_MAX * few,
+            "{few} and {many} bytes for {command}"
+        );
+        assert!(objects <= 2, "{objects} objects for {command}");
+        assert_eq!(objects, objects_of_many, "{command}");
+    }
+}
