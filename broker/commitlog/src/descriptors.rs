@@ -49,12 +49,19 @@ impl Descriptors {
     pub(crate) fn opened(&self, file: &Arc<dyn Closable>) {
         let victims = {
             let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+            if open.len() == open.capacity() {
+                // An entry keeps the memory of a deleted segment. The new capacity spaces these walks out.
+                open.retain(|file| file.strong_count() > 0);
+                let alive = open.len();
+                open.reserve(alive);
+            }
             open.push(Arc::downgrade(file));
             if open.len() <= self.open_files_max {
                 return;
             }
             let mut alive: Vec<_> = open.drain(..).filter_map(|w| w.upgrade()).collect();
-            alive.sort_by_key(|f| f.last_used());
+            // The ticks change during the sort, which may panic over an inconsistent order.
+            alive.sort_by_cached_key(|f| f.last_used());
             alive.dedup_by(|a, b| Arc::ptr_eq(a, b));
             let closing = alive
                 .len()
@@ -66,5 +73,36 @@ impl Descriptors {
         for victim in victims {
             victim.close();
         }
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug)]
+    struct Unused;
+
+    impl Closable for Unused {
+        fn last_used(&self) -> u64 {
+            0
+        }
+
+        fn close(&self) {}
+    }
+
+    #[test]
+    fn deleted_segments_are_forgotten_far_below_the_bound() {
+        let descriptors = Descriptors::new(1 << 20);
+        let kept: Vec<Arc<dyn Closable>> = (0..10).map(|_| Arc::new(Unused) as _).collect();
+        kept.iter().for_each(|file| descriptors.opened(file));
+        for _ in 0..10_000 {
+            descriptors.opened(&(Arc::new(Unused) as _));
+        }
+        let open = descriptors.open.lock().unwrap();
+        assert!(open.len() < 100, "{} entries", open.len());
+        let alive = open.iter().filter(|file| file.strong_count() > 0);
+        assert_eq!(alive.count(), kept.len());
     }
 }

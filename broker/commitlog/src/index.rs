@@ -2,14 +2,20 @@
 //!
 //! Never trusted: [`Index::open`] takes only what is in order, and the caller compares what an entry
 //! says with the log. Nothing is kept open: of ten thousand logs that get a batch now and then, few
-//! write or read an index.
+//! write or read an index. A sealed index, which takes no more entries, is searched through a [`mapped`] file.
+
+mod mapped;
 
 use std::{
+    fmt::Debug,
     fs::{self, File},
     io,
     os::unix::fs::FileExt,
     path::PathBuf,
+    sync::Arc,
 };
+
+use mapped::{MAPPINGS, Mapped};
 
 /// Entries that wait in memory to be written at once.
 const UNWRITTEN_MAX: usize = 64;
@@ -18,7 +24,7 @@ const UNWRITTEN_MAX: usize = 64;
 const BLOCK: usize = 512;
 
 /// What an index holds.
-pub(crate) trait Entry: Copy + PartialEq {
+pub(crate) trait Entry: Copy + PartialEq + Debug + Send + 'static {
     const BYTES: usize;
     /// What entries are ordered by.
     type Key: Ord + Copy;
@@ -50,6 +56,8 @@ pub(crate) struct Index<E> {
     /// Those that come after.
     unwritten: Vec<E>,
     last: Option<E>,
+    /// Set while the index is sealed.
+    mapped: Option<Arc<Mapped<E>>>,
 }
 
 // === impl Place ===
@@ -116,6 +124,7 @@ impl<E: Entry> Index<E> {
             written: 0,
             unwritten: Vec::new(),
             last: None,
+            mapped: None,
         }
     }
 
@@ -127,7 +136,8 @@ impl<E: Entry> Index<E> {
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(None),
             Err(e) => return Err(e),
         };
-        let index = Self::rising(path, &bytes, |_| true);
+        let mut index = Self::rising(path, &bytes, |_| true);
+        index.seal();
         Ok((index.bytes() == bytes.len()).then_some(index))
     }
 
@@ -186,6 +196,7 @@ impl<E: Entry> Index<E> {
         if self.last.is_some_and(|l| l.key() >= entry.key()) {
             return Ok(());
         }
+        self.mapped = None;
         if self.unwritten.len() >= UNWRITTEN_MAX {
             self.write()?;
         }
@@ -199,8 +210,27 @@ impl<E: Entry> Index<E> {
         Ok(self.prefix(|e| e.key() <= key)?.1)
     }
 
+    /// As [`Self::floor`], for a reader that is likely to come again: maps the file of a sealed index.
+    pub(crate) fn search(&mut self, key: E::Key) -> io::Result<Option<E>> {
+        if let Some(mapped) = &self.mapped {
+            match mapped.floor(&self.path, key, &MAPPINGS) {
+                Ok(found) => return Ok(found),
+                // Reading the file tells a short or missing file from a disk that fails.
+                Err(_) => self.mapped = None,
+            }
+        }
+        self.floor(key)
+    }
+
+    /// No more entries are expected. Does nothing unless the file has all of them.
+    pub(crate) fn seal(&mut self) {
+        let is_written = self.written > 0 && self.unwritten.is_empty();
+        self.mapped = is_written.then(|| Mapped::new(self.written));
+    }
+
     /// Keeps the entries for which `keep` holds; it must hold for a prefix.
     pub(crate) fn truncate(&mut self, keep: impl Fn(&E) -> bool) -> io::Result<()> {
+        self.mapped = None;
         let (count, last) = self.prefix(keep)?;
         self.last = last;
         self.unwritten.truncate(count.saturating_sub(self.written));

@@ -15,8 +15,9 @@
 //! ```
 //! Written by one [`Log`]; read by any number of [`Reader`]s at the same time.
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 
+mod buffers;
 mod checkpoint;
 mod compaction;
 mod config;
@@ -25,8 +26,10 @@ mod descriptors;
 mod disk;
 mod epochs;
 mod error;
+mod file_range;
 mod file_system;
 mod index;
+mod kernel;
 mod log;
 mod reader;
 mod recovery;
@@ -36,6 +39,7 @@ mod segment;
 mod sync;
 mod tail;
 
+pub use buffers::Buffers;
 pub use checkpoint::seal_of;
 pub use compaction::{Codec, Compacted, Compaction, Means, Policy};
 pub use config::{Config, Resources, Shutdown};
@@ -44,9 +48,10 @@ pub use descriptors::Descriptors;
 pub use disk::{Disk, System};
 pub use epochs::Epochs;
 pub use error::Error;
+pub use file_range::{FileRange, RangeBudget, Sent};
 pub use file_system::FileSystem;
 pub use log::Log;
-pub use reader::Reader;
+pub use reader::{FetchOptions, Fetched, Reader, headers_in};
 pub use recovery::Recovered;
 pub use salvage::{Damage, salvage};
 pub use scrub::{Hole, Scrub};

@@ -1,5 +1,7 @@
 //! Reading a log while it is written.
 
+mod chunks;
+mod fetched;
 mod run;
 
 use std::{
@@ -16,7 +18,8 @@ use model::{
     Epoch, Offset,
     batch::{Batch, Header, Invalid},
 };
-use run::Run;
+
+pub use fetched::{FetchOptions, Fetched, headers_in};
 
 use crate::{
     Disk, Epochs, Error,
@@ -42,6 +45,7 @@ pub(crate) struct Shared {
     pub end: AtomicI64,
     /// Bytes in segments.
     pub bytes: AtomicU64,
+    pub compactions: AtomicU64,
     pub tail: Arc<RwLock<Tail>>,
     pub epochs: RwLock<Epochs>,
     /// The change of the epochs that their file has. Held while a sync runs.
@@ -83,6 +87,11 @@ impl Reader {
         self.shared.bytes.load(Ordering::Relaxed)
     }
 
+    /// How often compaction has replaced segments since the log was opened.
+    pub fn compactions(&self) -> u64 {
+        self.shared.compactions.load(Ordering::Acquire)
+    }
+
     /// Everything below is on the disk, not only on its way there.
     pub fn synced_offset(&self) -> Offset {
         self.shared.lock_synced().upto
@@ -107,17 +116,33 @@ impl Reader {
         limit: Offset,
         bytes_max: usize,
     ) -> Result<Vec<Bytes>, Error> {
-        match self.read_cached(from, limit, bytes_max)? {
-            Some(found) => Ok(found),
-            None => match self.read_files(from, limit.min(self.end_offset()), bytes_max) {
-                // It was deleted while it was read.
-                Err(_) if from < self.start_offset() => Err(Error::OutOfRange {
-                    asked: from,
-                    start: self.start_offset(),
-                    end: self.end_offset(),
-                }),
-                read => read,
-            },
+        let fetched = self.fetch(from, limit, bytes_max, FetchOptions::default())?;
+        Ok(fetched.batches)
+    }
+
+    /// As [`Self::read_until`], for a caller that reads much.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn fetch(
+        &self,
+        from: Offset,
+        limit: Offset,
+        bytes_max: usize,
+        options: FetchOptions<'_>,
+    ) -> Result<Fetched, Error> {
+        if let Some(batches) = self.read_cached(from, limit, bytes_max)? {
+            return Ok(batches.into());
+        }
+        let limit = limit.min(self.end_offset());
+        match Fetched::read(&self.shared, from, limit, bytes_max, options) {
+            // It was deleted while it was read.
+            Err(_) if from < self.start_offset() => Err(Error::OutOfRange {
+                asked: from,
+                start: self.start_offset(),
+                end: self.end_offset(),
+            }),
+            read => read,
         }
     }
 
@@ -150,52 +175,6 @@ impl Reader {
             .read()
             .unwrap_or_else(PoisonError::into_inner);
         Ok(tail.read(from, limit, bytes_max))
-    }
-
-    fn read_files(
-        &self,
-        mut from: Offset,
-        limit: Offset,
-        bytes_max: usize,
-    ) -> Result<Vec<Bytes>, Error> {
-        let mut found: Vec<Bytes> = Vec::new();
-        let mut left = bytes_max;
-        while from < limit {
-            let Some(segment) = self.shared.segment_for(from) else {
-                break;
-            };
-            let range = run::Range {
-                from,
-                limit,
-                bytes_max: left,
-                at_least_one: found.is_empty(),
-            };
-            let read = match Run::read(&self.shared, &segment, range) {
-                // What is whole goes out; who asks for the rest is told.
-                Err(Error::Corrupt { .. }) if !found.is_empty() => break,
-                read => read?,
-            };
-            let Some(run) = read else {
-                // All of this segment is older, which compaction may have left of it.
-                match self.shared.segment_after(segment.base) {
-                    Some(next) if from < next.base => {
-                        from = next.base;
-                        continue;
-                    }
-                    _ => break,
-                }
-            };
-            if run.bytes.is_empty() {
-                break;
-            }
-            left = left.saturating_sub(run.bytes.len());
-            from = run.next;
-            found.push(run.bytes);
-            if left == 0 {
-                break;
-            }
-        }
-        Ok(found)
     }
 
     /// Headers of all batches from the one that holds `from`, in order, up to the end.

@@ -144,6 +144,7 @@ fn share(
         start: AtomicI64::new(start.0),
         end: AtomicI64::new(end.0),
         bytes: AtomicU64::new(bytes),
+        compactions: AtomicU64::new(0),
         tail: config.resources.tail.tail(config.tail_bytes_max),
         epochs: RwLock::new(epochs),
         stored_epochs: Mutex::new(0),
@@ -254,6 +255,7 @@ impl Walk<'_> {
                 if i < last {
                     // Nobody writes to it again, so nobody else brings them up to date.
                     segment.write_indexes()?;
+                    segment.seal_indexes();
                 }
                 whole
             };

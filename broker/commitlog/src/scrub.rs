@@ -262,6 +262,8 @@ fn whole_at(segment: &Arc<Segment>, position: u64) -> Option<Offset> {
 /// stays.
 pub(crate) fn forget(segment: &Arc<Segment>, position: u64, len: usize) -> Result<(), Error> {
     let len = std::num::NonZeroU64::new(len as u64);
+    // The pages that come back from the disk are not those that a reader has checked.
+    let _paused = segment.sending.pause();
     // Advice only: where a file system does not take it, the cache is checked instead of the disk.
     let _refused = rustix::fs::fadvise(&*segment.file()?, position, len, Advice::DontNeed);
     Ok(())

@@ -6,7 +6,9 @@
 
 mod indexes;
 pub(crate) mod order;
+mod replace;
 pub(crate) mod scan;
+pub(crate) mod sending;
 pub(crate) mod uncached;
 
 use std::{
@@ -48,6 +50,7 @@ pub(crate) struct Segment {
     made: AtomicBool,
     /// Who read it past the page cache last.
     passed: Mutex<Option<uncached::Pass>>,
+    pub sending: sending::Sending,
 }
 
 /// The newest timestamp in a segment and the last offset of the first batch that has it.
@@ -119,6 +122,7 @@ impl Segment {
             detached: AtomicBool::new(false),
             made: AtomicBool::new(true),
             passed: Mutex::new(None),
+            sending: sending::Sending::default(),
         })
     }
 
@@ -155,6 +159,7 @@ impl Segment {
                 .write(true)
                 .open(&path)
                 .map_err(Error::io("open segment", path))?;
+            keep_access_time(&file);
             slot.insert(Arc::new(file)).clone()
         };
         let this: Arc<dyn Closable> = self.clone();
@@ -292,6 +297,13 @@ impl Segment {
             .map_err(Error::io("write index of", self.path()))
     }
 
+    /// The segment takes no more batches. Call it after [`Self::write_indexes`].
+    pub(crate) fn seal_indexes(&self) {
+        if let Some(indexes) = &mut *self.indexes.write().unwrap_or_else(PoisonError::into_inner) {
+            indexes.seal();
+        }
+    }
+
     /// Whether a batch that ends at this offset can be in here: an index has 32 bits for what lies behind
     /// the base.
     pub(crate) fn can_hold(&self, offset: Offset) -> bool {
@@ -388,6 +400,12 @@ impl Closable for Segment {
             *file = None;
         }
     }
+}
+
+/// An update of the access time could make `sendfile` wait for the file system's journal.
+fn keep_access_time(file: &File) {
+    // Only the file's owner may ask for this.
+    let _refused = rustix::fs::fcntl_setfl(file, rustix::fs::OFlags::NOATIME);
 }
 
 /// The least that can be a batch.

@@ -25,6 +25,6 @@ pub use error_code::ErrorCode;
 pub use message::{Message, Request, Versions};
 pub use messages::ApiKey;
 pub use reader::{DecodeError, Reader};
-pub use records::Records;
+pub use records::{External, Records};
 pub use string::Str;
-pub use writer::{EncodeError, Writer};
+pub use writer::{EncodeError, Piece, Writer};

@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use uuid::Uuid;
 
-use crate::records::Records;
+use crate::records::{External, Records};
 
 /// Byte strings from this size on are passed along in place of being copied.
 const SHARED_BYTES_MIN: usize = 4_096;
@@ -22,6 +22,15 @@ pub enum EncodeError {
     Absent(&'static str),
     #[error("{0} bytes or elements do not fit the length in front of them")]
     Length(usize),
+    #[error("the message has records that are not in memory")]
+    External,
+}
+
+/// A part of a frame.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Piece {
+    Bytes(Bytes),
+    External(External),
 }
 
 /// Collects one message. Errors are sticky: the first is reported by [`Writer::finish`], so that
@@ -30,6 +39,8 @@ pub enum EncodeError {
 pub struct Writer {
     /// What was closed when a shared piece followed.
     pieces: Vec<Bytes>,
+    /// Each with the number of `pieces` before it.
+    external: Vec<(usize, External)>,
     tail: BytesMut,
     flexible: bool,
     error: Option<EncodeError>,
@@ -68,7 +79,8 @@ impl Writer {
 
     /// Bytes written so far.
     pub fn len(&self) -> usize {
-        self.pieces.iter().map(Bytes::len).sum::<usize>() + self.tail.len()
+        let external: usize = self.external.iter().map(|(_, part)| part.len).sum();
+        external + self.pieces.iter().map(Bytes::len).sum::<usize>() + self.tail.len()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -82,6 +94,9 @@ impl Writer {
     pub fn finish(mut self) -> Result<Vec<Bytes>, EncodeError> {
         if let Some(error) = self.error {
             return Err(error);
+        }
+        if !self.external.is_empty() {
+            return Err(EncodeError::External);
         }
         if !self.tail.is_empty() {
             self.pieces.push(self.tail.freeze());
@@ -103,8 +118,32 @@ impl Writer {
     ///
     /// # Errors
     /// As [`Writer::finish`].
-    pub fn finish_frame(mut self) -> Result<Vec<Bytes>, EncodeError> {
-        let len = self.len().saturating_sub(FRAME_LENGTH_BYTES);
+    pub fn finish_frame(self) -> Result<Vec<Bytes>, EncodeError> {
+        let len = self.len();
+        self.finish_frame_of(len)
+    }
+
+    /// As [`Writer::finish_frame`], for a message that may have [`External`] records.
+    ///
+    /// # Errors
+    /// As [`Writer::finish`].
+    pub fn finish_pieces(mut self) -> Result<impl Iterator<Item = Piece>, EncodeError> {
+        let len = self.len();
+        let mut external = std::mem::take(&mut self.external).into_iter().peekable();
+        let mut in_memory = self.finish_frame_of(len)?.into_iter();
+        let mut given = 0;
+        Ok(std::iter::from_fn(move || {
+            // The frame's length has become a piece of its own.
+            if let Some((_, part)) = external.next_if(|(before, _)| before + 1 == given) {
+                return Some(Piece::External(part));
+            }
+            given += 1;
+            in_memory.next().map(Piece::Bytes)
+        }))
+    }
+
+    fn finish_frame_of(mut self, frame_bytes: usize) -> Result<Vec<Bytes>, EncodeError> {
+        let len = frame_bytes.saturating_sub(FRAME_LENGTH_BYTES);
         let Ok(length) = i32::try_from(len) else {
             return Err(self.error.unwrap_or(EncodeError::Length(len)));
         };
@@ -246,6 +285,10 @@ impl Writer {
 
     pub fn records(&mut self, value: Option<&Records>) {
         self.len_prefix(value.map(Records::len));
+        for part in value.map_or(&[][..], Records::external) {
+            self.close_tail();
+            self.external.push((self.pieces.len(), part.clone()));
+        }
         for piece in value.map_or(&[][..], Records::pieces) {
             self.piece(piece);
         }
@@ -256,11 +299,15 @@ impl Writer {
             self.tail.put_slice(bytes);
             return;
         }
+        self.close_tail();
+        self.pieces.push(bytes.clone());
+    }
+
+    fn close_tail(&mut self) {
         let before = self.tail.split().freeze();
         if !before.is_empty() {
             self.pieces.push(before);
         }
-        self.pieces.push(bytes.clone());
     }
 
     // === arrays and structs ===

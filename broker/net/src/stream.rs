@@ -4,16 +4,19 @@
 //! has not taken: the caller flushes, or waits for [`Writer::writable`] while [`Writer::has_unsent`].
 
 mod buffered;
+mod low_water;
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice, Read as _};
 use std::net::SocketAddr;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::BufMut;
 use parking_lot::Mutex;
+use rustix::net::SendFlags;
 use rustls::pki_types::CertificateDer;
 use tokio::io::{AsyncBufRead as _, AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
@@ -204,6 +207,38 @@ impl Writer {
             Half::Plain(socket) => socket.as_ref().ok_or_else(closed)?.try_write(bytes),
             Half::Tls(shared) => at_once(|cx| Pin::new(&mut *shared.lock()).poll_write(cx, bytes)),
         }
+    }
+
+    pub fn is_tls(&self) -> bool {
+        matches!(self.0, Half::Tls(_))
+    }
+
+    /// Calls `write` with the socket whenever that may take bytes, until the result is not `WouldBlock`. Safe to cancel.
+    ///
+    /// # Errors
+    /// Those of `write`. `Unsupported` with TLS.
+    pub async fn write_with<T>(
+        &self,
+        mut write: impl FnMut(BorrowedFd<'_>) -> io::Result<T>,
+    ) -> io::Result<T> {
+        let Half::Plain(socket) = &self.0 else {
+            return Err(io::ErrorKind::Unsupported.into());
+        };
+        let socket: &TcpStream = socket.as_ref().ok_or_else(closed)?.as_ref();
+        let write = || write(socket.as_fd());
+        socket.async_io(Interest::WRITABLE, write).await
+    }
+
+    /// A vectored write whose bytes share a TCP segment with those of the next write. Safe to cancel.
+    ///
+    /// # Errors
+    /// As [`Self::write_with`].
+    pub async fn write_before_more(&self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+        let flags = (SendFlags::MORE | SendFlags::NOSIGNAL).bits().cast_signed();
+        self.write_with(|socket| {
+            socket2::SockRef::from(&socket).send_vectored_with_flags(slices, flags)
+        })
+        .await
     }
 
     pub fn has_unsent(&self) -> bool {

@@ -67,6 +67,13 @@ impl Pool {
         }
     }
 
+    /// Queues `work` for the threads of a [`Self::giving_way`] pool, without waiting. The caller bounds that queue.
+    pub(super) fn spawn(&self, work: impl FnOnce() + Send + 'static) {
+        if let Some(Threads(Some(runtime))) = self.threads.as_deref() {
+            runtime.spawn_blocking(work);
+        }
+    }
+
     /// As [`Self::run`] for a caller that has to go on when `work` panics: `None` then, too.
     pub(super) async fn attempt<T: Send + 'static>(
         &self,

@@ -10,7 +10,7 @@ use std::sync::{
 use arc_swap::ArcSwap;
 use broker_metadata::Contact;
 use bytes::Bytes;
-use commitlog::Reader;
+use commitlog::{FetchOptions, Fetched, Reader};
 use machine::replica::producers::ActiveProducer;
 use machine::replica::transactions::{Open, OpenByProducer};
 use model::{
@@ -301,8 +301,22 @@ impl Handle {
     /// # Errors
     /// See [`ReadError`].
     pub fn read(&self, read: Read) -> Result<ReadData, ReadError> {
+        let reader = &self.0.reader;
+        self.read_by(read, |_, limit| {
+            reader.fetch(read.offset, limit, read.max_bytes, FetchOptions::default())
+        })
+    }
+
+    /// As [`Self::read`], with the batches that `fetch` finds below the limit that it is given.
+    pub(super) fn read_by(
+        &self,
+        read: Read,
+        fetch: impl FnOnce(&Snapshot, Offset) -> Result<Fetched, commitlog::Error>,
+    ) -> Result<ReadData, ReadError> {
         let now = self.0.snapshot.read().clone();
-        let outcome = self.noting(read::read(&self.0.reader, &self.0.aborted, &now, &read));
+        let fetch = |limit| fetch(&now, limit);
+        let outcome = read::read(&self.0.reader, &self.0.aborted, &now, &read, fetch);
+        let outcome = self.noting(outcome);
         outcome.map_err(|error| self.unless_succeeded(&now, &read, error))
     }
 

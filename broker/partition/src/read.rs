@@ -1,11 +1,11 @@
 //! Reading: beside appends, straight from the log.
 
 use bytes::{Buf, Bytes};
-use commitlog::Reader;
+use commitlog::{Fetched, FileRange, Reader, headers_in};
 use machine::replica::divergence;
 use model::{
     BrokerId, Epoch, Offset,
-    batch::{self, Batch, Header, Record, Records, txn::Aborted},
+    batch::{self, Batch, Record, Records, txn::Aborted},
 };
 use replica::{AbortedIndex, epoch_end};
 
@@ -36,6 +36,8 @@ pub enum Limit {
 
 #[derive(Clone, Debug)]
 pub struct ReadData {
+    /// Batches that come before `batches` and stay in the page cache. Only [`super::ClientReads`] gives any.
+    pub files: Vec<FileRange>,
     /// Each one whole batch or a run of them.
     pub batches: Vec<Bytes>,
     /// With [`Limit::LastStable`]: the aborted transactions that overlap the batches.
@@ -49,6 +51,19 @@ pub struct ReadData {
 }
 
 impl ReadData {
+    /// Bytes of all batches.
+    pub fn size_bytes(&self) -> usize {
+        let files: usize = self.files.iter().map(FileRange::size_bytes).sum();
+        files + self.batches.iter().map(Bytes::len).sum::<usize>()
+    }
+
+    /// Drops the batches and their aborted transactions.
+    pub fn clear(&mut self) {
+        self.files.clear();
+        self.batches.clear();
+        self.aborted.clear();
+    }
+
     /// The batches, with a control batch of the same offsets in the place of each aborted one.
     pub(super) fn without_aborted(self) -> Result<Vec<Bytes>, batch::Invalid> {
         if self.aborted.is_empty() {
@@ -110,20 +125,20 @@ pub struct TimedOffset {
     pub epoch: Epoch,
 }
 
-/// See [`super::Handle::read`].
+/// See [`super::Handle::read`]. `fetch` gets the limit and reads the log. It may leave batches in their files only if
+/// [`is_shown_as_stored`].
 pub(super) fn read(
     reader: &Reader,
     index: &AbortedIndex,
     now: &Snapshot,
     read: &Read,
+    fetch: impl FnOnce(Offset) -> Result<Fetched, commitlog::Error>,
 ) -> Result<ReadData, ReadError> {
     let (mut data, limit) = begin(reader, now, read)?;
     if let Some(limit) = limit {
-        data.batches = shown(
-            reader.read_until(read.offset, limit, read.max_bytes)?,
-            now,
-            read,
-        )?;
+        let fetched = fetch(limit)?;
+        data.files = fetched.files;
+        data.batches = shown(fetched.batches, now, read)?;
     }
     if let Some(range) = committed_range(&data, index, read) {
         let aborted = index.overlapping(range);
@@ -157,7 +172,7 @@ pub(super) fn read_cached(
 
 /// Retention may have deleted the batches since they were read, and their entries in the aborted index with them.
 fn still_retained(reader: &Reader, read: &Read, data: ReadData) -> Result<ReadData, ReadError> {
-    if read.limit != Limit::LastStable || data.batches.is_empty() {
+    if read.limit != Limit::LastStable || data.size_bytes() == 0 {
         return Ok(data);
     }
     let start = reader.start_offset();
@@ -179,21 +194,21 @@ fn committed_range(
     if read.limit != Limit::LastStable || !index.reaches(read.offset) {
         return None;
     }
-    let mut run: &[u8] = data.batches.last()?;
-    loop {
-        let Ok(header) = Header::parse(run) else {
-            return Some(read.offset..data.last_stable_offset);
-        };
-        run = run.get(header.size_bytes()..).unwrap_or_default();
-        if run.is_empty() {
-            return Some(read.offset..header.next_offset());
-        }
-    }
+    let Some(run) = data.batches.last() else {
+        return Some(read.offset..data.files.last()?.next_offset());
+    };
+    let last = headers_in(run).last();
+    Some(read.offset..last.map_or(data.last_stable_offset, |header| header.next_offset()))
+}
+
+/// Whether no batch of this read has to be replaced by a marker.
+pub(super) fn is_shown_as_stored(now: &Snapshot, read: &Read) -> bool {
+    read.offset >= now.hidden_upto
 }
 
 /// What was read, with nothing in it of what waits for its time.
 fn shown(batches: Vec<Bytes>, now: &Snapshot, read: &Read) -> Result<Vec<Bytes>, ReadError> {
-    if read.offset >= now.hidden_upto {
+    if is_shown_as_stored(now, read) {
         return Ok(batches);
     }
     let mut shown = Vec::with_capacity(batches.len());
@@ -237,6 +252,7 @@ fn begin(
 ) -> Result<(ReadData, Option<Offset>), ReadError> {
     check_epoch(now, read.leader_epoch)?;
     let mut data = ReadData {
+        files: Vec::new(),
         batches: Vec::new(),
         aborted: Vec::new(),
         // As far as a reader of this kind can come.

@@ -5,6 +5,7 @@ mod delayed;
 mod delete_records;
 mod describe_producers;
 pub(crate) mod fetch;
+mod files;
 mod moving;
 mod produce;
 

@@ -137,6 +137,7 @@ impl Log {
             .write()
             .unwrap_or_else(PoisonError::into_inner)
             .splice(first..first + count, new);
+        self.shared().compactions.fetch_add(1, Ordering::Release);
         let bytes = &self.shared().bytes;
         bytes.fetch_add(added, Ordering::Relaxed);
         bytes.fetch_sub(removed, Ordering::Relaxed);

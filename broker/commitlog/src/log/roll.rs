@@ -40,6 +40,7 @@ impl Log {
     /// Closes the active segment and begins one at `base`.
     pub(crate) fn roll(&mut self, base: Offset) -> Result<(), Error> {
         self.active.write_indexes()?;
+        self.active.seal_indexes();
         self.begin_segment(base)
     }
 

@@ -27,6 +27,11 @@ impl Log {
         if offset <= self.start_offset() {
             return self.reset_to(offset);
         }
+        let last_kept = self.shared().segment_for(Offset(offset.0 - 1));
+        let _paused = last_kept.as_ref().map(|segment| segment.sending.pause());
+        if let Some(segment) = &last_kept {
+            self.protect_sent(segment, offset)?;
+        }
         self.lower_compacted_to(offset)?;
         self.lower_recovery_point(offset)?;
         self.shared().end.store(offset.0, Ordering::Release);
@@ -85,6 +90,22 @@ impl Log {
         self.emptied_to = None;
         self.dirty_epochs = true;
         self.sync()
+    }
+
+    /// A cut zeroes the rest of its page, and later appends fill that page. A socket that still refers to the page would
+    /// send those bytes. So a segment is copied before batches are cut that were sent from its file. Consumers read
+    /// committed batches only, so that takes the loss of committed data, as after an unclean election.
+    fn protect_sent(&self, segment: &Arc<Segment>, offset: Offset) -> Result<(), Error> {
+        if !segment.sending.has_sent(offset) {
+            return Ok(());
+        }
+        let shared = self.shared();
+        segment.replace_file(&*shared.disk)?;
+        shared.disk.sync_directory(&shared.dir).map_err(|error| {
+            // A crash could bring the old file back, without what is appended to the new one.
+            shared.poisoned.store(true, Ordering::Release);
+            Error::io("sync", &*shared.dir)(error)
+        })
     }
 
     /// Deletes whole segments that begin at `offset` or later, and makes the last one left active.

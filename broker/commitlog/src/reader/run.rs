@@ -1,21 +1,23 @@
 //! Consecutive batches of one segment, taken from its file and believed only when everything about them
 //! fits: what the disk has changed is an error, never bytes and never silence.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use model::{
     Offset,
     batch::{Batch, Invalid},
 };
 
-use super::{Shared, corrupt, is_unreadable};
+use super::{
+    Shared,
+    chunks::{CHECKED_BYTES_MAX, Chunks},
+    corrupt,
+};
 use crate::{
     Error,
     segment::{
         Segment,
         order::{self, Fault, Order},
-        scan, uncached,
+        scan,
     },
 };
 
@@ -36,9 +38,16 @@ pub(super) struct Range {
 }
 
 pub(super) struct Run {
+    /// A part of the chunk that was read.
     pub bytes: Bytes,
+    /// The size of that chunk.
+    pub chunk_bytes: usize,
+    /// Where the bytes begin in the segment.
+    pub position: u64,
     /// Offset after the last of them.
     pub next: Offset,
+    /// The next batch does not fit.
+    pub is_full: bool,
 }
 
 /// Batches found so far, as places in a chunk.
@@ -47,23 +56,29 @@ struct Found {
     first: Option<usize>,
     end: usize,
     next: Option<Offset>,
+    is_full: bool,
 }
 
 impl Run {
     /// The batches of `range`; no bytes when the first does not fit. `None` when the segment has none.
     pub(super) fn read(
         shared: &Shared,
-        segment: &Arc<Segment>,
+        chunks: &mut Chunks<'_>,
         range: Range,
     ) -> Result<Option<Self>, Error> {
+        let segment = chunks.segment;
         let Range { from, limit, .. } = range;
         let mut position = segment.position_before(from)?;
         let mut order = Order::new((position == 0).then_some(segment.base));
-        let mut wanted = range.bytes_max.saturating_add(LOOK_AHEAD_BYTES);
+        let at_once = match chunks.checked_in {
+            Some(_) => range.bytes_max.min(CHECKED_BYTES_MAX),
+            None => range.bytes_max,
+        };
+        let mut wanted = at_once.saturating_add(LOOK_AHEAD_BYTES);
         let mut found = Found::default();
         // What was found before a batch that is in doubt.
         let mut sure = found;
-        let mut chunk = read_at(segment, position, wanted, from)?;
+        let mut chunk = chunks.read(position, wanted, from)?;
         let mut at = 0;
         let damage = loop {
             let rest = chunk.slice(at.min(chunk.len())..);
@@ -79,14 +94,17 @@ impl Run {
                         // Only whole batches are published.
                         break Some((here, fault));
                     }
-                    if found.first.is_some() {
+                    if let Some(start) = found.first {
+                        found.is_full = (at - start).saturating_add(needed) > range.bytes_max;
                         break None;
                     }
                     // Still looking for the first batch: go on from here, with all of it.
                     position = here;
                     at = 0;
                     wanted = wanted.max(needed);
-                    chunk = read_at(segment, position, wanted, from)?;
+                    // The next chunk may then have the same buffer.
+                    drop((rest, chunk));
+                    chunk = chunks.read(position, wanted, from)?;
                     // Loaded after the read: a cut says so before it shortens the file.
                     let published = segment.size().saturating_sub(here);
                     if (chunk.len() as u64) < published.min(wanted as u64) {
@@ -99,7 +117,7 @@ impl Run {
             let (header, size) = (batch.header, batch.bytes.len());
             let whole = if order.is_in_doubt() { sure } else { found };
             if let Err(fault) = order.take(&header, here) {
-                return whole.or_damage(segment, &chunk, fault.into(), from);
+                return whole.or_damage(segment, &chunk, position, fault.into(), from);
             }
             if order.is_in_doubt() {
                 sure = found;
@@ -117,6 +135,7 @@ impl Run {
                 let fits = at + size - start <= range.bytes_max;
                 let sole = range.at_least_one && start == at;
                 if !(fits || sole) {
+                    found.is_full = true;
                     at += size;
                     break None;
                 }
@@ -129,7 +148,7 @@ impl Run {
             }
         };
         if let Some(damage) = damage {
-            return found.or_damage(segment, &chunk, damage, from);
+            return found.or_damage(segment, &chunk, position, damage, from);
         }
         if order.is_in_doubt() {
             // A batch that left a gap is believed when the one behind it, or the end, agrees.
@@ -139,10 +158,19 @@ impl Run {
                 None => order.end(shared.end_of(segment), end),
             };
             if let Err(fault) = agreed {
-                return sure.or_damage(segment, &chunk, fault.into(), from);
+                return sure.or_damage(segment, &chunk, position, fault.into(), from);
             }
         }
-        Ok(found.run(&chunk))
+        Ok(found.run(&chunk, position))
+    }
+
+    /// The bytes, for a caller that keeps them.
+    pub(super) fn into_kept(self) -> Bytes {
+        if self.bytes.len() < self.chunk_bytes / 2 {
+            // A slice would keep all that was read in memory.
+            return Bytes::copy_from_slice(&self.bytes);
+        }
+        self.bytes
     }
 }
 
@@ -152,26 +180,24 @@ impl Found {
         self,
         segment: &Segment,
         chunk: &Bytes,
+        chunk_position: u64,
         (position, source): (u64, Invalid),
         from: Offset,
     ) -> Result<Option<Run>, Error> {
         match self.next {
-            Some(_) => Ok(self.run(chunk)),
+            Some(_) => Ok(self.run(chunk, chunk_position)),
             None => Err(corrupt(segment, position, from, source)),
         }
     }
 
-    fn run(self, chunk: &Bytes) -> Option<Run> {
-        self.first?;
-        let Self { first, end, next } = self;
-        let mut bytes = chunk.slice(first?.min(end)..end);
-        if bytes.len() < chunk.len() / 2 {
-            // A slice would keep all that was read in memory.
-            bytes = Bytes::copy_from_slice(&bytes);
-        }
+    fn run(self, chunk: &Bytes, chunk_position: u64) -> Option<Run> {
+        let first = self.first?.min(self.end);
         Some(Run {
-            bytes,
-            next: next.unwrap_or(Offset::UNKNOWN),
+            bytes: chunk.slice(first..self.end),
+            chunk_bytes: chunk.len(),
+            position: chunk_position + first as u64,
+            next: self.next.unwrap_or(Offset::UNKNOWN),
+            is_full: self.is_full,
         })
     }
 }
@@ -179,24 +205,5 @@ impl Found {
 impl From<Fault> for (u64, Invalid) {
     fn from(fault: Fault) -> Self {
         (fault.position, fault.source)
-    }
-}
-
-/// What the disk cannot give back is as damaged as what it gives back changed.
-fn read_at(
-    segment: &Arc<Segment>,
-    position: u64,
-    len: usize,
-    from: Offset,
-) -> Result<Bytes, Error> {
-    match uncached::read_at(segment, position, len) {
-        Err(error) if is_unreadable(&error) => {
-            let unreadable = Invalid::Truncated {
-                needed: len,
-                present: 0,
-            };
-            Err(corrupt(segment, position, from, unreadable))
-        }
-        read => read,
     }
 }

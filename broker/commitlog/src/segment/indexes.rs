@@ -135,7 +135,7 @@ impl Indexes {
     ) -> Result<u64, Error> {
         let mut relative = u32::try_from(offset.0 - segment.base.0).unwrap_or(u32::MAX);
         loop {
-            let floor = self.places.floor(relative).map_err(failed(segment))?;
+            let floor = self.places.search(relative).map_err(failed(segment))?;
             let Some(place) = floor else {
                 return Ok(0);
             };
@@ -160,7 +160,7 @@ impl Indexes {
     ) -> Result<u64, Error> {
         loop {
             let older = timestamp.saturating_sub(1);
-            let floor = self.moments.floor(older).map_err(failed(segment))?;
+            let floor = self.moments.search(older).map_err(failed(segment))?;
             let Some(moment) = floor else {
                 return Ok(0);
             };
@@ -251,6 +251,12 @@ impl Indexes {
         self.moments.write()
     }
 
+    /// No more batches are expected. The next one that is noted undoes this.
+    pub(super) fn seal(&mut self) {
+        self.places.seal();
+        self.moments.seal();
+    }
+
     /// The log is whole again: built anew, they would be as well.
     pub(super) fn doubt_again(&mut self) {
         self.settled = false;
@@ -316,6 +322,7 @@ impl Indexes {
             .and_then(|()| indexes.write())
             .map_err(Error::io("rebuild index of", segment.path()))?;
         indexes.settled = !whole;
+        indexes.seal();
         Ok((indexes, whole))
     }
 }

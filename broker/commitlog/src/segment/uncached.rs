@@ -20,8 +20,8 @@ use rustix::{
     io::ReadWriteFlags,
 };
 
-use super::{Segment, scan};
-use crate::Error;
+use super::Segment;
+use crate::{Buffers, Error, buffers::Buffer, kernel};
 
 /// What place, length and memory of such a read are multiples of: no disk asks for more.
 const BLOCK_BYTES: usize = 4096;
@@ -42,8 +42,14 @@ pub(super) struct Pass {
     at: Instant,
 }
 
-/// As [`scan::read_at`]: up to `len` bytes at `position`, fewer only at the end of what is published.
-pub(crate) fn read_at(segment: &Arc<Segment>, position: u64, len: usize) -> Result<Bytes, Error> {
+/// Up to `len` bytes at `position`, fewer only at the end of what is published. `None` if the range is to be read
+/// through the page cache.
+pub(crate) fn read_at(
+    segment: &Arc<Segment>,
+    position: u64,
+    len: usize,
+    buffers: Option<&Arc<Buffers>>,
+) -> Result<Option<Bytes>, Error> {
     let available = segment.size().saturating_sub(position);
     let len = len.min(usize::try_from(available).unwrap_or(usize::MAX));
     if len >= BYTES_MIN {
@@ -54,16 +60,16 @@ pub(crate) fn read_at(segment: &Arc<Segment>, position: u64, len: usize) -> Resu
         if is_at_rest(&file)
             && !is_cached(&file, inside)
             && is_alone(segment, position + len as u64, Instant::now())
-            && let Ok(Some(bytes)) = read(&file, position, len)
+            && let Ok(Some(bytes)) = read(&file, position, len, buffers)
         {
             // The page that was asked for has come by now, and the next to ask would take it for what others read.
             let page = inside - inside % BLOCK_BYTES as u64;
             let page_bytes = NonZero::new(BLOCK_BYTES as u64);
             let _kept = rustix::fs::fadvise(&*file, page, page_bytes, Advice::DontNeed);
-            return Ok(bytes);
+            return Ok(Some(bytes));
         }
     }
-    scan::read_at(segment, position, len)
+    Ok(None)
 }
 
 /// Whether nobody writes the file. Who does would wait for each such read of it, as they exclude each other in
@@ -86,8 +92,14 @@ fn is_alone(segment: &Segment, upto: u64, now: Instant) -> bool {
     !followed
 }
 
-/// Whether the page at `position` is in the cache, or nobody can tell. If it is not, it soon is.
+/// Whether the page at `position` is in the cache, or nobody can tell.
 fn is_cached(file: &File, position: u64) -> bool {
+    // `cachestat` sees no pages of a file system that caches elsewhere, such as overlayfs or ZFS.
+    kernel::is_resident(file, position, 1) == Some(true) || is_read_at_once(file, position)
+}
+
+/// As [`is_cached`], without `cachestat`. This brings a missing page into the cache.
+fn is_read_at_once(file: &File, position: u64) -> bool {
     let Ok(probe) = again(file, OFlags::empty()) else {
         return true;
     };
@@ -114,16 +126,21 @@ fn again(file: &File, flags: OFlags) -> io::Result<File> {
 }
 
 /// `None` when the file has less.
-fn read(file: &File, position: u64, len: usize) -> io::Result<Option<Bytes>> {
+fn read(
+    file: &File,
+    position: u64,
+    len: usize,
+    buffers: Option<&Arc<Buffers>>,
+) -> io::Result<Option<Bytes>> {
     let direct = again(file, OFlags::DIRECT)?;
     let before = usize::try_from(position % BLOCK_BYTES as u64).unwrap_or_default();
     let whole = (before + len).next_multiple_of(BLOCK_BYTES);
-    let mut memory = vec![0; whole + BLOCK_BYTES];
+    let mut buffer = Buffer::new(whole + BLOCK_BYTES, buffers);
+    let memory = buffer.memory();
     let first = memory.as_ptr().align_offset(BLOCK_BYTES);
     let blocks = memory.get_mut(first..first + whole).unwrap_or_default();
     let found = direct.read_at(blocks, position - before as u64)?;
-    let begin = first + before;
-    Ok((found >= before + len).then(|| Bytes::from(memory).slice(begin..begin + len)))
+    Ok((found >= before + len).then(|| buffer.freeze(first + before, len)))
 }
 
 #[cfg(test)]

@@ -109,7 +109,11 @@ async fn converse(
     let mut pipeline = Pipeline::new(front.clone(), session);
     // The handshake of a further login, which waits until all earlier replies are out.
     let mut handshake: Option<Frame> = None;
-    let mut outbox = Outbox::new(&front.replies);
+    let mut outbox = Outbox::new(
+        &front.replies,
+        front.roster.readers(),
+        &front.sendfile_bytes,
+    );
     let mut draining = false;
     let mut muted_until = None;
     let mut last_active = Instant::now();
@@ -129,6 +133,7 @@ async fn converse(
             let again = timeout(front.security.limits().login_timeout, Box::pin(again)).await;
             pipeline.client.session = again.map_err(|_| Closed::LoginTooSlow)??;
         }
+        pipeline.client.takes_files = !writing.is_tls() && outbox.wants_files();
         let may_read = !draining
             && handshake.is_none()
             && muted_until.is_none()
@@ -151,9 +156,9 @@ async fn converse(
                     muted_until = muted_until.max(until.or_else(|| Some(Instant::now() + limits.idle)));
                 }
                 match served.outcome {
-                    Outcome::Reply(pieces, claim) => outbox.push(pieces, claim),
+                    Outcome::Reply(pieces, claim) => outbox.push(pieces, claim)?,
                     Outcome::Last(pieces) => {
-                        outbox.push(pieces, None);
+                        outbox.push(pieces, None)?;
                         draining = true;
                     }
                     Outcome::Silent => {}
@@ -225,6 +230,7 @@ impl Pipeline {
                 session,
                 request_bytes: 0,
                 share_sessions: Arc::default(),
+                takes_files: false,
             },
             serving: FuturesOrdered::new(),
             concurrent: true,

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_net::Claim;
-use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use kafka_wire::frame::{HeaderError, RequestHeader, encode_response_header};
@@ -32,7 +31,7 @@ use kafka_wire::messages::{
     share_acknowledge, share_fetch,
 };
 use kafka_wire::messages::{get_telemetry_subscriptions, push_telemetry};
-use kafka_wire::{ApiKey, DecodeError, Message, Reader, Request, Str, Versions, Writer};
+use kafka_wire::{ApiKey, DecodeError, Message, Piece, Reader, Request, Str, Versions, Writer};
 
 use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::security;
@@ -50,6 +49,8 @@ pub(crate) struct Client {
     /// Bytes of this request.
     pub(crate) request_bytes: usize,
     pub(crate) share_sessions: Arc<super::share::Opened>,
+    /// The connection has no TLS and keeps up with its replies, so they may have file ranges.
+    pub(crate) takes_files: bool,
 }
 
 /// What a handler gets beside the request.
@@ -262,9 +263,9 @@ pub(super) struct Served {
 
 pub(super) enum Outcome {
     /// A whole frame, and the room it was given if it was.
-    Reply(Vec<Bytes>, Option<Claim>),
+    Reply(Vec<Piece>, Option<Claim>),
     /// As a reply; nothing is read from the client after it.
-    Last(Vec<Bytes>),
+    Last(Vec<Piece>),
     Silent,
     Close,
 }
@@ -414,8 +415,8 @@ pub(super) fn reply(
     let mut w = Writer::frame();
     encode_response_header(&mut w, key, version, correlation_id);
     response.encode(&mut w, version);
-    match w.finish_frame() {
-        Ok(pieces) => Outcome::Reply(pieces, claim),
+    match w.finish_pieces() {
+        Ok(pieces) => Outcome::Reply(pieces.collect(), claim),
         Err(error) => {
             tracing::error!(?key, version, %error, "a response cannot be encoded");
             Outcome::Close

@@ -1,6 +1,6 @@
 //! `Fetch`: batches from the leaders of their partitions, at once or when there are enough.
 //!
-//! Copies nothing: what the log hands out goes to the socket as it is.
+//! Copies nothing: what the log hands out goes to the socket as it is, from memory or from the page cache.
 
 mod nearby;
 mod poll;
@@ -14,10 +14,11 @@ use kafka_wire::messages::fetch::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData, Request,
     Response,
 };
-use kafka_wire::{ErrorCode, Records, Str, Versions};
+use kafka_wire::{ErrorCode, External, Records, Str, Versions};
 use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::image::Image;
 use model::{BrokerId, Epoch};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -76,6 +77,7 @@ impl Serve for Request {
             } else {
                 Limit::HighWatermark
             },
+            sends_files: call.client.takes_files && front.limits.load().sendfile,
         };
         let image = front.metadata.image();
         let nearby = Nearby::of(&self, call.version, &front.config);
@@ -208,6 +210,10 @@ fn leader((id, epoch): (BrokerId, Epoch)) -> LeaderIdAndEpoch {
 
 fn success(partition_index: i32, data: ReadData, committed: bool, version: i16) -> PartitionData {
     let diverging = data.diverging.filter(|_| version >= LEADERS_FROM);
+    let files = data.files.into_iter().map(|range| External {
+        len: range.size_bytes(),
+        source: Arc::new(range),
+    });
     PartitionData {
         partition_index,
         error_code: ErrorCode::None.code(),
@@ -230,7 +236,7 @@ fn success(partition_index: i32, data: ReadData, committed: bool, version: i16) 
             });
             told.collect()
         }),
-        records: Some(Records::from(data.batches)),
+        records: Some(Records::with_external(files.collect(), data.batches)),
         ..PartitionData::default()
     }
 }

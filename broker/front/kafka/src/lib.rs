@@ -60,15 +60,18 @@ use broker_config::Config;
 use broker_coordinator::Coordinators;
 use broker_metadata as cluster_metadata;
 use broker_net::{self as net, Connections, PendingLogins, Room};
-use broker_partition::Roster;
+use broker_partition::{ClientReads, Roster};
 use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use broker_share::Shares;
 use futures::future::BoxFuture;
-
+use prometheus_client::metrics::counter::Counter;
 use tokio_util::sync::CancellationToken;
 
 pub use limits::Limits;
+
+/// The memory for read-ahead and spare read buffers, in sixteenths of `millrace.kafka.reply.bytes` at the start.
+const READ_MEMORY_SIXTEENTHS: usize = 3;
 
 /// What the handlers work on; one per broker, shared by its connections.
 pub struct Front {
@@ -82,6 +85,8 @@ pub struct Front {
     transactions: broker_txn::Transactions,
     producer_ids: cluster_metadata::ProducerIds,
     fetch_sessions: fetch::Sessions,
+    reads: Arc<ClientReads>,
+    sendfile_bytes: Counter,
     creations: topics::Creations,
     quotas: quotas::Quotas,
     ignored_keys: configs::IgnoredKeys,
@@ -149,6 +154,8 @@ impl Front {
             login_requests: Room::new(usize::MAX),
             forwarder: forwarding::Forwarder::start(mesh),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
+            reads: ClientReads::new(limits.reply_bytes_max / 16 * READ_MEMORY_SIXTEENTHS),
+            sendfile_bytes: Counter::default(),
             ignored_keys: configs::IgnoredKeys::default(),
             client_instances: parking_lot::Mutex::default(),
             creations: topics::Creations::default(),
@@ -183,6 +190,18 @@ impl Front {
     pub fn register(&self, telemetry: &Telemetry) {
         self.quotas.register(telemetry);
         self.transactions.register(telemetry);
+        telemetry.register("kafka", |registry| {
+            registry.register(
+                "sendfile_bytes",
+                "Bytes of fetch responses that went from the page cache to a socket",
+                self.sendfile_bytes.clone(),
+            );
+            registry.register(
+                "read_ahead_bytes",
+                "Bytes of fetch responses that were read ahead of their requests",
+                self.reads.read_ahead_bytes(),
+            );
+        });
     }
 
     pub fn transactions(&self) -> broker_txn::Transactions {

@@ -6,6 +6,8 @@ use std::time::Duration;
 use broker_config::Config;
 use broker_net::Bounds;
 
+const SENDFILE: &str = "millrace.kafka.sendfile";
+
 #[derive(Clone, Debug, PartialEq)]
 pub struct Limits {
     /// `socket.request.max.bytes`: bytes of one request.
@@ -40,6 +42,8 @@ pub struct Limits {
     pub fetch_sessions_max: usize,
     /// `fetch.max.bytes`: bytes of records in one fetch response.
     pub fetch_bytes_max: usize,
+    /// `millrace.kafka.sendfile`: fetch responses without TLS may go from the page cache to the socket.
+    pub sendfile: bool,
 }
 
 impl Limits {
@@ -69,6 +73,7 @@ impl Limits {
             fetch_sessions_max: config
                 .setting_or("max.incremental.fetch.session.cache.slots", 1_000),
             fetch_bytes_max: config.setting_or("fetch.max.bytes", 57_671_680),
+            sendfile: config.setting(SENDFILE).is_none() || config.is_set(SENDFILE),
         }
     }
 }

@@ -32,3 +32,25 @@ fn the_first_error_is_reported_at_the_end() {
     w.refuse_set(true, "other");
     assert_eq!(w.finish_frame(), Err(EncodeError::Null("name")));
 }
+
+#[test]
+fn external_records_are_counted_and_keep_their_place() {
+    let external = |len| External {
+        len,
+        source: std::sync::Arc::new(()),
+    };
+    let written = || {
+        let mut w = Writer::frame();
+        let mixed = Records::with_external(vec![external(2), external(3)], vec![vec![7].into()]);
+        w.records(Some(&mixed));
+        w.records(Some(&Records::with_external(vec![external(1)], vec![])));
+        w
+    };
+    let frame = written().finish_pieces().unwrap().map(|piece| match piece {
+        Piece::Bytes(bytes) => bytes.to_vec(),
+        Piece::External(part) => vec![9; part.len],
+    });
+    let expected = [0, 0, 0, 15, 0, 0, 0, 6, 9, 9, 9, 9, 9, 7, 0, 0, 0, 1, 9];
+    assert_eq!(frame.flatten().collect::<Vec<u8>>(), expected);
+    assert_eq!(written().finish_frame(), Err(EncodeError::External));
+}

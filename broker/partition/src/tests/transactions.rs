@@ -206,3 +206,30 @@ async fn compaction_drops_aborted_records_and_later_their_markers_but_stops_at_a
             .all(|aborted| aborted.marker_offset > Offset(7))
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn file_ranges_come_with_their_aborted_transactions_and_never_show_a_held_record() {
+    let (cluster, partition, handle) = lone(forgetful(), &[]).await;
+    let reads = ClientReads::new(1 << 20);
+    let read = |limit| reads.read(&handle, from(0, limit), true).unwrap();
+    let large = "x".repeat(100_000);
+    let mut writer = Writer::new(7);
+    writer.write(&handle, "k", &large, None).await;
+    writer.end(&handle, false).await;
+    cluster
+        .until(1, partition, |s| s.last_stable_offset == Offset(2))
+        .await;
+    let data = read(Limit::LastStable);
+    assert_eq!((data.files.len(), data.batches.len()), (1, 0));
+    assert_eq!((data.aborted.len(), data.aborted), (1, stable(&handle).1));
+
+    let in_an_hour = Some(clock::wall_ms() + 3_600_000);
+    writer.write(&handle, "k", &large, in_an_hour).await;
+    writer.end(&handle, true).await;
+    cluster
+        .until(1, partition, |s| s.held == 1 && s.readable_end == s.log_end)
+        .await;
+    let data = read(Limit::HighWatermark);
+    assert!(data.files.is_empty());
+    assert!((large.len()..2 * large.len()).contains(&data.size_bytes()));
+}

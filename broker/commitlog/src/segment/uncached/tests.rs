@@ -4,7 +4,7 @@ use model::Offset;
 use rustix::fs::fadvise;
 
 use super::*;
-use crate::Descriptors;
+use crate::{Descriptors, segment::scan};
 
 const SIZE: usize = 1_000_003;
 
@@ -20,6 +20,12 @@ fn cold(dir: &std::path::Path) -> (Arc<Segment>, Vec<u8>) {
     forget(&file);
     segment.publish(SIZE as u64);
     (segment, content)
+}
+
+/// Past the cache or through it, as a reader does.
+fn read_at(segment: &Arc<Segment>, position: u64, len: usize) -> Result<Bytes, Error> {
+    let read = super::read_at(segment, position, len, None)?;
+    read.map_or_else(|| scan::read_at(segment, position, len), Ok)
 }
 
 fn forget(file: &File) {
@@ -97,4 +103,18 @@ fn who_follows_soon_is_not_alone() {
             "{upto} after {after_s} s"
         );
     }
+}
+
+#[test]
+fn probe_for_old_kernels_tells_a_cached_page_from_a_missing_one() {
+    let probed = || {
+        let dir = tempfile::tempdir_in("/var/tmp").unwrap();
+        let (segment, _) = cold(dir.path());
+        let file = segment.file().unwrap();
+        let before = is_read_at_once(&file, 300_000);
+        scan::read_at(&segment, 0, SIZE).unwrap();
+        (before, is_read_at_once(&file, 300_000))
+    };
+    let tells = (0..20).any(|_| probed() == (false, true));
+    assert!(tells, "or /var/tmp is in memory");
 }

@@ -8,7 +8,7 @@ use broker_net::{PendingLogin, Writer};
 use bytes::Bytes;
 use kafka_wire::frame::RequestHeader;
 use kafka_wire::messages::{sasl_authenticate, sasl_handshake};
-use kafka_wire::{ApiKey, ErrorCode, Message, Reader, Str};
+use kafka_wire::{ApiKey, ErrorCode, Message, Piece, Reader, Str};
 use tokio::io::AsyncWriteExt as _;
 
 use super::Closed;
@@ -61,6 +61,7 @@ pub(super) async fn first(
                     session: session.clone(),
                     request_bytes: 0,
                     share_sessions: Arc::default(),
+                    takes_files: false,
                 };
                 let served = dispatch::decode(header, body)?
                     .serve(front.clone(), client)
@@ -188,11 +189,8 @@ impl Conversation<'_> {
             let length = u32::try_from(answer.len())
                 .unwrap_or(u32::MAX)
                 .to_be_bytes();
-            self.send(Outcome::Reply(
-                vec![length.to_vec().into(), answer.into()],
-                None,
-            ))
-            .await?;
+            let pieces = [length.to_vec().into(), answer.into()].map(Piece::Bytes);
+            self.send(Outcome::Reply(pieces.into(), None)).await?;
             if let Some(login) = login {
                 return Ok(Session::new(
                     self.front,
@@ -237,7 +235,14 @@ impl Conversation<'_> {
         let Outcome::Reply(pieces, _) = outcome else {
             return Err(Closed::Unanswerable);
         };
-        self.writer.write_all(&pieces.concat()).await?;
+        let mut frame = Vec::new();
+        for piece in pieces {
+            let Piece::Bytes(bytes) = piece else {
+                return Err(Closed::Unanswerable);
+            };
+            frame.extend_from_slice(&bytes);
+        }
+        self.writer.write_all(&frame).await?;
         Ok(self.writer.flush().await?)
     }
 }

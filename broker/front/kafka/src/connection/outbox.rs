@@ -5,34 +5,58 @@ use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker_net::{Claim, Progress, Room};
+use broker_net::{Claim, Progress, Room, Writer};
+use broker_partition::{FileRange, Pool, Sent};
 use bytes::{Buf, Bytes};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use kafka_wire::Piece;
+use prometheus_client::metrics::counter::Counter;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::time::Instant;
 
 /// Pieces handed to one write.
 const SLICES_MAX: usize = 64;
 
+/// After a stale range, a connection gets copies for so long. Its next ranges would probably be read twice too.
+const COPIES_AFTER_STALE: Duration = Duration::from_secs(60);
+
 /// Pieces of replies in order, none of them copied.
-#[derive(Debug)]
 pub(super) struct Outbox {
-    pieces: VecDeque<Bytes>,
+    pieces: VecDeque<Waiting>,
+    /// File ranges count as memory too, because each may have to be loaded.
     len: usize,
     /// Bytes of the first piece that are gone; it stays in memory until all are.
     gone: usize,
     /// TLS has taken every piece, and the socket has not.
     is_flushing: bool,
+    /// Reads the first piece, a file range that cannot be sent from the page cache.
+    loading: Option<BoxFuture<'static, io::Result<Bytes>>>,
+    /// When the last stale range was met.
+    stale_at: Option<Instant>,
+    readers: Pool,
+    sendfile_bytes: Counter,
     claim: Claim,
     progress: Progress,
 }
 
+enum Waiting {
+    /// Without the bytes that are gone.
+    Bytes(Bytes),
+    File(FileRange),
+}
+
 impl Outbox {
-    pub(super) fn new(room: &Arc<Room>) -> Self {
+    pub(super) fn new(room: &Arc<Room>, readers: &Pool, sendfile_bytes: &Counter) -> Self {
         Self {
             pieces: VecDeque::new(),
             len: 0,
             gone: 0,
             is_flushing: false,
+            loading: None,
+            stale_at: None,
+            readers: readers.clone(),
+            sendfile_bytes: sendfile_bytes.clone(),
             claim: room.claim(),
             progress: Progress::default(),
         }
@@ -47,28 +71,64 @@ impl Outbox {
         self.len == 0 && !self.is_flushing
     }
 
+    /// Whether the next replies should have file ranges.
+    pub(super) fn wants_files(&self) -> bool {
+        self.stale_at
+            .is_none_or(|at| at.elapsed() >= COPIES_AFTER_STALE)
+    }
+
     /// The client has taken next to nothing for so long, though something waits.
     pub(super) fn is_unread_for(&self, time: Duration) -> bool {
         self.progress.is_late(Instant::now(), time)
     }
 
-    /// A reply; `claim` is what was counted for it before.
-    pub(super) fn push(&mut self, pieces: Vec<Bytes>, claim: Option<Claim>) {
-        for piece in pieces.into_iter().filter(|piece| !piece.is_empty()) {
-            self.len += piece.len();
-            self.pieces.push_back(piece);
+    /// A reply; `claim` is what was counted for it before. Fails for an external piece that is no [`FileRange`].
+    pub(super) fn push(&mut self, pieces: Vec<Piece>, claim: Option<Claim>) -> io::Result<()> {
+        for piece in pieces {
+            let (len, waiting) = match piece {
+                Piece::Bytes(bytes) if bytes.is_empty() => continue,
+                Piece::Bytes(bytes) => (bytes.len(), Waiting::Bytes(bytes)),
+                Piece::External(external) => {
+                    let range = external.source.downcast_ref::<FileRange>();
+                    let range = range.ok_or(io::ErrorKind::Unsupported)?;
+                    (range.size_bytes(), Waiting::File(range.clone()))
+                }
+            };
+            self.len += len;
+            self.pieces.push_back(waiting);
         }
         if let Some(claim) = claim {
             self.claim.merge(claim);
         }
         self.claim.set(self.len + self.gone);
         self.progress.since(Instant::now());
+        Ok(())
     }
 
     /// Hands as much to the socket as it takes in one write. Safe to cancel.
-    pub(super) async fn write(&mut self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    pub(super) async fn write(&mut self, to: &mut Writer) -> io::Result<()> {
+        let mut next = self.pieces.iter().take(SLICES_MAX);
+        match next.position(|piece| matches!(piece, Waiting::File(_))) {
+            None => return self.write_bytes(to).await,
+            Some(0) => self.write_file(to).await?,
+            Some(_) => {
+                let mut slices = [IoSlice::new(&[]); SLICES_MAX];
+                let slices = leading_bytes(&self.pieces, &mut slices);
+                let written = to.write_before_more(slices).await?;
+                self.advance(written)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// As [`Self::write`], when no file range is among the next pieces.
+    async fn write_bytes(&mut self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
         if self.len > 0 {
-            self.write_pieces(to).await?;
+            let mut slices = [IoSlice::new(&[]); SLICES_MAX];
+            let slices = leading_bytes(&self.pieces, &mut slices);
+            let written = to.write_vectored(slices).await?;
+            self.advance(written)?;
+            self.is_flushing = true;
         }
         if self.len == 0 {
             to.flush().await?;
@@ -78,36 +138,55 @@ impl Outbox {
         Ok(())
     }
 
-    async fn write_pieces(&mut self, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-        let mut slices = [IoSlice::new(&[]); SLICES_MAX];
-        let mut count = 0;
-        for (slice, piece) in slices.iter_mut().zip(&self.pieces) {
-            *slice = IoSlice::new(piece);
-            count += 1;
-        }
-        let written = to
-            .write_vectored(slices.get(..count).unwrap_or_default())
-            .await?;
-        if written == 0 {
-            return Err(io::ErrorKind::WriteZero.into());
-        }
-        self.advance(written);
-        self.is_flushing = true;
+    /// Sends from the first piece, a file range. If the range is stale, puts its remaining bytes in its place.
+    async fn write_file(&mut self, to: &Writer) -> io::Result<()> {
+        let Some(Waiting::File(range)) = self.pieces.front() else {
+            return Ok(());
+        };
+        let loading = match &mut self.loading {
+            Some(loading) => loading,
+            idle => {
+                let gone = self.gone;
+                if let Sent::Bytes(sent) = to.write_with(|socket| range.send(socket, gone)).await? {
+                    self.sendfile_bytes.inc_by(sent as u64);
+                    return self.advance(sent);
+                }
+                self.stale_at = Some(Instant::now());
+                // The time of the disk read must not count as a stall of the client.
+                self.progress.rest();
+                idle.insert(load(range.clone(), self.readers.clone()).boxed())
+            }
+        };
+        let loaded = loading.await;
+        self.loading = None;
+        let rest = loaded?.split_off(self.gone);
+        release(self.pieces.pop_front());
+        self.pieces.push_front(Waiting::Bytes(rest));
+        self.progress.since(Instant::now());
         Ok(())
     }
 
-    fn advance(&mut self, written: usize) {
+    fn advance(&mut self, written: usize) -> io::Result<()> {
+        if written == 0 {
+            return Err(io::ErrorKind::WriteZero.into());
+        }
         self.len -= written;
         let mut left = written;
         while let Some(front) = self.pieces.front_mut() {
-            if front.len() > left {
-                front.advance(left);
+            let unsent = match front {
+                Waiting::Bytes(bytes) => bytes.len(),
+                Waiting::File(range) => range.size_bytes() - self.gone,
+            };
+            if unsent > left {
+                if let Waiting::Bytes(bytes) = front {
+                    bytes.advance(left);
+                }
                 self.gone += left;
                 break;
             }
-            left -= front.len();
+            left -= unsent;
             self.gone = 0;
-            self.pieces.pop_front();
+            release(self.pieces.pop_front());
         }
         self.claim.set(self.len + self.gone);
         if self.is_empty() {
@@ -115,7 +194,53 @@ impl Outbox {
         } else {
             self.progress.moved(written, Instant::now());
         }
+        Ok(())
     }
+}
+
+impl Drop for Outbox {
+    fn drop(&mut self) {
+        while !self.pieces.is_empty() {
+            release(self.pieces.pop_front());
+        }
+    }
+}
+
+/// Drops a piece, on a blocking thread if that may wait for the disk.
+fn release(piece: Option<Waiting>) {
+    if let Some(Waiting::File(range)) = piece
+        && range.may_close_file()
+        && let Ok(runtime) = tokio::runtime::Handle::try_current()
+    {
+        runtime.spawn_blocking(move || drop(range));
+    }
+}
+
+/// Fills `slices` with the pieces before the first file range.
+fn leading_bytes<'a, 'b>(
+    pieces: &'a VecDeque<Waiting>,
+    slices: &'b mut [IoSlice<'a>],
+) -> &'b [IoSlice<'a>] {
+    let mut count = 0;
+    for (slice, piece) in slices.iter_mut().zip(pieces) {
+        let Waiting::Bytes(bytes) = piece else {
+            break;
+        };
+        *slice = IoSlice::new(bytes);
+        count += 1;
+    }
+    slices.get(..count).unwrap_or_default()
+}
+
+async fn load(range: FileRange, readers: Pool) -> io::Result<Bytes> {
+    let loaded = readers.run(move || range.load()).await;
+    loaded.ok_or(io::ErrorKind::Interrupted)?.map_err(|error| {
+        tracing::warn!(
+            error = &error as &dyn std::error::Error,
+            "a segment changed during a fetch response; the connection is closed"
+        );
+        io::Error::other(error)
+    })
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! One partition of a fetch: who serves it, and what was read of it last.
 
 use broker_metadata::Leadership;
-use broker_partition::{Handle, Limit, Progress, Read, ReadData, ReadError, Source};
+use broker_partition::{ClientReads, Handle, Limit, Progress, Read, ReadData, ReadError, Source};
 use kafka_wire::ErrorCode;
 use machine::metadata::image::Image;
 use model::{BrokerId, Epoch, Offset};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -21,6 +22,8 @@ pub(super) struct Terms {
     pub(super) max_bytes: usize,
     pub(super) patience: Duration,
     pub(super) limit: Limit,
+    /// Batches may stay in the page cache until they are sent.
+    pub(super) sends_files: bool,
 }
 
 /// Why one partition gives nothing.
@@ -40,6 +43,7 @@ pub(super) struct Watched {
     /// Followers serve this client.
     followers: bool,
     replica: Option<(Handle, watch::Receiver<Progress>)>,
+    reads: Arc<ClientReads>,
     read: Read,
     pub(super) outcome: Result<ReadData, Failed>,
 }
@@ -77,6 +81,7 @@ impl Watched {
             preferred,
             followers: nearby.followers,
             replica,
+            reads: front.reads.clone(),
             read,
             outcome,
         }
@@ -95,7 +100,7 @@ impl Watched {
     /// Bytes read.
     pub(super) fn bytes(&self) -> usize {
         match &self.outcome {
-            Ok(data) => data.batches.iter().map(bytes::Bytes::len).sum(),
+            Ok(data) => data.size_bytes(),
             Err(_) => 0,
         }
     }
@@ -129,8 +134,7 @@ impl Watched {
             // Still tells how far the partition has come.
             let status = replica.status();
             if let Ok(data) = &mut self.outcome {
-                data.batches.clear();
-                data.aborted.clear();
+                data.clear();
                 data.high_watermark = status.readable_end;
                 data.last_stable_offset = status.last_stable_offset;
                 data.log_start = status.log_start;
@@ -151,7 +155,7 @@ impl Watched {
                 Ok(Some(data)) => Ok(data),
                 Err(error) => Err(error),
             },
-            (Ok(()), Source::Disk) => replica.read(asked),
+            (Ok(()), Source::Disk) => self.reads.read(replica, asked, terms.sends_files),
         };
         self.outcome = read.map_err(|error| Failed {
             code: error_code::read(&error),
@@ -190,8 +194,7 @@ impl Watched {
         if self.bytes() > self.read.max_bytes.min(room)
             && let Ok(data) = &mut self.outcome
         {
-            data.batches.clear();
-            data.aborted.clear();
+            data.clear();
         }
     }
 }
@@ -203,6 +206,7 @@ fn stated(epoch: i32) -> Option<Epoch> {
 
 fn nothing() -> ReadData {
     ReadData {
+        files: Vec::new(),
         batches: Vec::new(),
         aborted: Vec::new(),
         high_watermark: Offset::UNKNOWN,
