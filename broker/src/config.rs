@@ -97,6 +97,8 @@ impl Config {
                     .bytes("millrace.queue.memory.bytes", queue.memory_bytes_max)?,
                 disk_free_bytes_min: given
                     .count("millrace.disk.free.limit.bytes", queue.disk_free_bytes_min)?,
+                open_files_max: given
+                    .count("millrace.queue.open.files", queue.open_files_max as u64)?,
                 drivers: given.count("millrace.queue.drivers", 2)?,
                 linger: given.millis("millrace.queue.linger.ms", 1)?,
                 stranded_grace: given.millis("millrace.queue.stranded.grace.ms", 5_000)?,

@@ -136,7 +136,7 @@ impl Log {
     /// another one that is under way was asked for is part of it.
     ///
     /// # Errors
-    /// [`Error::Poisoned`], or [`Error::Io`] when a segment cannot be opened.
+    /// [`Error::Poisoned`], or [`Error::Io`] when an index cannot be opened.
     pub fn begin_sync(&mut self) -> Result<Option<SyncTask>, Error> {
         self.check_poison()?;
         if !self.active.is_made() {
@@ -146,10 +146,9 @@ impl Log {
         if self.dirty.is_empty() && !self.dirty_directory && !self.dirty_epochs {
             return Ok(None);
         }
-        let mut files = Vec::with_capacity(self.dirty.len());
+        let mut files = Vec::new();
         let mut indexed = false;
         for segment in &self.dirty {
-            files.push((segment.path(), segment.file()?));
             let grown = segment.size().saturating_sub(self.indexed_bytes);
             if !Arc::ptr_eq(segment, &self.active) {
                 // It is closed: a start after a crash does not read it again.
@@ -181,6 +180,7 @@ impl Log {
             upto: self.end_offset(),
             bytes,
             generation,
+            segments: self.asked.segments.clone(),
             files,
             indexed,
             directory: self.asked.directory,

@@ -47,6 +47,9 @@ pub(crate) struct Asked {
 #[derive(Debug)]
 pub struct SyncTask {
     pub(crate) shared: Arc<Shared>,
+    /// A waiting task keeps no segment open: more logs may wait for a sync than the process has descriptors.
+    pub(crate) segments: Vec<Arc<Segment>>,
+    /// Index files.
     pub(crate) files: Vec<(std::path::PathBuf, Arc<File>)>,
     pub(crate) upto: Offset,
     /// Appended since the sync before was asked for.
@@ -113,6 +116,17 @@ impl SyncTask {
 
     fn run_once(&self, stored_epochs: &mut u64) -> Result<Offset, Error> {
         let disk = &*self.shared.disk;
+        for segment in &self.segments {
+            match segment.file() {
+                Ok(file) => {
+                    let path = segment.path();
+                    disk.sync_file(&path, &file)
+                        .map_err(Error::io("sync", path))?;
+                }
+                Err(_) if self.is_deleted(segment) => {}
+                Err(error) => return Err(error),
+            }
+        }
         for (path, file) in &self.files {
             disk.sync_file(path, file)
                 .map_err(Error::io("sync", path))?;
@@ -132,6 +146,12 @@ impl SyncTask {
             disk.sync_directory(dir).map_err(Error::io("sync", dir))?;
         }
         self.move_recovery_point(0)
+    }
+
+    /// A segment leaves the log before its file is renamed.
+    fn is_deleted(&self, segment: &Arc<Segment>) -> bool {
+        let segments = self.shared.snapshot();
+        self.shared.lock_synced().abandoned || !segments.iter().any(|s| Arc::ptr_eq(s, segment))
     }
 
     /// All that this speaks of is on the disk. That is written down when it is `bytes_min` bytes or more.
@@ -177,6 +197,7 @@ mod tests {
     use super::*;
     use crate::{
         Config, Disk, Log, Resources,
+        descriptors::Closable,
         log::tests::{many, one},
     };
 
@@ -254,12 +275,44 @@ mod tests {
     }
 
     #[test]
+    fn waiting_sync_keeps_no_segment_open_and_still_syncs_each() {
+        let dir = tempfile::tempdir().unwrap();
+        let (log, task, disk) = under_way(dir.path());
+        for segment in log.reader().shared.snapshot() {
+            let file = Arc::downgrade(&segment.file().unwrap());
+            segment.close();
+            assert!(file.upgrade().is_none());
+        }
+        task.run().unwrap();
+        // The last batch came after the task, but its segment is one of the task's or a newer one.
+        assert!(disk.lacks(dir.path()).len() <= 1);
+        assert_eq!(log.reader().synced_offset(), Offset(20));
+    }
+
+    #[test]
+    fn closed_segment_that_is_missing_fails_the_sync_unless_the_log_deleted_it() {
+        for is_deleted in [true, false] {
+            let dir = tempfile::tempdir().unwrap();
+            let (mut log, task, _disk) = under_way(dir.path());
+            let first = log.reader().shared.snapshot().remove(0);
+            if is_deleted {
+                log.delete_before(Offset(15)).unwrap();
+            } else {
+                std::fs::remove_file(first.path()).unwrap();
+            }
+            first.close();
+            assert_eq!(task.run().is_ok(), is_deleted);
+            assert_eq!(log.is_poisoned(), !is_deleted);
+        }
+    }
+
+    #[test]
     fn sync_that_is_done_is_not_done_again() {
         let dir = tempfile::tempdir().unwrap();
         let (mut log, task, _disk) = under_way(dir.path());
         task.run().unwrap();
         let next = log.begin_sync().unwrap().unwrap();
-        assert_eq!(next.files.len(), 1, "the active segment only");
+        assert_eq!(next.segments.len(), 1, "the active segment only");
         next.run().unwrap();
         assert!(log.begin_sync().unwrap().is_none());
     }

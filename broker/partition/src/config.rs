@@ -158,7 +158,12 @@ fn drivers_default() -> usize {
 }
 
 fn open_files_default() -> usize {
+    open_files_limit() / 5 * 3
+}
+
+/// Descriptors that the process may have open, and at most 2^20.
+pub fn open_files_limit() -> usize {
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
     let limit = limit.unwrap_or(u64::MAX).min(1 << 20);
-    usize::try_from(limit / 5 * 3).unwrap_or(usize::MAX)
+    usize::try_from(limit).unwrap_or(usize::MAX)
 }

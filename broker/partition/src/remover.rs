@@ -18,10 +18,12 @@ use super::threads;
 /// Cheap to clone. The thread ends with the last clone, once nothing is left to be removed. No more waits for it than
 /// there is on the disk.
 #[derive(Clone, Debug)]
-pub(super) struct Remover(mpsc::Sender<PathBuf>);
+pub struct Remover(mpsc::Sender<PathBuf>);
 
 impl Remover {
-    pub(super) fn start() -> io::Result<Self> {
+    /// # Errors
+    /// The thread cannot be started.
+    pub fn start() -> io::Result<Self> {
         let (sender, paths) = mpsc::channel();
         threads::spawn("log-remover".to_owned(), move || remove_all(paths))?;
         Ok(Self(sender))

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use commitlog::{Log, Shutdown, SyncTask};
+use commitlog::{Log, Resources, Shutdown, SyncTask};
 use model::Offset;
 use model::batch;
 
@@ -65,6 +65,7 @@ pub struct Config {
     pub opened_after: Shutdown,
     /// Bytes of memory for the messages that are kept there.
     pub cache_bytes_max: usize,
+    pub resources: Resources,
 }
 
 pub struct Store {
@@ -133,6 +134,7 @@ impl Store {
             delete_delay_ms: 0,
             tail_bytes_max: 0,
             opened_after: self.config.opened_after,
+            resources: self.config.resources.clone(),
             ..commitlog::Config::default()
         };
         let (log, _) = Log::open(&self.config.dir, config)?;

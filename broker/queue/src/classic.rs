@@ -18,9 +18,10 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use api::admin::Salvaged;
-use commitlog::Shutdown;
-use imbl::ordmap::DiffItem;
-use machine::metadata::image::{Image, Queue, QueueKind, Vhost};
+use broker_partition::Remover;
+use commitlog::{Descriptors, Resources, Shutdown};
+use machine::metadata::changes::Changes;
+use machine::metadata::image::{Image, Queue, QueueKind};
 use model::BrokerId;
 use roaring::RoaringTreemap;
 use tokio::sync::oneshot;
@@ -33,7 +34,6 @@ use super::host;
 use super::links::{Batch, Links};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
-use super::policies::Both;
 use super::protocol::{QueueId, Request};
 use super::salvage::SalvageError;
 use super::shared_store::SharedStore;
@@ -84,10 +84,20 @@ pub(crate) struct Context {
     pub(crate) metrics: Metrics,
     pub(crate) syncer: Syncer,
     pub(crate) shared: Arc<SharedStore>,
+    pub(crate) resources: Resources,
     /// `DIR/queues`: one directory per durable queue that ever had a record.
     pub(crate) dir: PathBuf,
     pub(crate) opened_after: Shutdown,
     pub(crate) index: usize,
+}
+
+/// What the logs of all classic queues share: one bound on open files, and a thread that removes deleted segments.
+pub(crate) fn resources(config: &super::Config) -> std::io::Result<Resources> {
+    Ok(Resources {
+        descriptors: Arc::new(Descriptors::new(config.open_files_max)),
+        disk: Arc::new(Remover::start()?),
+        ..Resources::default()
+    })
 }
 
 pub(crate) fn start(
@@ -268,39 +278,25 @@ impl Driver {
         }
         let before = std::mem::replace(&mut self.image, image.clone());
         let mut ended = Vec::new();
-        let mut begun = Vec::new();
-        let mut updated = Vec::new();
+        let mut placed = Vec::new();
         let mut changed = Vec::new();
-        for change in before.vhosts.diff(&image.vhosts) {
-            let (old, new): (Option<&Arc<Vhost>>, Option<&Arc<Vhost>>) = match change {
-                DiffItem::Add(_, new) => (None, Some(new)),
-                DiffItem::Update { old, new } => (Some(old.1), Some(new.1)),
-                DiffItem::Remove(_, old) => (Some(old), None),
-            };
-            let none = Arc::default();
-            let old = old.unwrap_or(&none);
-            let new = new.unwrap_or(&none);
-            if Both::of(old) != Both::of(new) {
-                changed.extend(new.queues.values().map(|queue| queue.id));
+        for (_, vhost) in Changes::between(&before, image).vhosts() {
+            if let Some(after) = vhost.after.filter(|_| vhost.has_other_policies()) {
+                changed.extend(after.queues.values().map(|queue| queue.id));
             }
-            for change in old.queues.diff(&new.queues) {
-                match change {
-                    DiffItem::Add(_, new) => begun.push(new.clone()),
-                    DiffItem::Update { old, new } if old.1.id != new.1.id => {
-                        ended.push(old.1.clone());
-                        begun.push(new.1.clone());
-                    }
-                    DiffItem::Update { new, .. } => updated.push(new.1.clone()),
-                    DiffItem::Remove(_, old) => ended.push(old.clone()),
+            for queue in vhost.queues() {
+                match queue.after {
+                    Some(after) => placed.push(after),
+                    None => ended.extend(queue.before),
                 }
             }
         }
         for queue in ended {
             self.elsewhere.remove(queue.id);
-            self.end(&queue);
+            self.end(queue);
         }
         let mut early = Vec::new();
-        for queue in begun.iter().chain(&updated) {
+        for queue in placed {
             early.extend(self.place(queue));
         }
         for id in changed {

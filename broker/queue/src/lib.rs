@@ -118,6 +118,9 @@ pub struct Config {
     /// publishers wait (RabbitMQ's `disk_free_limit`, there 50 MB). More than a file of the write-ahead
     /// log (`millrace.wal.file.bytes`): publishers shall wait before that has no room for its next.
     pub disk_free_bytes_min: u64,
+    /// `millrace.queue.open.files`: segment files that all classic queues together keep open. Not given: a fifth of what
+    /// the process may open.
+    pub open_files_max: usize,
     /// `millrace.queue.drivers`: threads that carry the classic queues of this broker.
     pub drivers: usize,
     /// `millrace.queue.linger.ms`: how long a command for a busy shard may wait to become larger. Each command costs every
@@ -141,6 +144,7 @@ impl Default for Config {
             cache_bytes_max: 8 << 20,
             memory_bytes_max: budget::default_bytes(),
             disk_free_bytes_min: 128 << 20,
+            open_files_max: broker_partition::open_files_limit() / 5,
             drivers: 2,
             linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
@@ -238,6 +242,7 @@ impl Queues {
         ));
         let syncer = sync::Syncer::start(links.clone(), &dir)?;
         let shared = Arc::new(shared_store::SharedStore::open(dir.join("shared"))?);
+        let resources = classic::resources(links.config())?;
         let (mut inboxes, mut threads) = (Vec::new(), Vec::new());
         for index in 0..links.config().drivers.max(1) {
             let context = classic::Context {
@@ -245,6 +250,7 @@ impl Queues {
                 metrics: parts.metrics.clone(),
                 syncer: syncer.clone(),
                 shared: shared.clone(),
+                resources: resources.clone(),
                 dir: dir.clone(),
                 opened_after: parts.opened_after,
                 index,

@@ -24,10 +24,10 @@ struct Compiled {
 
 /// The policies of one virtual host: its users' and its operators'.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Both(policy::Policies, policy::Policies);
+struct Both(policy::Policies, policy::Policies);
 
 impl Both {
-    pub(crate) fn of(vhost: &Vhost) -> Self {
+    fn of(vhost: &Vhost) -> Self {
         Self(vhost.policies.clone(), vhost.operator_policies.clone())
     }
 

@@ -159,6 +159,7 @@ descriptions:
   millrace.amqp.operation.timeout.ms: Time that an AMQP method waits for a queue's broker or for the controller.
   millrace.amqp.product: Product name in the server properties. Clients check it before they use RabbitMQ's extensions.
   millrace.amqp.publish.wait.ms: Time that a publish waits for its confirm before it gets a nack; 0 means no limit.
+  millrace.amqp.read.coalescing: Whether a client that writes many small frames is read in larger batches. A frame then waits up to 2 ms.
   millrace.amqp.replies.bytes.max: Maximum bytes of direct replies that wait for one connection. Further replies are dropped.
   millrace.amqp.transaction.max.bytes: Maximum bytes that one channel may publish in a transaction.
   millrace.amqp.users.file: Path of the users file. The broker reads it at each login.
@@ -177,6 +178,7 @@ descriptions:
   millrace.kafka.group.bytes: Memory for the member metadata and assignments of all groups that this broker coordinates. At the limit, joins get the retriable `COORDINATOR_NOT_AVAILABLE`.
   millrace.kafka.inflight.bytes: Memory for requests, over all connections. At the limit, the broker reads one request at a time.
   millrace.kafka.reply.bytes: Memory for responses that clients have not read yet. At the limit, the broker serves one fetch at a time.
+  millrace.kafka.sendfile: Whether large fetch responses go from the page cache to the socket with `sendfile`. Connections with TLS always copy.
   millrace.group.rebalance.heartbeat.interval.ms: Heartbeat interval just after a group of type `consumer` or `share` has changed. With 0, members always get the usual interval, as in Kafka.
   millrace.transaction.bytes: Memory for transactional ids and their open transactions, in equal shares for the partitions of `__transaction_state`.
   transaction.max.timeout.ms: Longest transaction timeout that a producer may ask for.
@@ -215,6 +217,7 @@ descriptions:
   millrace.queue.drivers: Number of threads that run classic queues.
   millrace.queue.linger.ms: Time that commands for a busy quorum queue wait to be replicated and synced in one batch.
   millrace.queue.memory.bytes: Memory for the messages of all queues. At the limit, AMQP publishers are blocked.
+  millrace.queue.open.files: Maximum number of segment files of classic queues that are kept open.
   millrace.queue.session.inflight.bytes.max: Maximum bytes that one connection has published and that the queues have not accepted yet.
   millrace.queue.stranded.grace.ms: Time for which a broker may be fenced before its exclusive and transient queues are deleted.
   millrace.quorum.size: Number of metadata voters, and of members of each shard, that the cluster grows to when it has enough brokers. 1 turns growth off.
@@ -255,6 +258,7 @@ defaults:
   millrace.partition.drivers: half of the processors, rounded up
   millrace.partition.inflaters: "`2`, or `1` below a memory limit of 1 GiB"
   millrace.queue.memory.bytes: 2/5 of the memory limit
+  millrace.queue.open.files: 1/5 of the limit on open files
   millrace.wal.files: "`8`, or fewer so that the files fill at most half of the volume"
   replica.fetch.backoff.ms: "`100`"
   socket.request.max.bytes: 1/5 of the memory limit, at most 100 MiB

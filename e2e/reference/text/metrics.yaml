@@ -21,6 +21,7 @@ descriptions:
   millrace_amqp_messages_requeued_total: Deliveries that clients requeued.
   millrace_amqp_messages_returned_total: Mandatory messages returned to the publisher as unroutable.
   millrace_amqp_messages_unroutable_total: Messages that were routed to no queue, whether returned or dropped.
+  millrace_amqp_reads_coalesced_total: Socket reads that were held and gathered at least 8 publishes or acknowledgements.
   millrace_amqp_replies_dropped_total: Direct replies dropped because the requester had disconnected or had too many replies waiting.
   millrace_access_denied_total: Requests that an ACL, a permission or a role denied.
   millrace_audit_events_dropped_total: Audit events that were not written, because the audit log was too slow or failed.
@@ -77,6 +78,8 @@ descriptions:
   millrace_group_partitions_uncommitted: Assigned partitions on which the group has never committed. They have no lag series.
   millrace_kafka_quota_throttle_ms_total: Throttle time that a quota imposed, in milliseconds. The labels name the quota and its entity.
   millrace_kafka_quota_throttled_total: Requests and connections that exceeded a quota.
+  millrace_kafka_read_ahead_bytes_total: Bytes of fetch responses that the broker read ahead for consumers that catch up.
+  millrace_kafka_sendfile_bytes_total: Bytes of fetch responses that went from the page cache to a socket with `sendfile`.
   millrace_log_damaged_ranges_total: Corrupt ranges that a read or the scrub found in this broker's logs.
   millrace_log_repaired_ranges_total: Corrupt ranges that were repaired from another replica.
   millrace_log_scrubbed_bytes_total: Bytes that the scrub has read to verify checksums.

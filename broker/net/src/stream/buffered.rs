@@ -39,6 +39,10 @@ impl Buffered {
         self.handshake_bytes_left = None;
     }
 
+    pub(super) fn socket(&self) -> &TcpStream {
+        &self.socket
+    }
+
     pub(super) fn local_addr(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }

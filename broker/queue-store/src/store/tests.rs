@@ -18,6 +18,7 @@ fn opened(dir: &Path, opened_after: Shutdown) -> (Store, Vec<machine::queue::Mes
         dir: dir.to_owned(),
         opened_after,
         cache_bytes_max: 1 << 20,
+        resources: commitlog::Resources::default(),
     });
     let config = machine::queue::Config::new(machine::queue::Kind::Classic);
     let mut restored = Vec::new();

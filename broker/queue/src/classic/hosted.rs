@@ -416,6 +416,7 @@ fn store_config(dir: PathBuf, context: &Context) -> store::Config {
         dir,
         opened_after: context.opened_after,
         cache_bytes_max: context.links.config().cache_bytes_max,
+        resources: context.resources.clone(),
     }
 }
 

@@ -12,6 +12,7 @@ fn config(dir: &Path) -> Config {
         dir: dir.to_owned(),
         opened_after: Shutdown::Unclean,
         cache_bytes_max: 1 << 20,
+        resources: commitlog::Resources::default(),
     }
 }
 

@@ -30,6 +30,7 @@ fn context(dir: &Path) -> Context {
         syncer: Syncer::start(links.clone(), dir).unwrap(),
         shared: Arc::new(SharedStore::open(dir.join("shared")).unwrap()),
         links,
+        resources: commitlog::Resources::default(),
         metrics: Metrics::default(),
         dir: dir.to_owned(),
         opened_after: Shutdown::Clean,
