@@ -47,6 +47,8 @@ pub struct Config {
     /// `millrace.amqp.full.stall.ms`: the same while `contents_bytes_max` is used up, and the longest time
     /// in which a client takes less than 64 KiB of what is sent to it while the broker is short of memory.
     pub full_stall: Duration,
+    /// `millrace.amqp.read.coalescing`: a client that writes many small frames is read in batches.
+    pub coalesces_reads: bool,
     /// `millrace.amqp.nack.counts`: a nack with requeue, and a recover, count towards the delivery limit of a quorum
     /// queue as they did up to RabbitMQ 4.2. The policy key `nack-counts` overrides it.
     pub nacks_count: bool,
@@ -81,6 +83,7 @@ impl Default for Config {
             contents_bytes_max: 256 << 20,
             contents_stall: Duration::from_secs(30),
             full_stall: Duration::from_secs(5),
+            coalesces_reads: broker_net::Reader::has_low_water(),
             nacks_count: false,
             anonymous: None,
             replication_factor: 1,
@@ -94,6 +97,7 @@ impl Config {
     /// Reads the keys of the front; what is not given has its default.
     pub fn from_broker(broker: &broker_config::Config, declared: Defaults) -> Self {
         let own = Self::default();
+        let coalescing = "millrace.amqp.read.coalescing";
         let text = |key: &str, default: String| broker.setting(key).map_or(default, str::to_owned);
         Self {
             connections_max: broker
@@ -131,6 +135,8 @@ impl Config {
                 .setting_or("millrace.amqp.contents.bytes", own.contents_bytes_max),
             contents_stall: broker.millis_or("millrace.amqp.contents.stall.ms", own.contents_stall),
             full_stall: broker.millis_or("millrace.amqp.full.stall.ms", own.full_stall),
+            coalesces_reads: own.coalesces_reads
+                && (broker.setting(coalescing).is_none() || broker.is_set(coalescing)),
             nacks_count: broker.is_set("millrace.amqp.nack.counts"),
             anonymous: anonymous(broker),
             replication_factor: declared.replication_factor,

@@ -10,6 +10,7 @@
 mod burst;
 mod cancel;
 mod clock;
+mod coalescing;
 mod dispatch;
 mod events;
 mod handshake;
@@ -49,6 +50,7 @@ use super::metrics::Metrics;
 use super::topology::Client;
 use super::tracking::{Control, Tracked};
 use clock::Clock;
+use coalescing::Coalescing;
 use events::Pending;
 use handshake::Opened;
 pub(super) use operation::Queued;
@@ -129,6 +131,7 @@ async fn open(
         tally: front.metrics.publishes.tally(&opened.client.vhost),
         wire: opened.wire,
         socket: opened.socket,
+        coalescing: Coalescing::new(front.config.coalesces_reads),
         contents,
         unread: Progress::default(),
         client: Arc::new(opened.client),
@@ -162,6 +165,7 @@ async fn open(
 struct Connection {
     wire: Wire,
     socket: Socket,
+    coalescing: Coalescing,
     contents: Contents,
     /// How the client takes the output.
     unread: Progress,
@@ -229,6 +233,7 @@ enum Woken {
 impl Connection {
     async fn run(mut self: Box<Self>, mut events: Events, stop: CancellationToken) {
         let reason = self.work(&mut events, &stop).await;
+        self.stop_coalescing();
         match &reason {
             Ok(Closed::ByClient { .. }) => {}
             Ok(reason) => {
@@ -283,7 +288,8 @@ impl Connection {
             }
             let deadline = self.wire.deadline_ms().map(|ms| self.clock.at(ms));
             let token = self.access_state.deadline().filter(|_| !self.is_ending());
-            let deadlines = [close_by, deadline, self.slow_deadline(), token];
+            let held = self.coalesce()?;
+            let deadlines = [close_by, deadline, self.slow_deadline(), token, held];
             let deadline = deadlines.into_iter().flatten().min();
             let woken = self.wait(events, stop, deadline).await;
             let is_watched = self.access_state.is_watched() && !self.is_ending();
@@ -486,7 +492,10 @@ impl Connection {
                     channel,
                     publish,
                     content,
-                } => self.take_publish(channel, publish, content),
+                } => {
+                    self.coalescing.count_publish(channel);
+                    self.take_publish(channel, publish, content);
+                }
                 WireEvent::PublishHeld if is_behind => {
                     self.awaits_lease = true;
                     return None;
@@ -498,6 +507,7 @@ impl Connection {
                 }
                 WireEvent::Method { channel, method } => {
                     let bytes = before - self.socket.input.len();
+                    self.coalescing.count_other();
                     self.take_method(channel, method, bytes);
                 }
                 WireEvent::Close { code, text } => {

@@ -34,6 +34,7 @@ pub struct Metrics {
     pub messages_requeued: Counter,
     pub messages_rejected: Counter,
     pub replies_dropped: Counter,
+    pub reads_coalesced: Counter,
     pub channel_errors: Counter,
     pub connection_errors: Counter,
 }
@@ -168,6 +169,11 @@ impl Metrics {
             "replies_dropped",
             "Direct replies whose requester was gone or had too many waiting",
             &self.replies_dropped,
+        );
+        counter(
+            "reads_coalesced",
+            "Socket reads that were held and gathered at least 8 publishes or acknowledgements",
+            &self.reads_coalesced,
         );
         counter(
             "channel_errors",

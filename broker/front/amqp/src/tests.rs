@@ -3,6 +3,7 @@
 mod bursts;
 mod channels;
 mod closing;
+mod coalescing;
 mod consumers;
 mod errors;
 mod exchanges;

@@ -61,6 +61,10 @@ impl Connection {
             && burst.take(channel, &peeked)
         {
             input = rest;
+            match &peeked {
+                Peeked::Publish(_) => self.coalescing.count_publish(number),
+                Peeked::Ack(ack) => self.coalescing.count_ack(number, ack),
+            }
         }
         let taken = self.socket.input.len() - input.len();
         if taken == 0 {

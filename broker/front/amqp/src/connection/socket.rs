@@ -54,6 +54,11 @@ impl Socket {
         self.reader.readable().await
     }
 
+    /// See [`Reader::set_low_water`].
+    pub(super) fn set_low_water(&self, bytes: usize) -> io::Result<()> {
+        self.reader.set_low_water(bytes)
+    }
+
     pub(super) async fn writable(&self) -> io::Result<()> {
         self.writer.writable().await
     }
