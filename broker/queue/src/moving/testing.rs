@@ -132,13 +132,14 @@ impl Trio {
         for command in missed {
             self.apply_at(&[index], command).await;
         }
-        for command in registration(index, old.metadata.image().next_broker_epoch) {
-            self.apply(&command).await;
-        }
+        let [register, unfence] = registration(index, old.metadata.image().next_broker_epoch);
+        self.apply(&register).await;
         let image = Image::clone(&old.metadata.image());
         let (mesh, address) = mesh(index).await;
         self.brokers[index] = start(index, old.dir.clone(), image, mesh);
         self.addresses[index] = address;
+        // A fenced broker begins no attempt, which could take a permit before `start` has removed them all.
+        self.apply(&unfence).await;
         let meshes = Vec::from_iter(self.brokers.iter().map(|broker| broker.mesh.clone()));
         connect(&meshes, &self.addresses).await;
     }
