@@ -1,5 +1,7 @@
 """Every row of `compare` with the servers that it needs, and the named sets of rows."""
 
+import argparse
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -14,7 +16,7 @@ import rabbit_tools
 import schema_checks
 import workloads
 from servers import (Apart, Kafka, KafkaWithRetention, KafkaWithTls, Millrace, MillraceWithAcls, MillraceWithoutAcls, MillraceWithoutChecks,
-                     MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls)
+                     MillraceWithRetention, MillraceWithTls, Rabbit, RabbitWithTls, script)
 from turns import Group, Row, Side, rehearse
 
 KAFKA, RABBIT, ALONE = (Kafka, Millrace), (Rabbit, Millrace), (Millrace,)
@@ -81,3 +83,23 @@ SETS = {"applications": names(APPLICATIONS), "features": names(FEATURES), "produ
 # Their goals are relative to an older build.
 NEED_OLDER = {"perf-classic", "perf-quorum"}
 NEED_PERF_TEST = {"perf-classic", "perf-paced", "perf-quorum", "perf-tls-classic"}
+
+
+def rows_named(text: str) -> set[str]:
+    """Parses a list of rows and sets from the command line."""
+    rows = {row for name in text.split(",") for row in SETS.get(name, (name,))}
+    if unknown := rows.difference(ROWS):
+        raise argparse.ArgumentTypeError(f"there is no row {', '.join(sorted(unknown))}; choose among {', '.join([*SETS, *ROWS])}")
+    return rows
+
+
+def groups_of(chosen: set[str]) -> list[Group]:
+    """The groups that have a chosen row, without their other rows."""
+    return [replace(group, rows=rows) for group in GROUPS if (rows := {name: row for name, row in group.rows.items() if name in chosen})]
+
+
+def install(chosen: set[str]) -> None:
+    """Installs the peers and the clients that the chosen rows need."""
+    script("peers-install", timeout=1800)
+    if chosen & NEED_PERF_TEST:
+        script("perf-test-install", timeout=1800)

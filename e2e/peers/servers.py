@@ -324,6 +324,7 @@ class FromProperties(Server):
 
     def __init__(self, work: str, nodes: int, keys: tuple = ()):
         self.dir, self.nodes, self.keys = os.path.join(work, f"millrace-{self.first_port}"), nodes, keys
+        self.binary = binary()
         self.bootstrap = ",".join(self.address("KAFKA", node) for node in range(nodes))
         self.urls = ",".join(f"amqp://guest:guest@{self.address('AMQP', node)}/" for node in range(nodes))
         self.processes: list[subprocess.Popen] = []
@@ -346,7 +347,7 @@ class FromProperties(Server):
         config = pathlib.Path(self.dir, f"{node}.properties")
         config.write_text("\n".join(self.properties(node)) + "\n")
         with open(config.with_suffix(".log"), "a") as log:
-            return subprocess.Popen([binary(), "broker", "--config", config], stdout=log, stderr=log,
+            return subprocess.Popen([self.binary, "broker", "--config", config], stdout=log, stderr=log,
                                     stdin=subprocess.DEVNULL, preexec_fn=limit_descriptors)
 
     def start(self) -> None:
@@ -421,10 +422,11 @@ class Apart(Server):
 
     def __init__(self, work: str, nodes: int):
         self.dir, self.nodes = os.path.join(work, "apart"), nodes
+        self.binary = binary()
 
     def start(self) -> None:
         os.makedirs(self.dir)
-        self.brokers = Brokers(binary(), pathlib.Path(self.dir), self.nodes)
+        self.brokers = Brokers(self.binary, pathlib.Path(self.dir), self.nodes)
         self.bootstrap = self.brokers.bootstrap()
         self.urls = ",".join(self.brokers.amqp(broker).split("?")[0] for broker in range(self.nodes))
         self.brokers.network.up()
