@@ -51,6 +51,13 @@ impl Error {
         )
     }
 
+    /// The process or the system has reached its limit on open files. That ends when others are closed.
+    pub fn is_out_of_descriptors(&self) -> bool {
+        use rustix::io::Errno;
+        matches!(self, Self::Io { source, .. }
+            if matches!(Errno::from_io_error(source), Some(Errno::MFILE | Errno::NFILE)))
+    }
+
     /// Stored bytes have changed, or the disk cannot read them.
     pub fn is_damage(&self) -> bool {
         match self {

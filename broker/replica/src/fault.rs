@@ -1,7 +1,7 @@
 //! What becomes of a replica whose log takes nothing more.
 //!
-//! It refuses, leaves the in-sync set (see [`machine::replica`]) and stops following. When only room
-//! was missing it looks for some by itself, mends its log and goes on; after any other fault it stays
+//! It refuses, leaves the in-sync set (see [`machine::replica`]) and stops following. When only room or
+//! descriptors were missing it looks for some by itself, mends its log and goes on; after any other fault it stays
 //! as it is until a start after somebody has looked at the disk. One whose sync has stalled does as if room were
 //! missing, until that sync has ended well.
 
@@ -32,8 +32,9 @@ pub struct Fault {
 
 impl Fault {
     pub fn of(error: &Error, now_ms: i64) -> Self {
+        let is_shortage = error.is_out_of_space() || error.is_out_of_descriptors();
         Self {
-            look_at_ms: error.is_out_of_space().then_some(now_ms + LOOK_AGAIN_MS),
+            look_at_ms: is_shortage.then_some(now_ms + LOOK_AGAIN_MS),
             is_stall: false,
         }
     }
@@ -63,6 +64,8 @@ pub fn is_of_the_disk(error: &Error) -> bool {
 pub fn advice(error: &Error) -> &'static str {
     if error.is_out_of_space() {
         "free space on its disk, and it comes back by itself"
+    } else if error.is_out_of_descriptors() {
+        "it comes back when files can be opened again; raise the limit on open files, or lower max.connections"
     } else {
         "see to its disk, then restart this broker"
     }

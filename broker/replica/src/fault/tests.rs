@@ -192,3 +192,19 @@ fn replica_that_was_giving_way_stays_when_another_has_left_first() {
     assert!(!resigns(&mut local, 20_000));
     assert_eq!(local.followed(), Some(BrokerId(1)));
 }
+
+#[test]
+fn replica_comes_back_by_itself_after_a_lack_of_descriptors_but_not_after_a_disk_error() {
+    const EIO: i32 = 5;
+    const EMFILE: i32 = 24;
+    for (errno, comes_back) in [(EMFILE, true), (EIO, false)] {
+        let directory = tempfile::tempdir().unwrap();
+        let (mut local, _never_run) = syncing(directory.path(), &[2]);
+        let error = Error::io("open segment", "0.log")(io::Error::from_raw_os_error(errno));
+        local.synced(Err(error), 200);
+        assert!(local.fault().is_some());
+        local.tick(200 + LOOK_AGAIN_MS, |_| true);
+        assert_eq!(local.fault().is_none(), comes_back, "errno {errno}");
+        assert_eq!(local.log().end_offset(), Offset(1));
+    }
+}
