@@ -20,7 +20,8 @@ pub struct Descriptors {
 pub(crate) trait Closable: Send + Sync + std::fmt::Debug {
     /// Tick of the last use.
     fn last_used(&self) -> u64;
-    fn close(&self);
+    /// False if it is in use at this moment, and stays open.
+    fn close(&self) -> bool;
 }
 
 impl Default for Descriptors {
@@ -60,7 +61,7 @@ impl Descriptors {
                 return;
             }
             let mut alive: Vec<_> = open.drain(..).filter_map(|w| w.upgrade()).collect();
-            // The ticks change during the sort, which may panic over an inconsistent order.
+            // Other threads update `last_used` meanwhile, and `sort_by_key` may panic if a key changes.
             alive.sort_by_cached_key(|f| f.last_used());
             alive.dedup_by(|a, b| Arc::ptr_eq(a, b));
             let closing = alive
@@ -70,8 +71,10 @@ impl Descriptors {
             open.extend(kept.iter().map(Arc::downgrade));
             alive
         };
-        for victim in victims {
-            victim.close();
+        let busy: Vec<_> = victims.into_iter().filter(|file| !file.close()).collect();
+        if !busy.is_empty() {
+            let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+            open.extend(busy.iter().map(Arc::downgrade));
         }
     }
 }
@@ -89,7 +92,33 @@ mod tests {
             0
         }
 
-        fn close(&self) {}
+        fn close(&self) -> bool {
+            true
+        }
+    }
+
+    /// Refuses its first close.
+    #[derive(Debug, Default)]
+    struct Busy(AtomicU64);
+
+    impl Closable for Busy {
+        fn last_used(&self) -> u64 {
+            0
+        }
+
+        fn close(&self) -> bool {
+            self.0.fetch_add(1, Ordering::Relaxed) > 0
+        }
+    }
+
+    #[test]
+    fn file_that_was_in_use_is_closed_at_a_later_try() {
+        let descriptors = Descriptors::new(4);
+        let busy = Arc::new(Busy::default());
+        descriptors.opened(&(busy.clone() as _));
+        let others: Vec<Arc<dyn Closable>> = (0..40).map(|_| Arc::new(Unused) as _).collect();
+        others.iter().for_each(|file| descriptors.opened(file));
+        assert_eq!(busy.0.load(Ordering::Relaxed), 2);
     }
 
     #[test]

@@ -25,7 +25,7 @@ use crate::{
     segment::{Segment, sending::Version},
 };
 
-/// For less, a copy is cheaper than the additional system calls and TCP segments.
+/// A smaller run is copied, which is cheaper than the additional system calls and TCP segments.
 pub(crate) const RANGE_BYTES_MIN: usize = 64 << 10;
 
 /// How long a check holds. Pages can be evicted and read from the disk again without a trace.
@@ -96,6 +96,7 @@ impl FileRange {
     }
 
     /// Hands the bytes after the first `skip` to a non-blocking socket, as many as it takes. Reads no disk.
+    /// The process must ignore SIGPIPE, as Rust programs do by default.
     ///
     /// # Errors
     /// Those of the socket, including `WouldBlock`. `UnexpectedEof` if the file has become shorter.

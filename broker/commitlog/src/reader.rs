@@ -120,7 +120,7 @@ impl Reader {
         Ok(fetched.batches)
     }
 
-    /// As [`Self::read_until`], for a caller that reads much.
+    /// As [`Self::read_until`], but may return file ranges and reuse buffers.
     ///
     /// # Errors
     /// As [`Self::read`].

@@ -391,14 +391,16 @@ impl Closable for Segment {
         self.last_used.load(Ordering::Relaxed)
     }
 
-    fn close(&self) {
+    fn close(&self) -> bool {
         // Never waits: the caller may be loading the indexes of another segment, whose loader may be
         // closing this one. What is in use stays open.
-        if let Ok(mut file) = self.file.try_lock()
-            && !self.detached.load(Ordering::Acquire)
-        {
+        let Ok(mut file) = self.file.try_lock() else {
+            return false;
+        };
+        if !self.detached.load(Ordering::Acquire) {
             *file = None;
         }
+        true
     }
 }
 

@@ -90,11 +90,9 @@ impl<E: Debug + Send> Closable for Mapped<E> {
         self.last_used.load(Ordering::Relaxed)
     }
 
-    fn close(&self) {
+    fn close(&self) -> bool {
         // A search may be waiting for the disk. Its mapping stays.
-        if let Ok(mut view) = self.view.try_lock() {
-            *view = None;
-        }
+        self.view.try_lock().map(|mut view| *view = None).is_ok()
     }
 }
 

@@ -94,7 +94,7 @@ impl Log {
 
     /// A cut zeroes the rest of its page, and later appends fill that page. A socket that still refers to the page would
     /// send those bytes. So a segment is copied before batches are cut that were sent from its file. Consumers read
-    /// committed batches only, so that takes the loss of committed data, as after an unclean election.
+    /// only committed batches, so this happens only when committed records are lost, as after an unclean election.
     fn protect_sent(&self, segment: &Arc<Segment>, offset: Offset) -> Result<(), Error> {
         if !segment.sending.has_sent(offset) {
             return Ok(());
