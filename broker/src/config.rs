@@ -57,6 +57,7 @@ impl Config {
         }
         let config = broker_config::Config::from_settings(settings, Vec::new(), Self::extend)?;
         sizing::warn_of_overcommit(&config, resources);
+        sizing::warn_of_open_files(&config);
         Ok(config)
     }
 

@@ -1,4 +1,4 @@
-//! How much memory this process may use: that of the machine, or less in a container.
+//! How much memory and how many open files this process may use.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -17,6 +17,13 @@ pub fn memory_bytes() -> usize {
     // `max` stands for no limit.
     let limits = limits.filter_map(|limit| limit.trim().parse().ok());
     limits.chain(machine).min().unwrap_or(GUESS_BYTES)
+}
+
+/// Descriptors that the process may have open, and at most 2^20.
+pub fn open_files() -> usize {
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    let limit = limit.unwrap_or(u64::MAX).min(1 << 20);
+    usize::try_from(limit).unwrap_or(usize::MAX)
 }
 
 /// The files that may hold a limit, given the text of `/proc/self/cgroup`. A container usually has its own cgroup

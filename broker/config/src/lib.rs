@@ -186,6 +186,11 @@ impl Config {
             .is_some_and(|text| text.trim().eq_ignore_ascii_case("true"))
     }
 
+    /// As [`Self::is_set`], for a key that is true by default.
+    pub fn is_set_or_absent(&self, key: &str) -> bool {
+        self.setting(key).is_none() || self.is_set(key)
+    }
+
     /// A whole number given for `key`, else `default`. Text that is no number was refused at start.
     pub fn setting_or<T: std::str::FromStr>(&self, key: &str, default: T) -> T {
         self.setting(key)

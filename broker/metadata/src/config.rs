@@ -33,8 +33,7 @@ pub struct Config {
 
 impl Config {
     pub fn of(config: &config::Config) -> Self {
-        let enable = "auto.leader.rebalance.enable";
-        let rebalances = config.setting(enable).is_none() || config.is_set(enable);
+        let rebalances = config.is_set_or_absent("auto.leader.rebalance.enable");
         let seconds = config.setting_or("leader.imbalance.check.interval.seconds", 300);
         Self {
             defaults: Defaults {

@@ -7,13 +7,14 @@ use std::{
     time::Duration,
 };
 
+use broker_config::available;
 use commitlog::{Buffers, FetchOptions, RangeBudget};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use tokio::runtime;
 
 use self::ahead::{ReadAhead, Wanted};
-use super::{Handle, Read, ReadData, ReadError, open_files_limit, read::is_shown_as_stored};
+use super::{Handle, Read, ReadData, ReadError, read::is_shown_as_stored};
 
 /// File ranges that wait for sockets, each of which keeps a file open. Further reads are copied.
 const FILE_RANGES_MAX: usize = 1024;
@@ -24,7 +25,7 @@ const DESCRIPTORS_PER_RANGE: usize = 16;
 /// A sweep frees the read-ahead and the spare buffers that no fetch has used since the previous sweep.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What such reads share over all partitions.
+/// The file ranges, buffers and read-ahead that consumers of all partitions share.
 #[derive(Debug)]
 pub struct ClientReads {
     ranges: Arc<RangeBudget>,
@@ -46,7 +47,7 @@ impl ClientReads {
     /// Keeps at most `bytes_max` in memory: two thirds are read ahead, and one third are spare buffers.
     /// Must be called inside a runtime.
     pub fn new(bytes_max: usize) -> Arc<Self> {
-        let ranges_max = FILE_RANGES_MAX.min(open_files_limit() / DESCRIPTORS_PER_RANGE);
+        let ranges_max = FILE_RANGES_MAX.min(available::open_files() / DESCRIPTORS_PER_RANGE);
         let buffers = Buffers::new(bytes_max / 3);
         Arc::new(Self {
             ranges: RangeBudget::new(ranges_max),

@@ -100,8 +100,7 @@ impl Default for Config {
 
 impl Config {
     pub fn of(config: &broker_config::Config) -> Self {
-        let enable = "log.cleaner.enable";
-        let compacts = config.setting(enable).is_none() || config.is_set(enable);
+        let compacts = config.is_set_or_absent("log.cleaner.enable");
         let d = Self::default();
         Self {
             drivers: config
@@ -158,12 +157,5 @@ fn drivers_default() -> usize {
 }
 
 fn open_files_default() -> usize {
-    open_files_limit() / 5 * 3
-}
-
-/// Descriptors that the process may have open, and at most 2^20.
-pub fn open_files_limit() -> usize {
-    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
-    let limit = limit.unwrap_or(u64::MAX).min(1 << 20);
-    usize::try_from(limit).unwrap_or(usize::MAX)
+    broker_config::available::open_files() / 5 * 3
 }

@@ -64,11 +64,10 @@ pub use append::{Acks, Append, AppendError, Appended, Origin};
 pub use blocking::Pool;
 pub use client_reads::ClientReads;
 pub use commitlog::{FileRange, Sent};
-pub use config::{Config, open_files_limit};
+pub use config::Config;
 pub use handle::{DeleteError, Handle, Progress, Role, Status};
 pub use inspect::{Inspect, Objection, RecordFault};
 pub use read::{Limit, Read, ReadData, ReadError, TimedOffset, records};
-pub use remover::Remover;
 pub use replica::Source;
 pub use roster::Roster;
 pub use tuning::Tuner;
@@ -117,7 +116,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     } = parts;
     let runtime = runtime::Handle::current();
     let image = metadata.image();
-    let remover = Remover::start()?;
+    let remover = remover::Remover::start()?;
     match strays::sort_out(&directory.join(PARTITIONS), &image, mesh.this_broker()) {
         Ok(removed) => {
             strays::remove_later(removed, config.remove_after, remover.clone(), &runtime);

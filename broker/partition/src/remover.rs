@@ -18,12 +18,10 @@ use super::threads;
 /// Cheap to clone. The thread ends with the last clone, once nothing is left to be removed. No more waits for it than
 /// there is on the disk.
 #[derive(Clone, Debug)]
-pub struct Remover(mpsc::Sender<PathBuf>);
+pub(super) struct Remover(mpsc::Sender<PathBuf>);
 
 impl Remover {
-    /// # Errors
-    /// The thread cannot be started.
-    pub fn start() -> io::Result<Self> {
+    pub(super) fn start() -> io::Result<Self> {
         let (sender, paths) = mpsc::channel();
         threads::spawn("log-remover".to_owned(), move || remove_all(paths))?;
         Ok(Self(sender))

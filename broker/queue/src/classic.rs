@@ -18,7 +18,6 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use api::admin::Salvaged;
-use broker_partition::Remover;
 use commitlog::{Descriptors, Resources, Shutdown};
 use machine::metadata::changes::Changes;
 use machine::metadata::image::{Image, Queue, QueueKind};
@@ -91,13 +90,12 @@ pub(crate) struct Context {
     pub(crate) index: usize,
 }
 
-/// What the logs of all classic queues share: one bound on open files, and a thread that removes deleted segments.
-pub(crate) fn resources(config: &super::Config) -> std::io::Result<Resources> {
-    Ok(Resources {
+/// The logs of all classic queues share one bound on open files.
+pub(crate) fn resources(config: &super::Config) -> Resources {
+    Resources {
         descriptors: Arc::new(Descriptors::new(config.open_files_max)),
-        disk: Arc::new(Remover::start()?),
         ..Resources::default()
-    })
+    }
 }
 
 pub(crate) fn start(

@@ -144,7 +144,7 @@ impl Default for Config {
             cache_bytes_max: 8 << 20,
             memory_bytes_max: budget::default_bytes(),
             disk_free_bytes_min: 128 << 20,
-            open_files_max: broker_partition::open_files_limit() / 5,
+            open_files_max: broker_config::available::open_files() / 5,
             drivers: 2,
             linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
@@ -242,7 +242,7 @@ impl Queues {
         ));
         let syncer = sync::Syncer::start(links.clone(), &dir)?;
         let shared = Arc::new(shared_store::SharedStore::open(dir.join("shared"))?);
-        let resources = classic::resources(links.config())?;
+        let resources = classic::resources(links.config());
         let (mut inboxes, mut threads) = (Vec::new(), Vec::new());
         for index in 0..links.config().drivers.max(1) {
             let context = classic::Context {

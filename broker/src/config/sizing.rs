@@ -11,8 +11,8 @@ use broker_runtime::disk::Disk;
 
 use super::{Config, Problem};
 
-/// Each key defaults to at most the memory limit divided by its number. With the two fifths of the queues they
-/// come to less than seven eighths of the limit; the rest is for the process itself, its connections and replication.
+/// Each key defaults to at most the memory limit divided by its number. With the two fifths of the queues and with read-ahead
+/// they come to less than eight ninths of the limit; the rest is for the process itself, its connections and replication.
 const MEMORY_SHARES: [(&str, u64); 8] = [
     // One request at a time may exceed `millrace.kafka.inflight.bytes`.
     ("socket.request.max.bytes", 5),
@@ -121,11 +121,30 @@ pub(super) fn warn_of_overcommit(config: &Config, resources: &Resources) {
     }
 }
 
+/// Warns when the bounds on open segment files leave no descriptors for connections.
+pub(super) fn warn_of_open_files(config: &Config) {
+    let (bounds, limit) = (open_files_bounds(config), available::open_files());
+    if bounds >= limit {
+        tracing::warn!(
+            bounds,
+            limit,
+            "the bounds on open segment files reach the limit of the process, so opening files may fail: lower millrace.log.open.files or millrace.queue.open.files, or raise the limit"
+        );
+    }
+}
+
+fn open_files_bounds(config: &Config) -> usize {
+    let partitions = broker_partition::Config::of(config).open_files_max;
+    partitions.saturating_add(config.queue.open_files_max)
+}
+
 /// The sum of the broker-wide memory bounds.
 fn bounds_bytes(config: &Config) -> u64 {
+    let read_bytes = broker_kafka::Limits::from_config(config).read_bytes_max() as u64;
     MEMORY_SHARES
         .iter()
         .map(|(key, _)| config.setting_or(key, default_of(key)))
+        .chain([read_bytes])
         .fold(config.queue.memory_bytes_max as u64, u64::saturating_add)
 }
 

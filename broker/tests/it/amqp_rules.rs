@@ -2,6 +2,7 @@
 
 mod anonymous;
 mod nesting;
+mod open_files;
 mod stored_arguments;
 
 use reqwest::Method;

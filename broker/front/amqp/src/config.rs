@@ -97,7 +97,6 @@ impl Config {
     /// Reads the keys of the front; what is not given has its default.
     pub fn from_broker(broker: &broker_config::Config, declared: Defaults) -> Self {
         let own = Self::default();
-        let coalescing = "millrace.amqp.read.coalescing";
         let text = |key: &str, default: String| broker.setting(key).map_or(default, str::to_owned);
         Self {
             connections_max: broker
@@ -136,7 +135,7 @@ impl Config {
             contents_stall: broker.millis_or("millrace.amqp.contents.stall.ms", own.contents_stall),
             full_stall: broker.millis_or("millrace.amqp.full.stall.ms", own.full_stall),
             coalesces_reads: own.coalesces_reads
-                && (broker.setting(coalescing).is_none() || broker.is_set(coalescing)),
+                && broker.is_set_or_absent("millrace.amqp.read.coalescing"),
             nacks_count: broker.is_set("millrace.amqp.nack.counts"),
             anonymous: anonymous(broker),
             replication_factor: declared.replication_factor,

@@ -70,9 +70,6 @@ use tokio_util::sync::CancellationToken;
 
 pub use limits::Limits;
 
-/// The memory for read-ahead and spare read buffers, in sixteenths of `millrace.kafka.reply.bytes` at the start.
-const READ_MEMORY_SIXTEENTHS: usize = 3;
-
 /// What the handlers work on; one per broker, shared by its connections.
 pub struct Front {
     config: Arc<Config>,
@@ -142,10 +139,18 @@ impl Front {
             groups.clone(),
             mesh.clone(),
         );
+        let replies = Room::new(limits.reply_bytes_max);
+        tokio::spawn(broker_runtime::trim::when_quiet({
+            let replies = Arc::downgrade(&replies);
+            move || {
+                let replies = replies.upgrade()?;
+                Some(replies.bytes_max().saturating_sub(replies.free_bytes()))
+            }
+        }));
         Arc::new(Self {
             transactions,
             requests: Room::new(limits.inflight_bytes_max),
-            replies: Room::new(limits.reply_bytes_max),
+            replies,
             members: Room::new(limits.group_bytes_max),
             connections: Connections::new(limits.connections.clone()),
             clients: clients::Clients::default(),
@@ -154,7 +159,7 @@ impl Front {
             login_requests: Room::new(usize::MAX),
             forwarder: forwarding::Forwarder::start(mesh),
             fetch_sessions: fetch::Sessions::new(limits.fetch_sessions_max),
-            reads: ClientReads::new(limits.reply_bytes_max / 16 * READ_MEMORY_SIXTEENTHS),
+            reads: ClientReads::new(limits.read_bytes_max()),
             sendfile_bytes: Counter::default(),
             ignored_keys: configs::IgnoredKeys::default(),
             client_instances: parking_lot::Mutex::default(),

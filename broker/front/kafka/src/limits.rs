@@ -73,7 +73,12 @@ impl Limits {
             fetch_sessions_max: config
                 .setting_or("max.incremental.fetch.session.cache.slots", 1_000),
             fetch_bytes_max: config.setting_or("fetch.max.bytes", 57_671_680),
-            sendfile: config.setting(SENDFILE).is_none() || config.is_set(SENDFILE),
+            sendfile: config.is_set_or_absent(SENDFILE),
         }
+    }
+
+    /// The memory for read-ahead and spare read buffers. It is fixed when the broker starts.
+    pub fn read_bytes_max(&self) -> usize {
+        self.reply_bytes_max / 16 * 3
     }
 }

@@ -1,4 +1,6 @@
 //! The cost of one command in a small cluster and in a large one.
+//!
+//! A walk that allocates nothing is not detected. The rows `queue-growth` and `topic-growth` of `e2e/peers/compare` measure the time.
 #![allow(clippy::unwrap_used)]
 
 mod allocated;
@@ -144,7 +146,7 @@ fn costs(size: u32) -> Vec<(String, usize, usize)> {
 }
 
 #[test]
-fn one_change_costs_about_the_same_among_100_and_5000_objects() {
+fn one_change_allocates_about_the_same_among_100_and_5000_objects() {
     for ((command, few, objects), (_, many, objects_of_many)) in
         costs(100).into_iter().zip(costs(5_000))
     {

@@ -11,7 +11,7 @@ use super::{Half, Reader};
 const LINUX_MIN: [u32; 2] = [4, 18];
 
 impl Reader {
-    /// Whether [`Self::set_low_water`] works on this kernel as it says.
+    /// Whether the kernel supports [`Self::set_low_water`]: Linux 4.18 or later.
     pub fn has_low_water() -> bool {
         is_recent(&rustix::system::uname().release().to_string_lossy())
     }

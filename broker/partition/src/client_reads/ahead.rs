@@ -17,7 +17,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::Pool;
 
-/// Reads ahead that run at once. They have their own threads, so that no fetch queues behind them.
+/// Threads for read-ahead. They are separate from the readers, so that no fetch queues behind them.
 const THREADS: usize = 4;
 
 /// The arguments of one read.
@@ -190,7 +190,16 @@ fn fitting(runs: &[Bytes], wanted: Wanted) -> Option<(Vec<Bytes>, Header)> {
             last = Some(header);
         }
         left -= len;
-        kept.extend((len > 0).then(|| run.slice(..len)));
+        if len > 0 {
+            // A small slice would keep the whole buffer in memory, and the reply counts only the slice.
+            let part = run.slice(..len);
+            let is_small = len < run.len() / 2;
+            kept.push(if is_small {
+                Bytes::copy_from_slice(&part)
+            } else {
+                part
+            });
+        }
         if len < run.len() {
             break;
         }

@@ -127,8 +127,8 @@ impl Shard {
 
     pub(super) fn tick(&mut self, now_ms: i64) {
         self.advance_ledgers(now_ms);
-        // The machines decide which queues tick, because `deadlines` is not replicated. An entry of it that is too early
-        // must not make the keeper propose ticks for ever.
+        // `deadlines` is not replicated, so the machines decide which queues tick. Due entries are recomputed, so that
+        // an outdated one cannot make the keeper propose ticks for ever.
         self.touched.extend(self.deadlines.due(now_ms));
         let due: Vec<QueueId> = self
             .state

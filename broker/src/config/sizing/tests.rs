@@ -49,7 +49,7 @@ fn memory_bounds(config: &Config) -> [usize; 7] {
 }
 
 #[test]
-fn memory_bounds_follow_the_limit_and_leave_an_eighth_of_it() {
+fn memory_bounds_follow_the_limit_and_leave_a_ninth_of_it() {
     let with = |limit| fitted(limit, empty(PLENTY), false, "").expect("valid");
     assert_eq!(
         memory_bounds(&with(512 * MIB)),
@@ -61,8 +61,21 @@ fn memory_bounds_follow_the_limit_and_leave_an_eighth_of_it() {
     );
     assert_eq!(partition::Config::of(&with(512 * MIB)).inflaters, 1);
     for limit in [128, 256, 512, 1000, 2048, 8192].map(|mib| mib * MIB) {
-        assert!(bounds_bytes(&with(limit)) < limit / 8 * 7, "{limit}");
+        assert!(bounds_bytes(&with(limit)) < limit / 9 * 8, "{limit}");
     }
+    // Queues, the eight keys, and 6 MiB of read-ahead and read buffers.
+    assert_eq!(bounds_bytes(&with(512 * MIB)) / MIB, 204 + 236 + 6);
+}
+
+#[test]
+fn open_files_of_partitions_and_queues_add_up_and_fit_the_limit_by_default() {
+    let with =
+        |given| open_files_bounds(&fitted(PLENTY, empty(PLENTY), false, given).expect("valid"));
+    assert!(with("") <= available::open_files() / 5 * 4);
+    assert_eq!(
+        with("millrace.log.open.files=30\nmillrace.queue.open.files=12\n"),
+        42
+    );
 }
 
 #[test]

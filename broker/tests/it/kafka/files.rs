@@ -221,7 +221,7 @@ async fn file_that_is_emptied_during_a_response_closes_the_connection() {
 }
 
 #[tokio::test]
-async fn client_that_leaves_during_a_response_harms_nobody() {
+async fn other_clients_are_served_after_one_disconnects_during_a_response() {
     let (cluster, mut other, file) = filled(&[], LARGE).await;
     drop(stalled(&cluster).await);
     assert!(consume(&mut other, 12).await == (content(&file), 0));

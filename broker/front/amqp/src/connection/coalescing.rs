@@ -88,7 +88,7 @@ impl Connection {
     /// The last frames of a connection are read as they arrive.
     pub(super) fn stop_coalescing(&mut self) {
         if let Err(error) = self.set_mark(UNHELD_BYTES) {
-            tracing::debug!(peer = %self.peer, %error, "the low-water mark of a closing socket stays");
+            tracing::debug!(peer = %self.peer, %error, "cannot reset the low-water mark of a closing socket");
         }
     }
 

@@ -34,6 +34,25 @@ async fn established(fixture: &Fixture) -> Client {
     client
 }
 
+/// A consumer whose window is full. The queue has as many messages again.
+async fn consuming(fixture: &Fixture) -> Client {
+    let mut client = established(fixture).await;
+    for _ in 0..2 * PREFETCH {
+        client
+            .publish(to_queue(), &Properties::default(), b"")
+            .await;
+    }
+    let consume = basic::Consume {
+        queue: "q".into(),
+        ..basic::Consume::default()
+    };
+    client.ask(consume).await;
+    for _ in 0..PREFETCH {
+        client.delivery().await;
+    }
+    client
+}
+
 /// Acknowledges `tags` in one write, and awaits the deliveries for which that makes room.
 async fn acknowledge(client: &mut Client, tags: std::ops::RangeInclusive<u64>, multiple: bool) {
     let mut out = BytesMut::new();
@@ -59,20 +78,7 @@ async fn acknowledgements_below_the_mark_still_open_the_window_and_a_close_is_an
             ..Config::default()
         };
         let fixture = Fixture::with(config).await;
-        let mut client = established(&fixture).await;
-        for _ in 0..2 * PREFETCH {
-            client
-                .publish(to_queue(), &Properties::default(), b"")
-                .await;
-        }
-        let consume = basic::Consume {
-            queue: "q".into(),
-            ..basic::Consume::default()
-        };
-        client.ask(consume).await;
-        for _ in 0..PREFETCH {
-            client.delivery().await;
-        }
+        let mut client = consuming(&fixture).await;
         acknowledge(&mut client, 1..=1, multiple).await;
         acknowledge(&mut client, 2..=2, multiple).await;
         acknowledge(&mut client, 3..=20, multiple).await;
@@ -84,7 +90,20 @@ async fn acknowledgements_below_the_mark_still_open_the_window_and_a_close_is_an
 }
 
 #[tokio::test]
-async fn every_publish_of_a_held_publisher_is_confirmed() {
+async fn another_channel_is_answered_during_a_hold_and_starts_a_backoff() {
+    let fixture = Fixture::new().await;
+    let mut client = consuming(&fixture).await;
+    client.open(2).await;
+    acknowledge(&mut client, 1..=1, false).await;
+    acknowledge(&mut client, 2..=2, false).await;
+    client.say(2, basic::Qos::default()).await;
+    assert_eq!(client.hear().await, basic::QosOk {}.into());
+    acknowledge(&mut client, 3..=20, false).await;
+    assert_eq!(fixture.front.metrics.reads_coalesced.get(), 0);
+}
+
+#[tokio::test]
+async fn publishes_written_one_at_a_time_are_all_confirmed() {
     let fixture = Fixture::new().await;
     let mut client = established(&fixture).await;
     client.ask(confirm::Select::default()).await;

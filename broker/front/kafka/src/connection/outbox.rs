@@ -237,7 +237,7 @@ async fn load(range: FileRange, readers: Pool) -> io::Result<Bytes> {
     loaded.ok_or(io::ErrorKind::Interrupted)?.map_err(|error| {
         tracing::warn!(
             error = &error as &dyn std::error::Error,
-            "a segment changed during a fetch response; the connection is closed"
+            "batches of a fetch response cannot be read again; the connection is closed"
         );
         io::Error::other(error)
     })

@@ -3,8 +3,11 @@
 use std::io::Write as _;
 
 use futures::FutureExt as _;
-use tokio::net::TcpListener;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
 
+use crate::testing::{Authority, settings};
+use crate::tls::{ClientAuth, Tls};
 use crate::{Reader, Stream};
 
 async fn connected() -> (std::net::TcpStream, Reader) {
@@ -48,6 +51,29 @@ async fn bytes_below_the_mark_are_reported_when_it_is_reached_or_lowered() {
     reader.set_low_water(1).unwrap();
     reader.readable().await.unwrap();
     assert_eq!(reader.try_read(&mut read).unwrap(), 3);
+}
+
+#[tokio::test]
+async fn a_tls_record_below_the_mark_is_reported_when_the_mark_is_lowered() {
+    let (ca, dir) = (Authority::new("ca"), tempfile::tempdir().unwrap());
+    std::fs::write(dir.path().join("keystore.pem"), ca.issue("broker", None)).unwrap();
+    std::fs::write(dir.path().join("truststore.pem"), ca.pem()).unwrap();
+    let tls = Tls::load("SSL", settings(dir.path(), ClientAuth::None)).unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let socket = TcpStream::connect(listener.local_addr().unwrap()).await;
+    let (client, server) = tokio::join!(
+        ca.connect(socket.unwrap(), "localhost", None),
+        tls.accept(listener.accept().await.unwrap().0, &[])
+    );
+    let (mut client, mut reader) = (client.unwrap(), server.unwrap().reader);
+    assert!(reader.try_read(&mut [0]).is_err());
+
+    reader.set_low_water(1000).unwrap();
+    client.writer.write_all(b"x").await.unwrap();
+    client.writer.flush().await.unwrap();
+    assert!(!is_readable(&reader).await);
+    reader.set_low_water(1).unwrap();
+    assert_eq!(reader.read_u8().await.unwrap(), b'x');
 }
 
 #[tokio::test]

@@ -121,6 +121,16 @@ fn fetch_with_lower_bounds_gets_the_batches_within_them() {
 }
 
 #[test]
+fn small_part_of_a_read_does_not_keep_its_buffer() {
+    let run = Bytes::from(batches(0..10));
+    for (count, is_shared) in [(1, false), (9, true)] {
+        let (kept, _) = fitting(std::slice::from_ref(&run), wanted(0, count)).unwrap();
+        assert_eq!(kept[0].as_ptr() == run.as_ptr(), is_shared);
+        assert_eq!(kept[0], run[..wanted(0, count).bytes_max]);
+    }
+}
+
+#[test]
 fn fetch_that_could_get_more_reads_by_itself() {
     let f = Fixture::new(20);
     f.served(wanted(0, 5), true);

@@ -38,7 +38,7 @@ pub(super) struct Frames {
     pub(super) others: usize,
 }
 
-/// What the broker knows of the channel that sent last.
+/// The channel of the last publish or acknowledgement.
 pub(super) trait Sender {
     fn has_unconfirmed(&self) -> bool;
     /// Deliveries that the client can acknowledge before it needs the broker to read an acknowledgement.
