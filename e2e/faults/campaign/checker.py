@@ -72,13 +72,10 @@ class Checker:
         self.counts = Counts()
         self.retained: dict[str, set] = {}
         self.events = collections.Counter()
-        self.is_paused = False
 
     def take(self, line: str) -> None:
         kind, *rest = line.split()
         self.events[kind] += 1
-        if kind in ("fault", "heal"):
-            self.is_paused = kind == "fault" and rest[0].startswith("pause_")
         getattr(self, "on_" + kind)(*rest)
 
     def on_send(self, producer, n):
@@ -137,10 +134,7 @@ class Checker:
         self.delivered[queue].add(int(n))
 
     def on_take(self, worker, queue, n, again):
-        # A paused broker may hold a first delivery. The queue redelivers the message elsewhere, and the broker sends its copy when it resumes.
-        is_late = self.is_paused and again == "0" and int(n) in self.settled[queue]
-        if not is_late:
-            self.may_come(queue, int(n))
+        self.may_come(queue, int(n))
         if again == "0":
             if int(n) in self.taken_as_new[queue]:
                 self.found.add("a message came again and was not marked as redelivered", f"{queue}: {n}")

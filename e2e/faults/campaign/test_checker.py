@@ -207,20 +207,6 @@ class Planted(unittest.TestCase):
             return events + [f"take two w {events[i].split()[2]} 1"]
         self.each(spoil, "a message came again after its acknowledgement")
 
-    def test_only_a_first_delivery_through_a_paused_broker_may_come_late(self):
-        late = "a message came again after its acknowledgement"
-        unmarked = "a message came again and was not marked as redelivered"
-        for faults, first, second, expected in (
-            (["fault pause_leader"], 1, 0, set()),
-            (["fault pause_leader"], 1, 1, {late}),
-            (["fault pause_leader"], 0, 0, {unmarked}),
-            (["fault pause_leader", "heal"], 1, 0, {late}),
-            (["fault kill_leader"], 1, 0, {late}),
-        ):
-            with self.subTest(faults=faults, first=first, second=second):
-                events = ["publish w 1", *faults, f"take one w 1 {first}", "finish w 1", "settle w 1", f"take two w 1 {second}"]
-                self.assertEqual(rules(events) & {late, unmarked}, expected)
-
     def test_too_little_or_too_much_is_retained(self):
         def spoil(events, dice):
             del events[pick(events, dice, "retained")]

@@ -61,7 +61,11 @@ fn memory_bounds_follow_the_limit_and_leave_a_ninth_of_it() {
     );
     assert_eq!(partition::Config::of(&with(512 * MIB)).inflaters, 1);
     for limit in [128, 256, 512, 1000, 2048, 8192].map(|mib| mib * MIB) {
-        assert!(bounds_bytes(&with(limit)) < limit / 9 * 8, "{limit}");
+        let config = with(limit);
+        let all = bounds_bytes(&config);
+        let read_ahead = kafka::Limits::from_config(&config).read_bytes_max() as u64;
+        assert!(all - read_ahead < limit / 8 * 7, "{limit}");
+        assert!(all < limit / 9 * 8, "{limit}");
     }
     // Queues, the eight keys, and 6 MiB of read-ahead and read buffers.
     assert_eq!(bounds_bytes(&with(512 * MIB)) / MIB, 204 + 236 + 6);
