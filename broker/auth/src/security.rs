@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use broker_config::Config;
 use broker_metadata as metadata;
-use broker_net::{Bounds, Certificate, PendingLogins};
+use broker_net::{Certificate, Connections, PendingLogins};
 use broker_runtime::telemetry::Telemetry;
 use machine::metadata::image::{Image, Listener as Kind};
 use machine::metadata::security::Sessions;
@@ -149,9 +149,9 @@ impl Security {
         self.0.changes.clone()
     }
 
-    /// For a front with these limits.
-    pub fn pending_logins(&self, bounds: &Bounds) -> PendingLogins {
-        PendingLogins::within(self.0.limits.pending_logins_max, bounds)
+    /// For a front with these connections.
+    pub fn pending_logins(&self, connections: &Connections) -> PendingLogins {
+        PendingLogins::within(self.0.limits.pending_logins_max, connections)
     }
 
     /// The user that a verified certificate maps to. AMQP and HTTP take only a stored user, as RabbitMQ does.

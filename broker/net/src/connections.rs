@@ -3,9 +3,15 @@
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
+
+/// Longest wait of a listener for evicted connections to close.
+const EVICTION_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Counts the open connections of one front, in total and by address.
 #[derive(Clone, Debug)]
@@ -15,6 +21,8 @@ pub struct Connections(Arc<Inner>);
 struct Inner {
     bounds: ArcSwap<Bounds>,
     open: Mutex<Open>,
+    /// Holds the tokens of [`Connections::may_free_room`]. It is closed, so a wait ends with the last token.
+    freeing: TaskTracker,
 }
 
 /// How many may be open; may change at any time. Connections beyond new bounds stay, and no other comes.
@@ -67,10 +75,34 @@ pub struct Permit {
 
 impl Connections {
     pub fn new(bounds: Bounds) -> Self {
+        let freeing = TaskTracker::new();
+        freeing.close();
         Self(Arc::new(Inner {
             bounds: ArcSwap::from_pointee(bounds),
             open: Mutex::default(),
+            freeing,
         }))
+    }
+
+    pub(crate) fn bounds(&self) -> Arc<Bounds> {
+        self.0.bounds.load_full()
+    }
+
+    /// A token for a task that may free room when it next runs: an evicted connection closes, and a new one may evict another.
+    pub(crate) fn may_free_room(&self) -> TaskTrackerToken {
+        self.0.freeing.token()
+    }
+
+    /// Like [`Self::admit`], but at a limit it first waits for the tasks that may free room.
+    ///
+    /// A listener can accept its whole backlog before any of these tasks runs. Without the wait, evicted connections would fill the limit.
+    pub(crate) async fn admit_after_evictions(&self, address: IpAddr) -> Option<Permit> {
+        if let Some(permit) = self.admit(address) {
+            return Some(permit);
+        }
+        // After a timeout the limit decides as it stands.
+        let _ = tokio::time::timeout(EVICTION_WAIT_MAX, self.0.freeing.wait()).await;
+        self.admit(address)
     }
 
     pub fn bound(&self, bounds: Bounds) {

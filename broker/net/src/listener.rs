@@ -1,14 +1,16 @@
 //! Binding and accepting.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::pin::pin;
 use std::time::Duration;
 
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use super::{Connections, Permit};
 
@@ -122,7 +124,7 @@ fn bind_one(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Accepts until `stop`, then returns once every connection has ended; `serve` must heed `stop`
-/// itself. A connection over a limit is closed at once.
+/// itself. A connection over a limit is closed, unless the eviction of a pending login makes room.
 pub async fn accept<F>(
     listener: TcpListener,
     connections: Connections,
@@ -139,11 +141,12 @@ pub async fn accept<F>(
         };
         match accepted {
             Ok((stream, peer)) => {
-                let Some(permit) = connections.admit(peer.ip()) else {
+                let Some(permit) = connections.admit_after_evictions(peer.ip()).await else {
                     tracing::debug!(%peer, "connection limit reached");
                     continue;
                 };
-                tasks.spawn(hold(permit, serve(stream, peer)));
+                let starting = connections.may_free_room();
+                tasks.spawn(hold(permit, starting, serve(stream, peer)));
             }
             Err(error) => {
                 tracing::warn!(%error, "accept failed");
@@ -156,8 +159,14 @@ pub async fn accept<F>(
     tasks.wait().await;
 }
 
-async fn hold(permit: Permit, serve: impl Future<Output = ()>) {
-    serve.await;
+/// Keeps `starting` until the first poll has ended. By then `serve` has entered the pending logins.
+async fn hold(permit: Permit, starting: TaskTrackerToken, serve: impl Future<Output = ()>) {
+    let (mut serve, mut starting) = (pin!(serve), Some(starting));
+    poll_fn(|context| {
+        let _starting = starting.take();
+        serve.as_mut().poll(context)
+    })
+    .await;
     drop(permit);
 }
 

@@ -10,8 +10,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::Bounds;
+use super::{Bounds, Connections};
 
 /// An honest host opens this many connections at once. A lower limit for its address refuses connections instead.
 const PER_ADDRESS_MIN: usize = 32;
@@ -23,11 +24,13 @@ pub struct PendingLogins(Arc<Mutex<Waiting>>);
 #[derive(Debug)]
 struct Waiting {
     max: usize,
-    bounds: Bounds,
+    connections: Connections,
     total: usize,
     /// Counts arrivals and steps, and so orders connections by their last sign of life.
     clock: u64,
     by_address: HashMap<IpAddr, BTreeMap<u64, CancellationToken>>,
+    /// Evicted connections whose tasks have not noticed yet, by the key of their place.
+    closing: HashMap<u64, TaskTrackerToken>,
 }
 
 /// One connection's place. Dropping it frees the place.
@@ -44,31 +47,33 @@ impl PendingLogins {
     pub fn new(max: usize) -> Self {
         Self::within(
             max,
-            &Bounds {
+            &Connections::new(Bounds {
                 total_max: usize::MAX,
                 per_address_max: usize::MAX,
                 ..Bounds::default()
-            },
+            }),
         )
     }
 
-    /// For a front with these limits. Pending logins get at most half of its connections, so that they cannot use them up.
-    pub fn within(max: usize, bounds: &Bounds) -> Self {
+    /// For a front with these connections. Pending logins get at most half of its limits, so that they cannot use them up.
+    pub fn within(max: usize, connections: &Connections) -> Self {
         Self(Arc::new(Mutex::new(Waiting {
-            max: max.min(bounds.total_max / 2).max(1),
-            bounds: bounds.clone(),
+            max,
+            connections: connections.clone(),
             total: 0,
             clock: 0,
             by_address: HashMap::new(),
+            closing: HashMap::new(),
         })))
     }
 
     pub fn enter(&self, address: IpAddr) -> PendingLogin {
         let mut waiting = self.0.lock();
         let own = waiting.by_address.get(&address).map_or(0, BTreeMap::len);
-        if own >= (waiting.bounds.of(address) / 2).max(PER_ADDRESS_MIN) {
+        let bounds = waiting.connections.bounds();
+        if own >= (bounds.of(address) / 2).max(PER_ADDRESS_MIN) {
             waiting.evict(|candidate| candidate == address);
-        } else if waiting.total >= waiting.max {
+        } else if waiting.total >= waiting.max.min(bounds.total_max / 2).max(1) {
             waiting.evict(|_| true);
         }
         let evicted = CancellationToken::new();
@@ -112,6 +117,7 @@ impl Waiting {
         if let Some((_, since, address)) = oldest.min()
             && let Some(evicted) = self.remove(address, since)
         {
+            self.closing.insert(since, self.connections.may_free_room());
             evicted.cancel();
         }
     }
@@ -130,13 +136,20 @@ impl PendingLogin {
     /// The client has logged in, and cannot be evicted from now on.
     pub fn finish(&self) {
         if let Some(since) = self.since.lock().take() {
-            self.all.0.lock().remove(self.address, since);
+            let mut waiting = self.all.0.lock();
+            waiting.remove(self.address, since);
+            waiting.closing.remove(&since);
         }
     }
 
     /// Runs `work`. `None` if the connection was evicted first.
     pub async fn unless_evicted<T>(&self, work: impl Future<Output = T>) -> Option<T> {
-        self.evicted.run_until_cancelled(work).await
+        let done = self.evicted.run_until_cancelled(work).await;
+        if done.is_none() {
+            // A request of this connection may keep the place alive for longer.
+            self.finish();
+        }
+        done
     }
 }
 
@@ -182,11 +195,11 @@ mod tests {
     fn the_limit_of_one_address_does_not_shrink_the_pool_of_all() {
         let all = PendingLogins::within(
             512,
-            &Bounds {
+            &Connections::new(Bounds {
                 total_max: 10_000,
                 per_address_max: 100,
                 ..Bounds::default()
-            },
+            }),
         );
         let others: Vec<_> = (2..200).map(|last| all.enter(address(last))).collect();
         let own: Vec<_> = (0..51).map(|_| all.enter(address(1))).collect();

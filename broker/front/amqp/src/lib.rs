@@ -104,8 +104,8 @@ pub fn serve(
             per_address_max: config.connections_per_address_max,
             ..Bounds::default()
         };
-        let pending = front.security.pending_logins(&bounds);
         let connections = Connections::new(bounds);
+        let pending = front.security.pending_logins(&connections);
         let accepting = listeners.into_iter().map(|(socket, listener)| {
             let (front, stop, pending) = (front.clone(), stop.clone(), pending.clone());
             net::accept(

@@ -147,14 +147,15 @@ impl Front {
                 Some(replies.bytes_max().saturating_sub(replies.free_bytes()))
             }
         }));
+        let connections = Connections::new(limits.connections.clone());
         Arc::new(Self {
             transactions,
             requests: Room::new(limits.inflight_bytes_max),
             replies,
             members: Room::new(limits.group_bytes_max),
-            connections: Connections::new(limits.connections.clone()),
             clients: clients::Clients::default(),
-            pending_logins: security.pending_logins(&limits.connections),
+            pending_logins: security.pending_logins(&connections),
+            connections,
             security,
             login_requests: Room::new(usize::MAX),
             forwarder: forwarding::Forwarder::start(mesh),

@@ -60,8 +60,8 @@ pub(super) async fn serve(
         per_address_max: config.connections_per_address_max,
         ..Bounds::default()
     };
-    let pending = security.pending_logins(&bounds);
     let connections = Connections::new(bounds);
+    let pending = security.pending_logins(&connections);
     let accepting = listeners.into_iter().map(|(socket, listener)| {
         let server = http::Server {
             transport: listener.transport.clone(),

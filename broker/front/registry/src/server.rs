@@ -32,8 +32,8 @@ pub fn serve(listeners: Vec<Bound>, api: Api, stop: CancellationToken) -> BoxFut
             per_address_max: api.limits.connections_max.div_ceil(2),
             ..Bounds::default()
         };
-        let pending = api.security.pending_logins(&bounds);
         let connections = Connections::new(bounds);
+        let pending = api.security.pending_logins(&connections);
         let accepting = listeners.into_iter().map(|(socket, listener)| {
             let server = http::Server {
                 transport: listener.transport.clone(),

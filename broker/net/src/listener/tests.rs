@@ -1,4 +1,4 @@
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
 
@@ -48,4 +48,40 @@ async fn a_connection_over_the_limit_is_closed_and_draining_waits_for_the_rest()
     stop.cancel();
     assert_eq!(first.read(&mut [0]).await.unwrap_or_default(), 0);
     accepting.await.unwrap();
+}
+
+/// All connections wait in the backlog, and the runtime has one thread. So the listener reaches the limit before any task runs.
+#[tokio::test]
+async fn a_burst_of_silent_connections_keeps_no_client_out() {
+    for (total_max, per_address_max) in [(8, usize::MAX), (usize::MAX, 64)] {
+        let listener = bind("127.0.0.1", 0).await.unwrap().remove(0);
+        let address = listener.local_addr().unwrap();
+        let connect = || std::net::TcpStream::connect(address).unwrap();
+        let mut clients: Vec<_> = (0..200).map(|_| connect()).collect();
+        let connections = Connections::new(crate::Bounds {
+            total_max,
+            per_address_max,
+            ..crate::Bounds::default()
+        });
+        let logins = crate::PendingLogins::within(512, &connections);
+        let serve = move |mut stream: TcpStream, peer: SocketAddr| {
+            let logins = logins.clone();
+            async move {
+                let login = logins.enter(peer.ip());
+                stream.write_all(b"+").await.unwrap();
+                login.unless_evicted(stream.read_u8()).await;
+            }
+        };
+        tokio::spawn(accept(
+            listener,
+            connections,
+            CancellationToken::new(),
+            serve,
+        ));
+        for (nth, client) in clients.drain(..).enumerate().rev() {
+            client.set_nonblocking(true).unwrap();
+            let greeting = TcpStream::from_std(client).unwrap().read_u8().await;
+            assert_eq!(greeting.ok(), Some(b'+'), "connection {nth}");
+        }
+    }
 }
