@@ -7,6 +7,7 @@ import collections
 import sys
 
 from counts import Counts, Moment
+from held import HeldCopies
 
 # A record is its producer and number in one integer; 0 is an offset of which nothing was heard.
 NUMBER_BITS = 40
@@ -70,6 +71,7 @@ class Checker:
         self.taken = collections.defaultdict(list)
         self.taken_as_new = collections.defaultdict(set)
         self.counts = Counts()
+        self.held = HeldCopies()
         self.retained: dict[str, set] = {}
         self.events = collections.Counter()
 
@@ -85,7 +87,16 @@ class Checker:
         pass
 
     # Only counted.
-    on_fault = on_heal = on_refuse
+    on_fault = on_refuse
+
+    def on_connect(self, worker: str, broker: str) -> None:
+        self.held.connected(worker, broker)
+
+    def on_pause(self, broker: str) -> None:
+        self.held.paused(broker)
+
+    def on_heal(self) -> None:
+        self.held.healed()
 
     def on_ack(self, producer, partition, n, offset):
         value = record(producer, n)
@@ -134,7 +145,8 @@ class Checker:
         self.delivered[queue].add(int(n))
 
     def on_take(self, worker, queue, n, again):
-        self.may_come(queue, int(n))
+        if not self.held.excuses(worker, queue, int(n)):
+            self.may_come(queue, int(n))
         if again == "0":
             if int(n) in self.taken_as_new[queue]:
                 self.found.add("a message came again and was not marked as redelivered", f"{queue}: {n}")
@@ -158,6 +170,7 @@ class Checker:
 
     def on_settle(self, queue, n):
         self.settled[queue].add(int(n))
+        self.held.settled(queue, int(n))
 
     def on_retains(self, queue):
         self.retained[queue] = set()

@@ -225,6 +225,7 @@ class Faults:
                  lambda: segment.read_bytes() == whole)
 
     def pause(self, broker: int) -> None:
+        self.history.add("pause", broker)
         try:
             self.during(lambda: self.brokers.signal(broker, signal.SIGSTOP))
         finally:

@@ -8,6 +8,7 @@
     end PARTITION OFFSET                 what a client was told the end of the partition is
     final PARTITION OFFSET PRODUCER N    what the partition holds in the end, from its start
     publish QUEUE N / confirm QUEUE N / deliver QUEUE N
+    connect WORKER BROKER                a worker has connected to that broker
     take WORKER QUEUE N AGAIN            a message was given to a worker, for the first time (0) or again (1)
     count QUEUE N ACQUIRED FAILED ANSWER what that delivery of a quorum queue says of earlier ones (all, and the failed), and
                                          what the worker is about to say: ack, nack, or reject, which is a failure
@@ -17,8 +18,9 @@
     unsettle QUEUE                       power was lost, and a classic queue does not wait for the disk with acknowledgements
     retains QUEUE / retained QUEUE N     the queue has x-retain; what it has retained in the end
     fault NAME / heal                    a fault begins; everything serves again
+    pause BROKER                         the fault stops that broker
 
-An event is written after what it tells has happened, but for `send`, `publish`, `leave` and `finish`, which are
+An event is written after what it tells has happened, but for `send`, `publish`, `leave`, `finish` and `pause`, which are
 written before."""
 
 import collections

@@ -207,6 +207,23 @@ class Planted(unittest.TestCase):
             return events + [f"take two w {events[i].split()[2]} 1"]
         self.each(spoil, "a message came again after its acknowledgement")
 
+    def test_only_a_copy_that_a_paused_broker_held_may_come_late(self):
+        late = "a message came again after its acknowledgement"
+        unmarked = "a message came again and was not marked as redelivered"
+        work = ["take one w 1 1", "finish w 1", "settle w 1"]
+        for events, expected in (
+            (["connect two 2", "pause 2", *work, "take two w 1 0"], set()),
+            (["connect two 2", "pause 2", *work, "heal", "take two w 1 1"], set()),
+            (["connect two 2", "pause 2", *work, "take two w 1 1", "take two w 1 1"], {late}),
+            (["connect two 2", "take one w 1 0", "pause 2", *work, "take two w 1 0"], {unmarked}),
+            (["connect two 1", "pause 2", *work, "take two w 1 0"], {late}),
+            (["pause 2", "connect two 2", *work, "take two w 1 0"], {late}),
+            (["connect two 2", *work, "pause 2", "take two w 1 0"], {late}),
+            (["connect two 2", "pause 2", "heal", *work, "take two w 1 0"], {late}),
+        ):
+            with self.subTest(events=events):
+                self.assertEqual(rules(["publish w 1", *events]) & {late, unmarked}, expected)
+
     def test_too_little_or_too_much_is_retained(self):
         def spoil(events, dice):
             del events[pick(events, dice, "retained")]
