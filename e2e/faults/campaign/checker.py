@@ -86,11 +86,11 @@ class Checker:
     def on_refuse(self, *_):
         pass
 
-    # Only counted.
-    on_fault = on_refuse
+    def on_fault(self, *_: str) -> None:
+        self.held.fault_began()
 
-    def on_connect(self, worker: str, broker: str) -> None:
-        self.held.connected(worker, broker)
+    def on_connect(self, worker: str, queue: str, broker: str) -> None:
+        self.held.connected((worker, queue), broker)
 
     def on_pause(self, broker: str) -> None:
         self.held.paused(broker)
@@ -145,7 +145,7 @@ class Checker:
         self.delivered[queue].add(int(n))
 
     def on_take(self, worker, queue, n, again):
-        if not self.held.excuses(worker, queue, int(n)):
+        if not self.held.taken((worker, queue), (queue, int(n)), again == "1"):
             self.may_come(queue, int(n))
         if again == "0":
             if int(n) in self.taken_as_new[queue]:
@@ -170,7 +170,6 @@ class Checker:
 
     def on_settle(self, queue, n):
         self.settled[queue].add(int(n))
-        self.held.settled(queue, int(n))
 
     def on_retains(self, queue):
         self.retained[queue] = set()

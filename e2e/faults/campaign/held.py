@@ -1,5 +1,8 @@
 """Deliveries that a paused broker may hold. The queue redelivers them elsewhere, and the broker sends its copies when it resumes."""
 
+# A worker and its queue.
+Connection = tuple[str, str]
+# A queue and a number.
 Message = tuple[str, int]
 
 
@@ -7,29 +10,32 @@ class HeldCopies:
     """Follows the events of a history."""
 
     def __init__(self) -> None:
-        self.brokers: dict[str, str] = {}
-        # The messages that were settled in the current pause. `None` between pauses.
-        self.current: set[Message] | None = None
-        # The workers of a paused broker share the set of that pause.
-        self.by_worker: dict[str, set[Message]] = {}
+        self.brokers: dict[Connection, str] = {}
+        # From a pause until the recovery.
+        self.paused_broker: str | None = None
+        # The rest lasts from a pause until the next fault.
+        self.stalled: set[Connection] = set()
+        self.redelivered_elsewhere: set[Message] = set()
+        self.excused: set[Message] = set()
 
-    def connected(self, worker: str, broker: str) -> None:
-        self.brokers[worker] = broker
+    def connected(self, connection: Connection, broker: str) -> None:
+        self.brokers[connection] = broker
+
+    def fault_began(self) -> None:
+        self.stalled, self.redelivered_elsewhere, self.excused = set(), set(), set()
 
     def paused(self, broker: str) -> None:
-        self.current = set()
-        self.by_worker |= {worker: self.current for worker, its in self.brokers.items() if its == broker}
+        self.paused_broker = broker
+        self.stalled = {connection for connection, its in self.brokers.items() if its == broker}
 
     def healed(self) -> None:
-        self.current = None
+        self.paused_broker = None
 
-    def settled(self, queue: str, n: int) -> None:
-        if self.current is not None:
-            self.current.add((queue, n))
-
-    def excuses(self, worker: str, queue: str, n: int) -> bool:
-        """Whether this delivery can be a held copy. It is true at most once for a message."""
-        settled = self.by_worker.get(worker, set())
-        is_held = (queue, n) in settled
-        settled.discard((queue, n))
-        return is_held
+    def taken(self, connection: Connection, message: Message, is_redelivered: bool) -> bool:
+        """Records a delivery. Returns whether it can be a held copy, which is true at most once for a message."""
+        if is_redelivered and self.paused_broker not in (None, self.brokers.get(connection)):
+            self.redelivered_elsewhere.add(message)
+        if connection not in self.stalled or message not in self.redelivered_elsewhere or message in self.excused:
+            return False
+        self.excused.add(message)
+        return True

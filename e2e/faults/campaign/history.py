@@ -8,7 +8,7 @@
     end PARTITION OFFSET                 what a client was told the end of the partition is
     final PARTITION OFFSET PRODUCER N    what the partition holds in the end, from its start
     publish QUEUE N / confirm QUEUE N / deliver QUEUE N
-    connect WORKER BROKER                a worker has connected to that broker
+    connect WORKER QUEUE BROKER          a worker of that queue has connected to that broker
     take WORKER QUEUE N AGAIN            a message was given to a worker, for the first time (0) or again (1)
     count QUEUE N ACQUIRED FAILED ANSWER what that delivery of a quorum queue says of earlier ones (all, and the failed), and
                                          what the worker is about to say: ack, nack, or reject, which is a failure

@@ -234,7 +234,7 @@ class Working(Client):
         connection = pika.BlockingConnection(pika.URLParameters(self.brokers.amqp(broker)))
         # Order holds for one channel: each is a worker of its own.
         worker, finished = f"{self.name_}.{self.turn}", []
-        self.history.add("connect", worker, broker)
+        self.history.add("connect", worker, self.queue, broker)
         try:
             channel = connection.channel()
             channel.basic_qos(prefetch_count=SURE_AFTER)

@@ -210,19 +210,25 @@ class Planted(unittest.TestCase):
     def test_only_a_copy_that_a_paused_broker_held_may_come_late(self):
         late = "a message came again after its acknowledgement"
         unmarked = "a message came again and was not marked as redelivered"
-        work = ["take one w 1 1", "finish w 1", "settle w 1"]
+        pause = ["connect two w 2", "fault pause_leader", "pause 2"]
+        settle = ["finish w 1", "settle w 1"]
+        elsewhere = ["take one w 1 1", *settle]
         for events, expected in (
-            (["connect two 2", "pause 2", *work, "take two w 1 0"], set()),
-            (["connect two 2", "pause 2", *work, "heal", "take two w 1 1"], set()),
-            (["connect two 2", "pause 2", *work, "take two w 1 1", "take two w 1 1"], {late}),
-            (["connect two 2", "take one w 1 0", "pause 2", *work, "take two w 1 0"], {unmarked}),
-            (["connect two 1", "pause 2", *work, "take two w 1 0"], {late}),
-            (["pause 2", "connect two 2", *work, "take two w 1 0"], {late}),
-            (["connect two 2", *work, "pause 2", "take two w 1 0"], {late}),
-            (["connect two 2", "pause 2", "heal", *work, "take two w 1 0"], {late}),
+            ([*pause, *elsewhere, "take two w 1 0"], set()),
+            ([*pause, *elsewhere, "heal", "take two w 1 1"], set()),
+            ([*pause, *elsewhere, "take two w 1 1", *settle, "take two w 1 1"], {late}),
+            (["take one w 1 0", *pause, *elsewhere, "take two w 1 0"], {unmarked}),
+            ([*pause, *elsewhere, "take one w 1 1"], {late}),
+            ([*pause, "take one w 1 0", *settle, "take two w 1 1"], {late}),
+            ([*pause, "take two w 1 1", *settle, "take two w 1 1"], {late}),
+            ([*pause, "connect three w 2", *elsewhere, "take three w 1 0"], {late}),
+            (["connect three other 2", *pause, "connect three w 2", *elsewhere, "take three w 1 0"], {late}),
+            ([*elsewhere, *pause, "take two w 1 0"], {late}),
+            ([*pause, "heal", *elsewhere, "take two w 1 0"], {late}),
+            ([*pause, *elsewhere, "heal", "fault kill_leader", "take two w 1 1"], {late}),
         ):
             with self.subTest(events=events):
-                self.assertEqual(rules(["publish w 1", *events]) & {late, unmarked}, expected)
+                self.assertEqual(rules(["publish w 1", "connect one w 1", *events]) & {late, unmarked}, expected)
 
     def test_too_little_or_too_much_is_retained(self):
         def spoil(events, dice):
