@@ -101,7 +101,7 @@ impl Connections {
             return Some(permit);
         }
         // After a timeout the limit decides as it stands.
-        let _ = tokio::time::timeout(EVICTION_WAIT_MAX, self.0.freeing.wait()).await;
+        let _waited = tokio::time::timeout(EVICTION_WAIT_MAX, self.0.freeing.wait()).await;
         self.admit(address)
     }
 

@@ -124,7 +124,7 @@ fn bind_one(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Accepts until `stop`, then returns once every connection has ended; `serve` must heed `stop`
-/// itself. A connection over a limit is closed, unless the eviction of a pending login makes room.
+/// itself. A connection over a limit is closed, after a wait for evictions that are under way.
 pub async fn accept<F>(
     listener: TcpListener,
     connections: Connections,
