@@ -428,6 +428,7 @@ impl Links {
         }
     }
 
+    /// For a batch of a session of this broker.
     pub(super) fn refuse(&self, batch: Batch) {
         self.respond(batch.session, unavailable(batch.requests));
     }

@@ -44,7 +44,7 @@ use self::pusher::Push;
 use super::beginning;
 use super::classic::Input;
 use super::inflight::Arrived;
-use super::links::{Batch, Host, Links};
+use super::links::{Batch, Host, Links, unavailable};
 use super::metrics::Metrics;
 use super::outbox::Outbox;
 use super::progress::Progress;
@@ -335,7 +335,10 @@ impl Remote {
                     requests,
                     permit: arrived.take(bytes),
                 };
-                links.send_directly(Host::Driver(driver), batch);
+                // The mesh serves before the drivers start and after they end. The sender waits for an answer then too.
+                if let Some(refused) = links.dispatch(Host::Driver(driver), batch) {
+                    self.push(session, unavailable(refused.requests));
+                }
             }
         }
         taken

@@ -56,6 +56,17 @@ async fn lost_home_cancels_consumers_and_refuses_publishes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_home_that_is_connected_and_has_no_drivers_refuses_publishes() {
+    let (home, other) = Broker::pair().await;
+    home.declare("q", true, &[]).await;
+    let queue = other.declare("q", true, &[]).await;
+    let mut client = other.client();
+    assert!(client.put(&queue, message("taken")).await);
+    assert!(home.queues.close());
+    assert!(!client.put(&queue, message("refused")).await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_first_loss_of_a_peer_that_answered_at_the_start_ends_its_consumers() {
     let (home, other) = Broker::pair().await;
     let here = home.declare("q", true, &[]).await;
