@@ -142,6 +142,7 @@ async fn converse(
         if !may_read {
             frames.rest();
         }
+        let is_idle = pipeline.is_empty();
         tokio::select! {
             // Replies first: whatever is ready by now leaves in the same write.
             biased;
@@ -167,7 +168,7 @@ async fn converse(
             },
             written = outbox.write(&mut writing), if !outbox.is_empty() => written?,
             () = heard_again(muted_until), if muted_until.is_some() => muted_until = None,
-            frame = frames.next(), if may_read => match frame? {
+            frame = frames.next(is_idle), if may_read => match frame? {
                 Some(frame) if !is_revocable => pipeline.take(frame)?,
                 Some(frame) => handshake = pipeline.take_revocable(frame).await?,
                 None => return Ok(()),

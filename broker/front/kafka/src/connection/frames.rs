@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use broker_net::{Claim, Progress, Reader, Room};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use kafka_wire::ApiKey;
 use tokio::io::AsyncReadExt;
 
 use tokio::time::{Instant, timeout_at};
@@ -45,7 +46,7 @@ pub(super) struct Frame {
 impl Frame {
     pub(super) fn is_sasl_handshake(&self) -> bool {
         self.bytes
-            .starts_with(&kafka_wire::ApiKey::SaslHandshake.code().to_be_bytes())
+            .starts_with(&ApiKey::SaslHandshake.code().to_be_bytes())
     }
 }
 
@@ -76,7 +77,10 @@ impl Frames {
     }
 
     /// The next frame; `None` when the client has closed. Safe to cancel: what was read is kept.
-    pub(super) async fn next(&mut self) -> Result<Option<Frame>, FrameError> {
+    ///
+    /// `is_idle` means that the connection has no request in progress. A control request of up to
+    /// [`READ_BYTES`] then skips the wait for memory. Each connection has at most one such request.
+    pub(super) async fn next(&mut self, is_idle: bool) -> Result<Option<Frame>, FrameError> {
         loop {
             let Some(len) = self.len()? else {
                 if !self.read_beginning().await? {
@@ -86,8 +90,17 @@ impl Frames {
             };
             let whole = LENGTH_BYTES + len;
             let here = self.buf.len().min(whole);
+            let may_skip = is_idle && whole <= READ_BYTES;
+            if may_skip && here < whole {
+                if self.read(whole - here).await? == 0 {
+                    return Ok(None);
+                }
+                continue;
+            }
             if here >= self.claim.bytes() && self.claim.bytes() < whole {
-                self.claim.admit().await;
+                if !(may_skip && is_control_request(&self.buf[LENGTH_BYTES..whole])) {
+                    self.claim.admit().await;
+                }
                 self.claim.set(whole.min(here + step(here, &self.room)));
                 // That it had to wait is not the client's doing.
                 self.progress.rest();
@@ -186,6 +199,16 @@ impl Frames {
             _claim: std::mem::replace(&mut self.claim, self.room.claim()),
         }
     }
+}
+
+/// Whether the request moves no records. Clients time out on such a request before stalled uploads are
+/// closed: librdkafka waits 10 s for `ApiVersions`.
+///
+/// Fetches must keep waiting. They return at once while memory is exhausted, so their clients would spin.
+fn is_control_request(request: &[u8]) -> bool {
+    let has_key = |key: &ApiKey| request.starts_with(&key.code().to_be_bytes());
+    let records = [ApiKey::Produce, ApiKey::Fetch, ApiKey::ShareFetch];
+    !records.iter().any(has_key)
 }
 
 /// How much more to claim when `here` bytes of a frame have come.

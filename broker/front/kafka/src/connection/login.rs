@@ -215,7 +215,7 @@ impl Conversation<'_> {
     }
 
     async fn read(&mut self) -> Result<Bytes, Closed> {
-        let frame = self.frames.next().await?.ok_or(Closed::NoLogin)?;
+        let frame = self.frames.next(true).await?.ok_or(Closed::NoLogin)?;
         if let Some(pending) = self.pending {
             pending.progress();
         }

@@ -1,5 +1,8 @@
+use std::sync::Arc;
 use std::time::Duration;
 
+use broker_net::{Claim, Room};
+use futures::FutureExt;
 use kafka_wire::messages::{api_versions, describe_groups, join_group, metadata};
 use kafka_wire::{ApiKey, ErrorCode, Request, Str};
 use tokio::io::AsyncWriteExt;
@@ -8,6 +11,8 @@ use tokio::time::timeout;
 
 use super::{Frames, Pipeline};
 use crate::testing::{self, Client, frame};
+
+const LONG: Duration = Duration::from_secs(60);
 
 fn named() -> api_versions::Request {
     api_versions::Request {
@@ -143,9 +148,88 @@ async fn clients_that_announce_and_do_not_send_hold_up_nobody() {
         silent.push(client);
     }
     let mut client = Client::connect(&server).await;
-    assert_eq!(client.call(4, &named()).await.error_code, 0);
+    // A small request would skip the wait for memory.
+    let large = api_versions::Request {
+        client_software_version: Str::from("1".repeat(30_000)),
+        ..named()
+    };
+    assert_eq!(client.call(4, &large).await.error_code, 0);
     // At least those without which the room is full.
     silent.remove(0).closed().await;
+}
+
+/// Exhausts the memory for requests, and takes the one turn beyond its bound.
+fn exhaust(room: &Arc<Room>) -> Claim {
+    let mut claim = room.claim();
+    claim.set(room.bytes_max());
+    assert!(claim.try_admit());
+    assert!(!room.claim().try_admit());
+    claim
+}
+
+#[tokio::test]
+async fn a_new_client_gets_versions_and_metadata_while_request_memory_is_exhausted() {
+    let server = testing::serve("").await;
+    let _exhausted = exhaust(&server.front.requests);
+    let mut client = Client::connect(&server).await;
+    let bootstrap = async {
+        assert_eq!(client.call(4, &named()).await.error_code, 0);
+        let response = client.call(12, &metadata::Request::default()).await;
+        assert_eq!(response.brokers.len(), 1);
+    };
+    timeout(LONG, bootstrap).await.unwrap();
+}
+
+#[tokio::test]
+async fn only_a_small_control_request_of_an_idle_connection_skips_the_wait_for_memory() {
+    let server = testing::serve("").await;
+    let (room, limits) = (&server.front.requests, server.front.limits.load_full());
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    for (key, body_bytes, is_idle, skips) in [
+        (ApiKey::Heartbeat, 10, true, true),
+        (ApiKey::Heartbeat, 10, false, false),
+        (ApiKey::Metadata, 16 << 10, true, false),
+        (ApiKey::Produce, 10, true, false),
+        (ApiKey::Fetch, 10, true, false),
+        (ApiKey::ShareFetch, 10, true, false),
+    ] {
+        let exhausted = exhaust(room);
+        let mut client = TcpStream::connect(address).await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
+        let bytes = frame(key, 1, 9, |w| (0..body_bytes).for_each(|_| w.int8(0)));
+        client.write_all(&bytes).await.unwrap();
+        stream.readable().await.unwrap();
+        let reading = broker_net::Stream::plain(stream).unwrap().reader;
+        let mut frames = Frames::new(reading, room, &limits);
+        let at_once = frames.next(is_idle).now_or_never().map(Result::unwrap);
+        assert_eq!(at_once.is_some(), skips, "{key:?}, idle: {is_idle}");
+        drop(exhausted);
+        if !skips {
+            let frame = timeout(LONG, frames.next(is_idle)).await.unwrap();
+            assert_eq!(frame.unwrap().unwrap().bytes, bytes[4..]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_control_request_that_arrives_in_two_parts_skips_the_wait_for_memory() {
+    let server = testing::serve("").await;
+    let (room, limits) = (&server.front.requests, server.front.limits.load_full());
+    let _exhausted = exhaust(room);
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let mut client = TcpStream::connect(address).await.unwrap();
+    let (stream, _) = listener.accept().await.unwrap();
+    let bytes = frame(ApiKey::Heartbeat, 1, 9, |w| w.int32(0));
+    client.write_all(&bytes[..4]).await.unwrap();
+    stream.readable().await.unwrap();
+    let reading = broker_net::Stream::plain(stream).unwrap().reader;
+    let mut frames = Frames::new(reading, room, &limits);
+    assert!(frames.next(true).now_or_never().is_none());
+    client.write_all(&bytes[4..]).await.unwrap();
+    let frame = timeout(LONG, frames.next(true)).await.unwrap();
+    assert_eq!(frame.unwrap().unwrap().bytes, bytes[4..]);
 }
 
 #[tokio::test]
@@ -190,7 +274,7 @@ async fn held<R: Request>(server: &testing::Server, request: &R) -> usize {
     let session =
         crate::session::Session::new(front, origin, broker_auth::Login::anonymous(), None);
     let mut frames = Frames::new(reading, &front.requests, &front.limits.load());
-    let frame = frames.next().await.unwrap().unwrap();
+    let frame = frames.next(true).await.unwrap().unwrap();
     let mut pipeline = Pipeline::new(front.clone(), session);
     pipeline.take(frame).unwrap();
     front.requests.bytes_max() - front.requests.free_bytes()
