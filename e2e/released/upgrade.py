@@ -8,10 +8,7 @@ the newest, and each broker restarts once more to read what it wrote at that lev
 - a client makes no progress between two steps, or a broker ends without being asked to,
 - the level rises while a released broker is left.
 
-An AMQP connection ends with its broker, and a classic queue refuses publishes while its broker is down. Neither is a failure.
-
-The release can miss the first loss of a peer, and then does not cancel its consumers of that peer's classic queues. The workers
-start on broker 1, so those of the classic queue need not progress between the upgrades of brokers 0 and 1."""
+An AMQP connection ends with its broker, and a classic queue refuses publishes while its broker is down. Neither is a failure."""
 
 import os
 import pathlib
@@ -50,6 +47,8 @@ class Upgrade:
         self.restarts = 0
 
     def run(self, current: str) -> None:
+        # The release can miss the first loss of a peer (docs/upgrades.md). Brokers 1 and 2 see that loss here, before the load.
+        self.restart(0)
         for client in self.clients:
             client.start()
         try:
@@ -69,7 +68,7 @@ class Upgrade:
             if broker > 0:
                 self.expect_refusal_of_a_raise(released_level)
             self.restart(broker)
-            self.settle(f"broker {broker} is upgraded", excused="worked-classic" if broker == 0 else None)
+            self.settle(f"broker {broker} is upgraded")
         level, newest = feature_level.levels(bootstrap)
         if level != released_level:
             raise Failure(f"the level went from {released_level} to {level} by itself")
@@ -105,16 +104,15 @@ class Upgrade:
         described = self.brokers.described() or {"brokers": []}
         return max((of["epoch"] for of in described["brokers"] if of["id"] == broker), default=-1)
 
-    def progress(self, excused: str | None) -> list[int]:
+    def progress(self) -> list[int]:
         return [*(p.acknowledged for p in self.producers), *(p.confirmed for p in self.publishers),
-                *(sum(w.settled for w in self.workers if w.queue == queue) for queue in load.WORKED if queue != excused),
+                *(sum(w.settled for w in self.workers if w.queue == queue) for queue in load.WORKED),
                 *(sum(r.next) for r in self.readers)]
 
-    def settle(self, step: str, excused: str | None = None) -> None:
-        """`excused` names a queue whose workers need not progress."""
-        before = self.progress(excused)
+    def settle(self, step: str) -> None:
+        before = self.progress()
         wait_for(f"every client makes progress after: {step}", STEP_S,
-                 lambda: all(now >= then + PROGRESS for then, now in zip(before, self.progress(excused), strict=True)))
+                 lambda: all(now >= then + PROGRESS for then, now in zip(before, self.progress(), strict=True)))
         self.shards.compare()
         print(step, flush=True)
 
