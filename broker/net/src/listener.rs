@@ -141,7 +141,11 @@ pub async fn accept<F>(
         };
         match accepted {
             Ok((stream, peer)) => {
-                let Some(permit) = connections.admit_after_evictions(peer.ip()).await else {
+                let admitting = connections.admit_after_evictions(peer.ip());
+                let Some(admitted) = stop.run_until_cancelled(admitting).await else {
+                    break;
+                };
+                let Some(permit) = admitted else {
                     tracing::debug!(%peer, "connection limit reached");
                     continue;
                 };

@@ -210,6 +210,24 @@ mod tests {
     }
 
     #[test]
+    fn the_pool_follows_a_changed_connection_limit() {
+        let bounds = |total_max| Bounds {
+            total_max,
+            per_address_max: 100,
+            ..Bounds::default()
+        };
+        let connections = Connections::new(bounds(100));
+        let all = PendingLogins::within(512, &connections);
+        let [first, second] = [1, 1].map(|last| all.enter(address(last)));
+        connections.bound(bounds(4));
+        let third = all.enter(address(1));
+        assert_eq!(evicted([&first, &second, &third]), [true, false, false]);
+        connections.bound(bounds(100));
+        let fourth = all.enter(address(1));
+        assert_eq!(evicted([&second, &third, &fourth]), [false; 3]);
+    }
+
+    #[test]
     fn a_finished_login_frees_its_place() {
         let all = PendingLogins::new(1);
         let first = all.enter(address(1));

@@ -1,3 +1,6 @@
+use std::io::Read;
+use std::task::{Context, Waker};
+
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
@@ -48,6 +51,35 @@ async fn a_connection_over_the_limit_is_closed_and_draining_waits_for_the_rest()
     stop.cancel();
     assert_eq!(first.read(&mut [0]).await.unwrap_or_default(), 0);
     accepting.await.unwrap();
+}
+
+#[tokio::test]
+async fn a_stop_ends_the_wait_for_evictions() {
+    let listener = bind("127.0.0.1", 0).await.unwrap().remove(0);
+    let address = listener.local_addr().unwrap();
+    let [_admitted, mut waiting] = [(); 2].map(|()| std::net::TcpStream::connect(address).unwrap());
+    let connections = Connections::new(crate::Bounds {
+        total_max: 1,
+        per_address_max: 1,
+        ..crate::Bounds::default()
+    });
+    let _eviction = connections.may_free_room();
+    let (stop, served) = (CancellationToken::new(), CancellationToken::new());
+    let mut accepting = pin!(accept(listener, connections, stop.clone(), |_, _| {
+        served.cancel();
+        std::future::pending()
+    }));
+    // The poll that serves the first connection also begins the wait for the second.
+    tokio::select! {
+        () = served.cancelled() => {}
+        () = &mut accepting => panic!("the listener ended without a stop"),
+    }
+    stop.cancel();
+    let _draining = accepting.poll(&mut Context::from_waker(Waker::noop()));
+    // This read blocks the runtime, so the wait cannot time out.
+    let patience = Some(Duration::from_secs(30));
+    waiting.set_read_timeout(patience).unwrap();
+    assert_eq!(Read::read(&mut waiting, &mut [0]).unwrap(), 0);
 }
 
 /// All connections wait in the backlog, and the runtime has one thread. So the listener reaches the limit before any task runs.
