@@ -16,7 +16,7 @@ use tokio::time::Instant;
 const PROGRESS_BYTES: usize = 64 << 10;
 
 /// The count and its bound, which is passed by no more than one step of each thread and one holder that
-/// is let in beyond it.
+/// is let in beyond it. A step that skips admission comes on top: see [`Claim::set`].
 #[derive(Debug)]
 pub struct Room {
     bytes_max: AtomicUsize,
@@ -137,6 +137,8 @@ impl Claim {
     }
 
     /// What the holder holds now. More than before is a step, which wants to be admitted first.
+    ///
+    /// A caller that skips admission must bound such steps itself.
     pub fn set(&mut self, bytes: usize) {
         let room = &self.room;
         if bytes > self.bytes {

@@ -176,7 +176,7 @@ descriptions:
   millrace.kafka.frame.stall.ms: A connection is closed if the client sends less than 64 KiB of a started request in this time. A change applies to new connections.
   millrace.kafka.full.stall.ms: While memory for requests or responses is exhausted, a connection is closed if the client sends or reads less than 64 KiB of a pending transfer in this time. A change applies to new connections.
   millrace.kafka.group.bytes: Memory for the member metadata and assignments of all groups that this broker coordinates. At the limit, joins get the retriable `COORDINATOR_NOT_AVAILABLE`.
-  millrace.kafka.inflight.bytes: Memory for requests, over all connections. At the limit, the broker reads one request at a time.
+  millrace.kafka.inflight.bytes: Memory for requests, over all connections. At the limit, the broker reads one request at a time. Requests of up to 16 KiB, other than Produce, Fetch and ShareFetch, do not wait.
   millrace.kafka.reply.bytes: Memory for responses that clients have not read yet. At the limit, the broker serves one fetch at a time.
   millrace.kafka.sendfile: Whether large fetch responses go from the page cache to the socket with `sendfile`. Connections with TLS always copy.
   millrace.group.rebalance.heartbeat.interval.ms: Heartbeat interval just after a group of type `consumer` or `share` has changed. With 0, members always get the usual interval, as in Kafka.

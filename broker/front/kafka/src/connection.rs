@@ -23,7 +23,7 @@ use kafka_wire::frame::RequestHeader;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use self::frames::{Frame, FrameError, Frames};
+use self::frames::{Activity, Frame, FrameError, Frames};
 use self::opening::Opened;
 use self::outbox::Outbox;
 use super::dispatch::{self, Client, Outcome, Ready, Served};
@@ -142,7 +142,7 @@ async fn converse(
         if !may_read {
             frames.rest();
         }
-        let is_idle = pipeline.is_empty();
+        let activity = pipeline.activity();
         tokio::select! {
             // Replies first: whatever is ready by now leaves in the same write.
             biased;
@@ -168,7 +168,7 @@ async fn converse(
             },
             written = outbox.write(&mut writing), if !outbox.is_empty() => written?,
             () = heard_again(muted_until), if muted_until.is_some() => muted_until = None,
-            frame = frames.next(is_idle), if may_read => match frame? {
+            frame = frames.next(activity), if may_read => match frame? {
                 Some(frame) if !is_revocable => pipeline.take(frame)?,
                 Some(frame) => handshake = pipeline.take_revocable(frame).await?,
                 None => return Ok(()),
@@ -242,6 +242,14 @@ impl Pipeline {
 
     fn is_empty(&self) -> bool {
         self.serving.is_empty()
+    }
+
+    fn activity(&self) -> Activity {
+        if self.is_empty() {
+            Activity::Idle
+        } else {
+            Activity::Busy
+        }
     }
 
     fn takes_more(&self) -> bool {

@@ -50,6 +50,13 @@ impl Frame {
     }
 }
 
+/// Whether a connection has a request in progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    Idle,
+    Busy,
+}
+
 pub(super) struct Frames {
     from: Reader,
     buf: BytesMut,
@@ -78,9 +85,9 @@ impl Frames {
 
     /// The next frame; `None` when the client has closed. Safe to cancel: what was read is kept.
     ///
-    /// `is_idle` means that the connection has no request in progress. A control request of up to
-    /// [`READ_BYTES`] then skips the wait for memory. Each connection has at most one such request.
-    pub(super) async fn next(&mut self, is_idle: bool) -> Result<Option<Frame>, FrameError> {
+    /// On an idle connection, a request of up to [`READ_BYTES`] that moves no records skips the wait
+    /// for memory. Each connection has at most one such request.
+    pub(super) async fn next(&mut self, activity: Activity) -> Result<Option<Frame>, FrameError> {
         loop {
             let Some(len) = self.len()? else {
                 if !self.read_beginning().await? {
@@ -90,7 +97,7 @@ impl Frames {
             };
             let whole = LENGTH_BYTES + len;
             let here = self.buf.len().min(whole);
-            let may_skip = is_idle && whole <= READ_BYTES;
+            let may_skip = activity == Activity::Idle && whole <= READ_BYTES;
             if may_skip && here < whole {
                 if self.read(whole - here).await? == 0 {
                     return Ok(None);
@@ -98,7 +105,7 @@ impl Frames {
                 continue;
             }
             if here >= self.claim.bytes() && self.claim.bytes() < whole {
-                if !(may_skip && is_control_request(&self.buf[LENGTH_BYTES..whole])) {
+                if !may_skip || moves_records(&self.buf[LENGTH_BYTES..whole]) {
                     self.claim.admit().await;
                 }
                 self.claim.set(whole.min(here + step(here, &self.room)));
@@ -201,14 +208,14 @@ impl Frames {
     }
 }
 
-/// Whether the request moves no records. Clients time out on such a request before stalled uploads are
+/// Whether the request moves records. Clients time out on any other request before stalled uploads are
 /// closed: librdkafka waits 10 s for `ApiVersions`.
 ///
 /// Fetches must keep waiting. They return at once while memory is exhausted, so their clients would spin.
-fn is_control_request(request: &[u8]) -> bool {
+fn moves_records(request: &[u8]) -> bool {
     let has_key = |key: &ApiKey| request.starts_with(&key.code().to_be_bytes());
     let records = [ApiKey::Produce, ApiKey::Fetch, ApiKey::ShareFetch];
-    !records.iter().any(has_key)
+    records.iter().any(has_key)
 }
 
 /// How much more to claim when `here` bytes of a frame have come.

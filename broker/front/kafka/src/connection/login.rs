@@ -12,7 +12,7 @@ use kafka_wire::{ApiKey, ErrorCode, Message, Piece, Reader, Str};
 use tokio::io::AsyncWriteExt as _;
 
 use super::Closed;
-use super::frames::Frames;
+use super::frames::{Activity, Frames};
 use crate::Front;
 use crate::dispatch::{self, Client, Outcome, Refused, Serve};
 use crate::session::Session;
@@ -215,7 +215,11 @@ impl Conversation<'_> {
     }
 
     async fn read(&mut self) -> Result<Bytes, Closed> {
-        let frame = self.frames.next(true).await?.ok_or(Closed::NoLogin)?;
+        let frame = self
+            .frames
+            .next(Activity::Idle)
+            .await?
+            .ok_or(Closed::NoLogin)?;
         if let Some(pending) = self.pending {
             pending.progress();
         }

@@ -9,6 +9,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
+use super::Activity::{Busy, Idle};
 use super::{Frames, Pipeline};
 use crate::testing::{self, Client, frame};
 
@@ -181,18 +182,18 @@ async fn a_new_client_gets_versions_and_metadata_while_request_memory_is_exhaust
 }
 
 #[tokio::test]
-async fn only_a_small_control_request_of_an_idle_connection_skips_the_wait_for_memory() {
+async fn only_a_small_request_without_records_on_an_idle_connection_skips_the_wait_for_memory() {
     let server = testing::serve("").await;
     let (room, limits) = (&server.front.requests, server.front.limits.load_full());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    for (key, body_bytes, is_idle, skips) in [
-        (ApiKey::Heartbeat, 10, true, true),
-        (ApiKey::Heartbeat, 10, false, false),
-        (ApiKey::Metadata, 16 << 10, true, false),
-        (ApiKey::Produce, 10, true, false),
-        (ApiKey::Fetch, 10, true, false),
-        (ApiKey::ShareFetch, 10, true, false),
+    for (key, body_bytes, activity, skips) in [
+        (ApiKey::Heartbeat, 10, Idle, true),
+        (ApiKey::Heartbeat, 10, Busy, false),
+        (ApiKey::Metadata, 16 << 10, Idle, false),
+        (ApiKey::Produce, 10, Idle, false),
+        (ApiKey::Fetch, 10, Idle, false),
+        (ApiKey::ShareFetch, 10, Idle, false),
     ] {
         let exhausted = exhaust(room);
         let mut client = TcpStream::connect(address).await.unwrap();
@@ -202,18 +203,18 @@ async fn only_a_small_control_request_of_an_idle_connection_skips_the_wait_for_m
         stream.readable().await.unwrap();
         let reading = broker_net::Stream::plain(stream).unwrap().reader;
         let mut frames = Frames::new(reading, room, &limits);
-        let at_once = frames.next(is_idle).now_or_never().map(Result::unwrap);
-        assert_eq!(at_once.is_some(), skips, "{key:?}, idle: {is_idle}");
+        let at_once = frames.next(activity).now_or_never().map(Result::unwrap);
+        assert_eq!(at_once.is_some(), skips, "{key:?}, {activity:?}");
         drop(exhausted);
         if !skips {
-            let frame = timeout(LONG, frames.next(is_idle)).await.unwrap();
+            let frame = timeout(LONG, frames.next(activity)).await.unwrap();
             assert_eq!(frame.unwrap().unwrap().bytes, bytes[4..]);
         }
     }
 }
 
 #[tokio::test]
-async fn a_control_request_that_arrives_in_two_parts_skips_the_wait_for_memory() {
+async fn a_small_request_that_arrives_in_two_parts_skips_the_wait_for_memory() {
     let server = testing::serve("").await;
     let (room, limits) = (&server.front.requests, server.front.limits.load_full());
     let _exhausted = exhaust(room);
@@ -226,9 +227,9 @@ async fn a_control_request_that_arrives_in_two_parts_skips_the_wait_for_memory()
     stream.readable().await.unwrap();
     let reading = broker_net::Stream::plain(stream).unwrap().reader;
     let mut frames = Frames::new(reading, room, &limits);
-    assert!(frames.next(true).now_or_never().is_none());
+    assert!(frames.next(Idle).now_or_never().is_none());
     client.write_all(&bytes[4..]).await.unwrap();
-    let frame = timeout(LONG, frames.next(true)).await.unwrap();
+    let frame = timeout(LONG, frames.next(Idle)).await.unwrap();
     assert_eq!(frame.unwrap().unwrap().bytes, bytes[4..]);
 }
 
@@ -274,9 +275,11 @@ async fn held<R: Request>(server: &testing::Server, request: &R) -> usize {
     let session =
         crate::session::Session::new(front, origin, broker_auth::Login::anonymous(), None);
     let mut frames = Frames::new(reading, &front.requests, &front.limits.load());
-    let frame = frames.next(true).await.unwrap().unwrap();
+    let frame = frames.next(Idle).await.unwrap().unwrap();
     let mut pipeline = Pipeline::new(front.clone(), session);
+    assert_eq!(pipeline.activity(), Idle);
     pipeline.take(frame).unwrap();
+    assert_eq!(pipeline.activity(), Busy);
     front.requests.bytes_max() - front.requests.free_bytes()
 }
 
