@@ -8,8 +8,8 @@ use tokio::{
     task::JoinError,
 };
 
-/// Niceness of the threads of [`Pool::giving_way`]: each has about a third of the time that another thread gets
-/// where both want it.
+/// Added to the broker's niceness for the threads of [`Pool::giving_way`]. Under contention, each gets about a third
+/// of another thread's CPU time.
 const NICE: i32 = 5;
 
 /// Runs such work on threads of its own, a bounded number at a time; more waits. Cheap to clone.
@@ -38,12 +38,13 @@ impl Pool {
     /// When no thread can be had.
     pub(super) fn giving_way(name: &str, at_once_max: usize) -> io::Result<Self> {
         let pool = Self::new(at_once_max);
+        let niceness = rustix::process::getpriority_process(None).unwrap_or_default() + NICE;
         let runtime = Builder::new_current_thread()
             .thread_name(name)
             .max_blocking_threads(pool.permits.available_permits())
-            .on_thread_start(|| {
+            .on_thread_start(move || {
                 // Of this thread alone. Without it the work is only done sooner.
-                let _unchanged = rustix::process::setpriority_process(None, NICE);
+                let _unchanged = rustix::process::setpriority_process(None, niceness);
             })
             .build()?;
         Ok(Self {
@@ -122,6 +123,8 @@ mod tests {
     #[tokio::test]
     async fn threads_that_give_way_are_nicer_than_who_asks() {
         let niceness = || rustix::process::getpriority_process(None).unwrap();
+        // A broker may start under `nice`.
+        rustix::process::nice(1).unwrap();
         let pool = Pool::giving_way("nice", 1).unwrap();
         let theirs = pool.run(niceness).await.unwrap();
         assert_eq!(theirs, (niceness() + NICE).min(19));
