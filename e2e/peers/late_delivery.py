@@ -1,7 +1,9 @@
 """A broker is paused while a delivery to its consumer is on the way.
 
 The queue must redeliver the message to a consumer of another broker, which acknowledges it. When the paused broker resumes, it may
-still send the copy that it held. That copy must come at most once, with the flag that it had when it left the queue."""
+still send the copy that it held. That copy must come at most once, with the flag that it had when it left the queue.
+
+An acknowledgement that the paused broker's consumer sends after the redelivery has no effect. The script checks that too."""
 
 import argparse
 import os
@@ -46,8 +48,8 @@ class Consumer:
 class Case:
     """A classic queue on the first broker. Its preferred consumer uses the second broker."""
 
-    def __init__(self, urls: list[str], is_redelivery: bool) -> None:
-        self.name, self.is_redelivery = "redelivery" if is_redelivery else "first-delivery", is_redelivery
+    def __init__(self, urls: list[str], name: str, is_redelivery: bool) -> None:
+        self.name, self.is_redelivery = name, is_redelivery
         self.near, self.far = Consumer(urls[0], self.name), Consumer(urls[1], self.name)
         self.near.channel.queue_declare(self.name, durable=True, arguments={"x-queue-leader-locator": "client-local"})
         self.near.channel.confirm_delivery()
@@ -83,18 +85,43 @@ class Case:
             sys.exit(f"{self.name}: the deliveries had the redelivered flags {flags}; expected {' or '.join(map(str, allowed))}")
 
 
+class LateAcknowledgement(Case):
+    """The second broker's consumer holds a delivery before the pause, and acknowledges it afterwards."""
+
+    def __init__(self, urls: list[str]) -> None:
+        super().__init__(urls, "late-acknowledgement", is_redelivery=False)
+        self.publish()
+        self.expect(self.far.take(REDELIVERY_S), [False])
+
+    def await_redelivery(self) -> None:
+        self.expect(self.near.take(REDELIVERY_S), [True])
+
+    def check_that_it_has_no_effect(self) -> None:
+        self.far.channel.basic_ack(0, multiple=True)
+        # The queue answers this declare, although it has not applied the acknowledgement.
+        if not self.far.channel.queue_declare(self.name, passive=True).method.consumer_count:
+            sys.exit(f"{self.name}: the queue did not answer the declare")
+        self.far.connection.close()
+        self.near.channel.basic_nack(0, multiple=True)
+        self.await_redelivery()
+        print(f"{self.name}: the message came again after an acknowledgement and an answered declare")
+
+
 def pause_during_deliveries(urls: list[str], second_pid: int) -> None:
-    cases = [Case(urls, is_redelivery) for is_redelivery in (False, True)]
+    cases = [Case(urls, "first-delivery", is_redelivery=False), Case(urls, "redelivery", is_redelivery=True)]
+    late = LateAcknowledgement(urls)
     os.kill(second_pid, signal.SIGSTOP)
     try:
         for case in cases:
             case.send_to_the_paused_broker()
         for case in cases:
             case.acknowledge_elsewhere()
+        late.await_redelivery()
     finally:
         os.kill(second_pid, signal.SIGCONT)
     for case in cases:
         case.check_late_copy()
+    late.check_that_it_has_no_effect()
 
 
 def main() -> None:
