@@ -171,9 +171,6 @@ class Checker:
     def on_settle(self, queue, n):
         self.settled[queue].add(int(n))
 
-    def on_doubt(self, queue: str, n: str) -> None:
-        """The message may come again, as a redelivery."""
-
     def on_retains(self, queue):
         self.retained[queue] = set()
 

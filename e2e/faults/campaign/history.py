@@ -15,7 +15,6 @@
     leave QUEUE                          the channel of a worker ends, with whatever it holds
     finish QUEUE N                       it is about to be acknowledged
     settle QUEUE N                       the broker has answered behind its acknowledgement: it is gone for good
-    doubt QUEUE N                        as `settle`, but the link to the home broke and may have dropped the acknowledgement
     unsettle QUEUE                       power was lost, and a classic queue does not wait for the disk with acknowledgements
     retains QUEUE / retained QUEUE N     the queue has x-retain; what it has retained in the end
     fault NAME / heal                    a fault begins; everything serves again

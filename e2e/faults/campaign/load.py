@@ -11,7 +11,6 @@ import pika
 
 from brokers import Brokers, Failure
 from history import History
-from links import Doubts, LostConnections
 
 TOPIC = "campaign"
 PARTITIONS = 6
@@ -25,8 +24,6 @@ WORKED = {"worked-quorum": "quorum", "worked-classic": "classic"}
 # A classic queue of the same broker that gets each message too, and fills up. The bodies are large enough to be stored once.
 TWINS = {"worked-classic": "twin-classic"}
 TWIN_BODY_BYTES = 256
-# The broker that has the classic queues.
-HOME = 0
 WORKERS = 2
 # The queue that may be asked to retain what was acknowledged.
 RETAINING = "worked-quorum"
@@ -233,13 +230,7 @@ class Working(Client):
             except Exception:  # whatever the client raises, it tries the next broker
                 self.ended.wait(0.05)
 
-    def doubts(self, broker: int) -> Doubts:
-        is_forwarded = WORKED[self.queue] == "classic" and broker != HOME
-        ends = [(broker, HOME), (HOME, broker)] if is_forwarded else []
-        return Doubts([LostConnections(self.brokers.log(end), peer) for end, peer in ends], SURE_AFTER)
-
     def take(self, broker: int) -> None:
-        doubts, last_tag = self.doubts(broker), 0
         connection = pika.BlockingConnection(pika.URLParameters(self.brokers.amqp(broker)))
         # Order holds for one channel: each is a worker of its own.
         worker, finished = f"{self.name_}.{self.turn}", []
@@ -249,7 +240,7 @@ class Working(Client):
             channel.basic_qos(prefetch_count=SURE_AFTER)
             for method, properties, body in channel.consume(self.queue, inactivity_timeout=0.2):
                 if method is not None:
-                    n, last_tag = int(body), method.delivery_tag
+                    n = int(body)
                     self.history.add("take", worker, self.queue, n, int(method.redelivered))
                     answer, = self.dice.choices(list(ANSWERS), ANSWERS.values())
                     if WORKED[self.queue] == "quorum":
@@ -260,14 +251,13 @@ class Working(Client):
                         continue
                     self.history.add("finish", self.queue, n)
                     channel.basic_ack(method.delivery_tag)
-                    finished.append((n, last_tag))
+                    finished.append(n)
                 if len(finished) >= SURE_AFTER or (method is None and finished) or self.ended.is_set():
                     # Answered behind them; without consumers by a broker that has given up waiting for the queue.
                     if not channel.queue_declare(self.queue, passive=True).method.consumer_count:
                         finished = []
-                    doubts.check_link(last_tag)
-                    for n, tag in finished:
-                        self.history.add("doubt" if doubts.covers(tag) else "settle", self.queue, n)
+                    for n in finished:
+                        self.history.add("settle", self.queue, n)
                     self.settled += len(finished)
                     finished = []
                 if self.ended.is_set():

@@ -33,7 +33,7 @@ import faults
 import replicas
 from brokers import Brokers, Failure, wait_for
 from history import History
-from load import (DELIVERY_TIMEOUT_S, HOME, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
+from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
                   WORKERS, Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
 
 
@@ -42,11 +42,9 @@ def prepare(brokers: Brokers, retain: bool) -> None:
     config = {"min.insync.replicas": "2", "segment.ms": str(SEGMENT_S * 1000)}
     new = NewTopic(TOPIC, PARTITIONS, brokers.count, config=config)
     admin.create_topics([new])[TOPIC].result(20)
-    connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(HOME)))
+    connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(0)))
     for queue, kind in {**QUEUES, **WORKED, **dict.fromkeys(TWINS.values(), "classic")}.items():
         more = {"x-retain": "7D"} if retain and queue == RETAINING else {}
-        if kind == "classic":
-            more["x-queue-leader-locator"] = "client-local"
         connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": kind, **more})
     connection.close()
 
