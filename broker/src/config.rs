@@ -103,6 +103,7 @@ impl Config {
                 drivers: given.count("millrace.queue.drivers", 2)?,
                 linger: given.millis("millrace.queue.linger.ms", 1)?,
                 stranded_grace: given.millis("millrace.queue.stranded.grace.ms", 5_000)?,
+                consumer_grace: given.millis("millrace.queue.consumer.grace.ms", 5_000)?,
                 move_bytes_per_second: given.count(
                     "millrace.rebalance.bytes.per.second",
                     queue.move_bytes_per_second,

@@ -487,13 +487,37 @@ impl Machine {
         held: &[u64],
         effects: &mut Vec<Effect>,
     ) {
+        self.put_back_lost(now_ms, key, held, effects);
+        self.advance(now_ms, effects);
+    }
+
+    /// [`Self::resume`] and [`Self::cancel`] in one step: the lost deliveries go to other consumers, before later messages.
+    pub fn resume_cancelled(
+        &mut self,
+        now_ms: i64,
+        key: ConsumerKey,
+        held: &[u64],
+        effects: &mut Vec<Effect>,
+    ) {
+        let was_active = self.consumers.cancel(key);
+        self.put_back_lost(now_ms, key, held, effects);
+        effects.push(Effect::Cancelled { consumer: key });
+        self.after_loss(now_ms, was_active, effects);
+    }
+
+    fn put_back_lost(
+        &mut self,
+        now_ms: i64,
+        key: ConsumerKey,
+        held: &[u64],
+        effects: &mut Vec<Effect>,
+    ) {
         let mut lost = self.consumers.lost(key, held);
         lost.sort_unstable_by_key(|taken| taken.delivery);
         for taken in lost {
             self.put_back(now_ms, taken.message, Return::Undelivered, effects);
         }
         self.consumers.settled(key);
-        self.advance(now_ms, effects);
     }
 
     /// Ends deliveries. Positions that the consumer does not hold are ignored.

@@ -155,6 +155,15 @@ impl Alive {
     }
 }
 
+/// The end of a connection to a peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Loss {
+    /// Counts the lost connections to that peer, from 1.
+    pub number: u64,
+    /// The peer closed or reset the connection, which happens when its process ends. Otherwise this broker gave up.
+    pub is_closed_by_peer: bool,
+}
+
 /// Who this broker is to its peers.
 #[derive(Clone, Debug)]
 pub struct Identity {
@@ -386,6 +395,11 @@ impl Mesh {
     /// The data directory of the process that answered last for `broker`; `None` before one did.
     pub fn incarnation(&self, broker: BrokerId) -> Option<Uuid> {
         self.link(broker).ok()?.incarnation()
+    }
+
+    /// The latest lost connection to a peer. It is set before [`Mesh::alive`] changes.
+    pub fn last_loss(&self, to: BrokerId) -> Option<Loss> {
+        self.link(to).ok()?.last_loss()
     }
 
     /// Where a peer is reached; `None` for this broker and for one that is no peer.

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Kind, VERSION};
 use super::locator::Locator;
-use super::{Address, Config, Error, Identity, Service};
+use super::{Address, Config, Error, Identity, Loss, Service};
 
 /// Waits between attempts to connect, doubling from the first to the second.
 const RECONNECT_AFTER: (Duration, Duration) =
@@ -37,6 +37,7 @@ pub(super) struct Link {
     knocked: Notify,
     /// Of the process that answered last.
     incarnation: Mutex<Option<Uuid>>,
+    last_loss: Mutex<Option<Loss>>,
     next_correlation: AtomicU64,
 }
 
@@ -60,6 +61,7 @@ impl Link {
             connection: Mutex::new(None),
             knocked: Notify::new(),
             incarnation: Mutex::new(None),
+            last_loss: Mutex::new(None),
             next_correlation: AtomicU64::new(1),
         }
     }
@@ -109,6 +111,22 @@ impl Link {
 
     pub(super) fn incarnation(&self) -> Option<Uuid> {
         *self.incarnation.lock()
+    }
+
+    pub(super) fn last_loss(&self) -> Option<Loss> {
+        *self.last_loss.lock()
+    }
+
+    fn count_loss(&self, ended: &io::Result<()>) {
+        use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
+        let mut last = self.last_loss.lock();
+        *last = Some(Loss {
+            number: last.map_or(1, |last| last.number + 1),
+            is_closed_by_peer: matches!(
+                ended.as_ref().map_err(io::Error::kind),
+                Err(UnexpectedEof | ConnectionReset | ConnectionAborted | BrokenPipe)
+            ),
+        });
     }
 
     /// Where the peer is connected now.
@@ -166,6 +184,7 @@ impl Link {
                         () = self.config.security.forbids(connection.is_tls) => Ok(()),
                     };
                     drop(closing);
+                    self.count_loss(&ended);
                     report(false);
                     if let Err(error) = ended {
                         tracing::info!(peer = %self.to, %error, "connection lost");

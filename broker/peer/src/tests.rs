@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::frame::{self, Greeting, Header, Kind, Malformed};
-use super::{Address, Config, Error, Handler, Identity, Mesh, Service};
+use super::{Address, Config, Error, Handler, Identity, Loss, Mesh, Service};
 
 mod secured;
 
@@ -179,6 +179,11 @@ async fn a_silent_peer_is_suspected() {
     a.set_peers(BTreeMap::from([(B, address)]));
     await_alive(&a, B, true).await;
     await_alive(&a, B, false).await;
+    let loss = Loss {
+        number: 1,
+        is_closed_by_peer: false,
+    };
+    assert_eq!(a.last_loss(B), Some(loss));
     silent.abort();
 }
 
@@ -193,8 +198,10 @@ async fn a_peer_whose_connection_ends_is_held_dead_without_a_silence() {
     let (address, ending) = mute().await;
     a.set_peers(BTreeMap::from([(B, address)]));
     await_alive(&a, B, true).await;
+    assert_eq!(a.last_loss(B), None);
     ending.abort();
     await_alive(&a, B, false).await;
+    assert!(a.last_loss(B).is_some_and(|loss| loss.is_closed_by_peer));
 }
 
 #[tokio::test]

@@ -56,6 +56,10 @@ pub(crate) enum Input {
     Follow(Arc<Image>),
     /// A broker is gone: its consumers leave.
     Gone(BrokerId),
+    /// A broker has fallen silent, or has returned. Its consumers are suspected until it resumes them.
+    Suspect(Suspicion),
+    /// The grace period of that suspicion is over: the consumers that are still suspected leave.
+    GraceOver(Suspicion),
     /// A sync failed: these publishes are not safe, and the queue's log is poisoned.
     NotSynced {
         queue: QueueId,
@@ -75,6 +79,14 @@ pub(crate) enum Input {
     Shrink,
     /// Write, close, end.
     Stop,
+}
+
+/// The consumers of a broker may have left without notice.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Suspicion {
+    pub(crate) broker: BrokerId,
+    /// Later suspicions have higher numbers.
+    pub(crate) number: u64,
 }
 
 /// Where a driver's queues live and who it talks to.
@@ -186,6 +198,10 @@ impl Driver {
                     }
                     Input::Follow(image) => self.follow(&image),
                     Input::Gone(broker) => self.gone(broker, now_ms),
+                    Input::Suspect(suspicion) => self.suspect(suspicion, now_ms),
+                    Input::GraceOver(suspicion) => {
+                        self.drop_consumers(now_ms, |queue| queue.drop_suspects(suspicion, now_ms));
+                    }
                     Input::NotSynced {
                         queue,
                         unsynced,
@@ -383,8 +399,20 @@ impl Driver {
         for arriving in self.arriving.values_mut() {
             arriving.gone(broker);
         }
+        self.drop_consumers(now_ms, |queue| queue.gone(broker, now_ms));
+    }
+
+    fn suspect(&mut self, suspicion: Suspicion, now_ms: i64) {
+        for arriving in self.arriving.values_mut() {
+            arriving.gone(suspicion.broker);
+        }
+        self.drop_consumers(now_ms, |queue| queue.suspect(suspicion, now_ms));
+    }
+
+    /// `drop_some` returns whether consumers have left the queue.
+    fn drop_consumers(&mut self, now_ms: i64, drop_some: impl Fn(&mut Hosted) -> bool) {
         for (id, queue) in &mut self.queues {
-            if queue.gone(broker, now_ms) {
+            if drop_some(queue) {
                 queue.settle_effects(now_ms, &self.context, &mut self.outbox);
                 self.touched.insert(*id);
             }

@@ -1,6 +1,6 @@
 //! From requests to the machine's commands, the same for the hosts of classic and quorum queues.
 
-use machine::queue::{Arrival, Attach, Config, ConsumerKey, Effect, Got, Machine};
+use machine::queue::{Arrival, Attach, Config, ConsumerKey, Effect, Got, Kind, Machine};
 
 use super::message::limited_size;
 use super::outbox::Outbox;
@@ -53,10 +53,15 @@ pub(crate) fn apply(
             Answer::Called(*call, reply)
         }
         Op::Resume(resume, held) => {
-            machine.resume(now_ms, key(resume.consumer), held, effects);
-            if resume.holding {
-                machine.cancel(now_ms, key(resume.consumer), effects);
+            let consumer = key(resume.consumer);
+            // A shard keeps two steps, because replicas of different releases must apply a command identically.
+            if resume.holding && machine.config().kind == Kind::Classic {
+                machine.resume_cancelled(now_ms, consumer, held, effects);
+            } else if resume.holding {
+                machine.resume(now_ms, consumer, held, effects);
+                machine.cancel(now_ms, consumer, effects);
             } else {
+                machine.resume(now_ms, consumer, held, effects);
                 let attach = attach(session, resume, window);
                 if machine.attach(now_ms, attach, effects).is_err() {
                     effects.push(Effect::Cancelled {

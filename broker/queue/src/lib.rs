@@ -130,6 +130,9 @@ pub struct Config {
     /// `millrace.queue.stranded.grace.ms`: how long a broker may be fenced before its exclusive and transient queues
     /// are deleted. Publishes to them wait as long for their confirms.
     pub stranded_grace: Duration,
+    /// `millrace.queue.consumer.grace.ms`: how long a classic queue keeps the consumers of a silent broker, with their
+    /// unacknowledged deliveries.
+    pub consumer_grace: Duration,
     /// `millrace.rebalance.bytes.per.second` in the broker's file: how fast classic queues are copied to other brokers,
     /// and from them. The dynamic config of that name comes first.
     pub move_bytes_per_second: u64,
@@ -148,6 +151,7 @@ impl Default for Config {
             drivers: 2,
             linger: Duration::from_millis(1),
             stranded_grace: Duration::from_secs(5),
+            consumer_grace: Duration::from_secs(5),
             move_bytes_per_second: 50 << 20,
         }
     }

@@ -15,18 +15,21 @@ mod frame;
 mod gathered;
 mod linger;
 mod open;
+mod peers;
 mod pusher;
 mod shard_link;
 mod shards;
 #[cfg(test)]
 mod tests;
+mod unsent;
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-use broker_peer::{Alive, Handler, Mesh, Service};
+use broker_peer::{Handler, Mesh, Service};
 use broker_raft::Groups;
 use broker_runtime::clock::{timeout, wall_ms};
 use bytes::Bytes;
@@ -34,7 +37,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
-use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::Instant;
 
 use self::doubts::Doubts;
@@ -42,7 +45,6 @@ use self::frame::{Frame, Proposed};
 use self::gathered::Sent;
 use self::pusher::Push;
 use super::beginning;
-use super::classic::Input;
 use super::inflight::Arrived;
 use super::links::{Batch, Host, Links, unavailable};
 use super::metrics::Metrics;
@@ -69,6 +71,8 @@ struct Inner {
     shards: Shards,
     /// Number of this life, see [`super::quorum::command::Origin`].
     boot: u64,
+    /// Number of the next [`Suspicion`](super::classic::Suspicion).
+    next_suspicion: AtomicU64,
     to_hosts: Mutex<HashMap<Host, Link>>,
     to_brokers: Mutex<HashMap<BrokerId, mpsc::UnboundedSender<Push>>>,
 }
@@ -107,6 +111,7 @@ impl Remote {
             mesh: mesh.clone(),
             shards: Shards::new(links.clone(), groups, metrics, dir),
             boot,
+            next_suspicion: AtomicU64::new(0),
             to_hosts: Mutex::default(),
             to_brokers: Mutex::default(),
         }));
@@ -249,60 +254,6 @@ impl Remote {
                 Host::Broker(of) if *of != broker => {}
                 _ => link.resume.notify_one(),
             }
-        }
-    }
-
-    /// A peer that is back may have missed what was sent, and so may we.
-    /// `before` has the peers that answered at the start, so that their first loss counts too.
-    async fn watch_peers(
-        self,
-        mut alive: watch::Receiver<Alive>,
-        mut before: BTreeMap<BrokerId, bool>,
-    ) {
-        while alive.changed().await.is_ok() {
-            let peers = alive.borrow_and_update().peers.clone();
-            for (broker, answers) in &peers {
-                let answered = before.get(broker).copied().unwrap_or(false);
-                if *answers && !answered {
-                    self.resume_from(*broker);
-                    let mesh = self.0.mesh.clone();
-                    self.0.links.spawn(pusher::resync(*broker, mesh));
-                } else if !*answers && answered {
-                    self.lost(*broker);
-                }
-            }
-            for (broker, answered) in before {
-                if answered && !peers.contains_key(&broker) {
-                    // Not a peer any more.
-                    self.lost(broker);
-                }
-            }
-            before = peers;
-        }
-    }
-
-    /// A peer does not answer any more.
-    fn lost(&self, broker: BrokerId) {
-        self.0.links.pressure().set_other(broker, None);
-        for driver in self.0.links.drivers() {
-            // A driver that has ended has no consumers.
-            drop(driver.send(Input::Gone(broker)));
-        }
-        self.0.links.routes().lose(broker);
-        broker_link::lost(&self.0.links, broker);
-        for (host, link) in self.0.to_hosts.lock().iter() {
-            if let Host::Shard(shard) = host
-                && self
-                    .shard_leader(*shard)
-                    .is_none_or(|leader| leader == broker)
-            {
-                // It may have led. Who does not carry the shard hears by nobody else of who does next, and what
-                // was on its way to consumers here would be theirs for ever.
-                link.resume.notify_one();
-            }
-        }
-        if let Some(doubts) = self.doubts(broker) {
-            doubts.raise(&self.0.links);
         }
     }
 

@@ -372,7 +372,7 @@ impl Session {
                 positions.push(next.position);
             }
             let consumer = first.consumer.0;
-            let Some(queue) = self.shared.settled(consumer, &positions) else {
+            let Some(queue) = self.shared.settled(&self.links, consumer, &positions) else {
                 continue;
             };
             let op = Op::Settle {

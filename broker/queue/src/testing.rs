@@ -85,7 +85,7 @@ impl Broker {
     pub(super) async fn pair_with(bounds: Config) -> (Self, Self) {
         let (mesh, address) = mesh(HERE).await;
         let (other_mesh, other_address) = self::mesh(THERE).await;
-        mesh.set_peers(BTreeMap::from([(THERE, other_address)]));
+        mesh.set_peers(BTreeMap::from([(THERE, other_address.clone())]));
         other_mesh.set_peers(BTreeMap::from([(HERE, address.clone())]));
         for (mesh, peer) in [(&mesh, THERE), (&other_mesh, HERE)] {
             let mut alive = mesh.alive();
@@ -94,14 +94,30 @@ impl Broker {
         }
         let mut home = Self::new().with(HERE, mesh, bounds);
         home.address = Some(address);
-        let other = Self::new().with(THERE, other_mesh, Config::default());
+        let mut other = Self::new().with(THERE, other_mesh, Config::default());
+        other.address = Some(other_address);
         (home, other)
     }
 
-    /// Has the home of a [pair](Self::pair) for its peer again.
-    pub(super) fn meet(&self, home: &Self) {
-        let address = home.address.clone().unwrap();
-        self.mesh.set_peers(BTreeMap::from([(HERE, address)]));
+    /// Reconnects to the other broker of a [pair](Self::pair).
+    pub(super) fn meet(&self, peer: &Self) {
+        let (id, address) = (peer.mesh.this_broker(), peer.address.clone().unwrap());
+        self.mesh.set_peers(BTreeMap::from([(id, address)]));
+    }
+
+    /// Loses its own connection to `peer`, which stays a peer, until it [meets](Self::meet) it again. The peer's
+    /// connection to this broker stays. The result is the silent listener that this broker dials meanwhile.
+    pub(super) async fn disconnect_from(&self, peer: &Self) -> TcpListener {
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = Address {
+            host: "127.0.0.1".to_owned(),
+            port: silent.local_addr().unwrap().port(),
+        };
+        let id = peer.mesh.this_broker();
+        self.mesh.set_peers(BTreeMap::from([(id, address)]));
+        let mut alive = self.mesh.alive();
+        drop(alive.wait_for(|alive| !alive.is_alive(id)).await.unwrap());
+        silent
     }
 
     fn with(self, broker: BrokerId, mesh: Mesh, bounds: Config) -> Self {

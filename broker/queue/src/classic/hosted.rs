@@ -3,6 +3,7 @@
 //! The machine decides at once; its effects are carried out in order, and wait where they cannot be:
 //! for a body that the disk does not give. What has died waits by itself ([`letters`]).
 
+mod absence;
 pub(super) mod arriving;
 mod effects;
 pub(super) mod leaving;
@@ -14,15 +15,14 @@ mod state;
 mod tests;
 mod writing;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use machine::metadata::image::{Image, Queue};
 use machine::queue::{
-    Config, Effect, Enqueued, InvalidArgument, Kind, Machine, NEVER, Overflow, Reason,
+    Config, ConsumerKey, Effect, Enqueued, InvalidArgument, Kind, Machine, NEVER, Overflow, Reason,
 };
-use model::BrokerId;
 
 use self::leaving::Leaving;
 use self::letters::Letters;
@@ -71,6 +71,8 @@ pub(super) struct Hosted {
     spent: Option<Box<TimeInQueue>>,
     /// While it is being moved to another broker.
     leaving: Option<Box<Leaving>>,
+    /// Consumers that their broker has not resumed yet, with the number of the suspicion.
+    suspects: BTreeMap<ConsumerKey, u64>,
     /// What the driver has set a timer for.
     pub(super) timer: i64,
 }
@@ -123,6 +125,7 @@ impl Hosted {
             unsynced: Vec::new(),
             memory: Share::of(context.links.budget()),
             leaving: None,
+            suspects: BTreeMap::new(),
             timer: NEVER,
         }
     }
@@ -185,6 +188,7 @@ impl Hosted {
             }
             op => {
                 self.counts.settled(&op);
+                self.clear_suspicion(session, &op);
                 let (machine, effects) = (&mut self.machine, &mut self.effects);
                 let answer = host::apply(machine, session, &op, self.window, now_ms, effects);
                 match answer {
@@ -343,21 +347,6 @@ impl Hosted {
             .unwrap_or(NEVER)
             .min(retry)
             .min(look.unwrap_or(NEVER))
-    }
-
-    /// Consumers of that broker leave. True when there were any.
-    pub(super) fn gone(&mut self, broker: BrokerId, now_ms: i64) -> bool {
-        let consumers = self.machine.consumers_of(broker.0);
-        if let Some(Leaving::Frozen(deferred)) = self.leaving.as_deref_mut() {
-            deferred.extend(consumers.iter().map(|key| {
-                let consumer = key.number;
-                (host::session_of(*key), Op::Leave { consumer })
-            }));
-        } else {
-            let effects = &mut self.effects;
-            self.machine.leave(now_ms, &consumers, true, effects);
-        }
-        !consumers.is_empty()
     }
 
     /// Gives back up to `bytes` of memory by leaving bodies to the log; how much it was.

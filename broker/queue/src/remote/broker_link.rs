@@ -1,5 +1,5 @@
 //! The way to the classic queues of another broker. When it does not answer, calls are told so, and what was published
-//! is refused or in doubt ([`super::open`]).
+//! is refused or in doubt ([`super::open`]). Acknowledgements and leaves wait for its return ([`super::unsent`]).
 
 use std::sync::Arc;
 
@@ -13,9 +13,10 @@ use tokio::time::{Instant, timeout};
 use super::doubts::Doubts;
 use super::frame::Frame;
 use super::gathered::{Gathered, Sent};
+use super::unsent::Unsent;
 use super::{MALFORMED, Remote};
 use crate::links::{Host, Links, unavailable};
-use crate::protocol::{Op, SessionKey};
+use crate::protocol::{Op, Request, SessionKey};
 use crate::quorum::command::Batches;
 
 pub(super) async fn run(
@@ -27,6 +28,7 @@ pub(super) async fn run(
 ) {
     let links = remote.0.links.clone();
     let mut alive = remote.0.mesh.alive();
+    let mut unsent = Unsent::default();
     loop {
         let holds_some = doubts.open().holds_some();
         let back = async { alive.wait_for(|alive| alive.is_alive(broker)).await.is_ok() };
@@ -40,7 +42,8 @@ pub(super) async fn run(
             },
         };
         let is_resume = matches!(woken, Woken::Resume);
-        let frame = match woken {
+        let is_alive = alive.borrow().is_alive(broker);
+        let mut frame = match woken {
             Woken::Resume => {
                 // Confirms may be among what was lost.
                 doubts.raise(&links);
@@ -55,15 +58,26 @@ pub(super) async fn run(
                 frame.add(first, &mut waiting);
                 doubts.open().add(&frame.batches);
                 // No publish to transient queues overtakes one that is held.
-                if holds_some || !alive.borrow().is_alive(broker) {
+                if holds_some || !is_alive {
                     doubts.hold(&links, &mut frame);
                 }
                 frame
             }
         };
-        let Err(error) = send(&remote, broker, frame).await else {
+        let sent = if is_alive || unsent.is_empty() {
+            unsent.put_before(&mut frame.batches);
+            send(&remote, broker, &frame).await
+        } else {
+            // If the broker has just returned, this frame would overtake the unsent requests.
+            Err(peer::Error::Unreachable(broker))
+        };
+        let Err(error) = sent else {
+            for (number, requests) in &frame.batches {
+                report_settlements(&links, broker, *number, requests);
+            }
             continue;
         };
+        keep_or_refuse(&links, broker, frame, &mut unsent, error);
         tracing::debug!(%broker, %error, "requests to a broker may be lost");
         doubts.raise(&links);
         // A peer that answers heartbeats goes on: it has to hear what it may have missed.
@@ -87,27 +101,46 @@ enum Woken {
     Batch(Sent),
 }
 
-/// Where it fails, all requests but the publishes are answered.
-async fn send(remote: &Remote, broker: BrokerId, gathered: Gathered) -> Result<(), peer::Error> {
+async fn send(remote: &Remote, to: BrokerId, gathered: &Gathered) -> Result<(), peer::Error> {
     if gathered.batches.is_empty() {
         return Ok(());
     }
-    let links = &remote.0.links;
-    let frame = Frame::Classic(gathered.batches);
+    let encoded = Frame::encode_classic(&gathered.batches);
     let since = gathered.since.unwrap_or_else(Instant::now);
-    let sent = call(&remote.0.mesh, broker, frame.encode(), since).await;
-    if let (Err(_), Frame::Classic(batches)) = (&sent, frame) {
-        for (number, mut requests) in batches {
-            let key = SessionKey {
-                broker: links.broker(),
-                number,
-            };
-            requests.retain(|request| !matches!(request.op, Op::Publish { .. }));
-            links.respond(key, unavailable(requests));
+    call(&remote.0.mesh, to, encoded, since).await
+}
+
+/// Keeps or answers all requests of a failed frame, except the publishes.
+fn keep_or_refuse(
+    links: &Links,
+    home: BrokerId,
+    frame: Gathered,
+    unsent: &mut Unsent,
+    error: peer::Error,
+) {
+    for (number, mut requests) in frame.batches {
+        // A home that refuses frames is starting, and knows no consumer.
+        if !matches!(error, peer::Error::Refused(_)) {
+            unsent.keep(number, &mut requests);
         }
+        report_settlements(links, home, number, &requests);
+        requests.retain(|request| !matches!(request.op, Op::Publish { .. }));
+        let key = SessionKey {
+            broker: links.broker(),
+            number,
+        };
+        links.respond(key, unavailable(requests));
     }
-    drop(gathered.permits);
-    sent
+}
+
+/// Tells a session that these settlements are no longer in flight. Sends a leave for each cancelled consumer that is now done.
+fn report_settlements(links: &Links, home: BrokerId, session: u64, requests: &[Request]) {
+    if requests.iter().any(|r| matches!(r.op, Op::Settle { .. }))
+        && let Some(session) = links.session(session)
+        && let Some(leaves) = session.finish_settlements(requests)
+    {
+        links.send(Host::Broker(home), leaves);
+    }
 }
 
 /// Whether a frame has arrived whose oldest batch was sent at `since`: that may have waited behind other frames,

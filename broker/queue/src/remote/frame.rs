@@ -53,6 +53,18 @@ const SALVAGE: u8 = 8;
 const MOVE: u8 = 9;
 
 impl Frame {
+    /// Encodes [`Self::Classic`] without taking the batches.
+    pub(super) fn encode_classic(batches: &Batches) -> Bytes {
+        let mut out = BytesMut::new();
+        out.put_u8(CLASSIC);
+        codec::put_uint(&mut out, batches.len() as u64);
+        for (session, requests) in batches {
+            codec::put_uint(&mut out, *session);
+            request::put_requests(&mut out, requests);
+        }
+        out.freeze()
+    }
+
     pub(super) fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         match self {
@@ -62,14 +74,7 @@ impl Frame {
                 out.put_u32(shard.0);
                 out.put_slice(command);
             }
-            Self::Classic(batches) => {
-                out.put_u8(CLASSIC);
-                codec::put_uint(&mut out, batches.len() as u64);
-                for (session, requests) in batches {
-                    codec::put_uint(&mut out, *session);
-                    request::put_requests(&mut out, requests);
-                }
-            }
+            Self::Classic(batches) => return Self::encode_classic(batches),
             Self::Push(pushes) => {
                 out.put_u8(PUSH);
                 codec::put_uint(&mut out, pushes.len() as u64);

@@ -1,6 +1,8 @@
 //! Classic queues used from a broker that is not their home.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod breaks;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -20,7 +20,7 @@ pub(super) struct Attached {
     pub(super) untold: Untold,
     /// Positions delivered and not settled.
     held: Ring<()>,
-    /// Settled ones of which the shard does not know yet, in order: it must not take them for lost.
+    /// Settled positions that the shard or the remote home has not received yet, in order. A resume lists them as held.
     settling: VecDeque<u64>,
     host: Host,
     /// Its host has heard of it. Of a shard it is known when: what has not come there yet is not to be resumed,
@@ -53,6 +53,8 @@ enum Host {
     /// Nobody's, until one has answered to the last resume.
     Nobody,
     Only(BrokerId),
+    /// The consumer of a classic queue has ended. Its front would discard a delivery, and settle it under `no_ack`.
+    Ended,
 }
 
 impl Attached {
@@ -77,8 +79,15 @@ impl Attached {
     }
 
     /// Cancelled and settled. What stands for gets stays with its channel.
-    pub(super) fn is_done(&self) -> bool {
-        self.cancelled && self.held.is_empty()
+    /// `is_remote`: the queue is a classic queue of another broker.
+    pub(super) fn is_done(&self, is_remote: bool) -> bool {
+        // The leave that tells a remote home of the end must follow the last settlement.
+        let may_leave = !is_remote || self.settling.is_empty();
+        self.cancelled && self.held.is_empty() && may_leave
+    }
+
+    fn is_replicated(&self) -> bool {
+        matches!(self.queue.kind, QueueKind::Quorum { .. })
     }
 
     pub(super) fn hold(&mut self, positions: impl IntoIterator<Item = u64>) {
@@ -86,13 +95,26 @@ impl Attached {
         self.held.extend(positions.map(|position| (position, ())));
     }
 
-    pub(super) fn settle(&mut self, positions: &[u64]) {
+    /// `is_remote`: the queue is a classic queue of another broker.
+    pub(super) fn settle(&mut self, positions: &[u64], is_remote: bool) {
         for position in positions {
             self.held.remove(*position);
         }
-        // Others are lost with the way to their host, and settled by nobody then.
-        if matches!(self.queue.kind, QueueKind::Quorum { .. }) {
+        if is_remote || self.is_replicated() {
             self.settling.extend(positions);
+        } else {
+            // The queue may have moved here. No link reports the settlements that waited for the hand-over.
+            self.settling.clear();
+        }
+    }
+
+    /// These settlements have reached the remote home, or were dropped. They are searched for, because a move can
+    /// send a settlement to another kind of host than [`Self::settle`] expected.
+    pub(super) fn finish_settlements(&mut self, positions: &[u64]) {
+        for position in positions {
+            if let Some(at) = self.settling.iter().position(|known| known == position) {
+                self.settling.remove(at);
+            }
         }
     }
 
@@ -109,7 +131,7 @@ impl Attached {
     pub(super) fn resume(&mut self, fenced: bool) -> Op {
         if fenced {
             self.resume.token = self.resume.token.wrapping_add(1).max(1);
-            self.host = Host::Nobody;
+            self.change_host(Host::Nobody);
         }
         let held = self.held.numbers().chain(self.settling.iter().copied());
         Op::Resume(self.resume, held.collect())
@@ -117,7 +139,13 @@ impl Attached {
 
     pub(super) fn resumed(&mut self, token: u32, by: BrokerId) {
         if token == self.resume.token {
-            self.host = Host::Only(by);
+            self.change_host(Host::Only(by));
+        }
+    }
+
+    fn change_host(&mut self, host: Host) {
+        if !matches!(self.host, Host::Ended) {
+            self.host = host;
         }
     }
 
@@ -140,7 +168,7 @@ impl Attached {
                 self.host = Host::Only(broker);
                 true
             }
-            Host::Nobody => false,
+            Host::Nobody | Host::Ended => false,
             Host::Only(host) => host == broker,
         }
     }
@@ -149,7 +177,10 @@ impl Attached {
     pub(super) fn end(&mut self) {
         // A resume before the front has taken that event must not attach the consumer again.
         self.resume.holding = true;
-        self.host = Host::Nobody;
+        self.host = match self.queue.kind {
+            QueueKind::Classic { .. } => Host::Ended,
+            QueueKind::Quorum { .. } | QueueKind::Stream { .. } => Host::Nobody,
+        };
     }
 }
 
@@ -180,7 +211,7 @@ mod tests {
     fn what_is_acknowledged_and_not_known_to_the_shard_is_not_lost() {
         let mut attached = attached();
         attached.hold([1, 2, 3]);
-        attached.settle(&[2, 1]);
+        attached.settle(&[2, 1], false);
         let held = |op| match op {
             Op::Resume(_, held) => held,
             other => panic!("expected a resume, got {other:?}"),
@@ -188,6 +219,36 @@ mod tests {
         assert_eq!(held(attached.resume(true)), [3, 2, 1]);
         attached.arrived(1);
         assert_eq!(held(attached.resume(true)), [3, 1]);
+    }
+
+    fn of_a_classic_queue(home: BrokerId) -> Attached {
+        let mut attached = attached();
+        Arc::make_mut(&mut attached.queue).kind = QueueKind::Classic { home };
+        attached
+    }
+
+    #[test]
+    fn a_remote_home_gets_all_settlements_before_the_consumer_is_done() {
+        let mut attached = of_a_classic_queue(BrokerId(2));
+        attached.hold([1, 2]);
+        attached.settle(&[2, 1], true);
+        attached.cancelled = true;
+        attached.finish_settlements(&[2]);
+        assert!(matches!(attached.resume(true), Op::Resume(_, held) if held == [1]));
+        assert!(!attached.is_done(true));
+        assert!(attached.is_done(false), "the queue has moved here");
+        attached.finish_settlements(&[1]);
+        assert!(attached.is_done(true));
+    }
+
+    #[test]
+    fn an_ended_consumer_of_a_classic_queue_admits_nothing_after_a_resume() {
+        let home = BrokerId(2);
+        let mut attached = of_a_classic_queue(home);
+        attached.end();
+        attached.resume(true);
+        attached.resumed(1, home);
+        assert!(!attached.admits(home));
     }
 
     #[test]

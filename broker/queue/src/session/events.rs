@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use broker_runtime::clock::{now, sleep_until};
-use machine::metadata::image::{Queue, QueueKind};
+use machine::metadata::image::Queue;
 
 use super::{Consumer, Event, Shared, delivery};
 use crate::budget::Share;
@@ -81,7 +81,9 @@ impl Events {
                 };
                 (Some(queue), Op::Written { consumer, count })
             } else {
-                let queue = self.shared.settled(consumer, &unwritten.positions);
+                let queue = self
+                    .shared
+                    .settled(&self.links, consumer, &unwritten.positions);
                 let op = Op::Settle {
                     consumer,
                     positions: unwritten.positions,
@@ -178,13 +180,14 @@ impl Events {
     /// The last event of a consumer.
     ///
     /// A shard is told once more what that holds. Something else may have been lost on the way, or be late, and after
-    /// its last settlement nobody would know the consumer any more to say so.
+    /// its last settlement nobody would know the consumer any more to say so. A remote home gets a leave when
+    /// the consumer is done. This broker may have cancelled the consumer without telling the home.
     fn end(&self, consumer: u32, by_client: bool) -> Option<Event> {
-        let (event, queue, held) = self.shared.cancelled(consumer, by_client)?;
-        if matches!(queue.kind, QueueKind::Quorum { .. }) {
+        let (event, queue, op) = self.shared.cancelled(&self.links, consumer, by_client)?;
+        if let Some(op) = op {
             let request = Request {
                 queue: queue.id,
-                op: held,
+                op,
             };
             let batch = Batch {
                 session: self.shared.key,

@@ -11,7 +11,7 @@ use super::attached::Attached;
 use super::publishes::Publishes;
 use super::{ChannelId, Consumer, Event, GETTER};
 use crate::inflight::Inflight;
-use crate::links::Batch;
+use crate::links::{Batch, Host, Links};
 use crate::mailbox::Mailbox;
 use crate::protocol::{Op, QueueId, Reply, Request, Response, SessionKey};
 
@@ -43,12 +43,18 @@ impl Shared {
     }
 
     /// Counts settlements out and forgets a cancelled consumer with its last one.
-    pub(super) fn settled(&self, consumer: u32, positions: &[u64]) -> Option<Arc<Queue>> {
+    pub(super) fn settled(
+        &self,
+        links: &Links,
+        consumer: u32,
+        positions: &[u64],
+    ) -> Option<Arc<Queue>> {
         let mut consumers = self.consumers.lock();
         let attached = consumers.get_mut(&consumer)?;
-        attached.settle(positions);
+        let is_remote = matches!(links.host(&attached.queue), Host::Broker(_));
+        attached.settle(positions, is_remote);
         let queue = attached.queue.clone();
-        if attached.is_done() {
+        if attached.is_done(is_remote) {
             consumers.remove(&consumer);
         }
         Some(queue)
@@ -57,9 +63,10 @@ impl Shared {
     /// A consumer's last event, the first time; with it what its queue is told, see `Events::end`.
     pub(super) fn cancelled(
         &self,
+        links: &Links,
         consumer: u32,
         by_client: bool,
-    ) -> Option<(Event, Arc<Queue>, Op)> {
+    ) -> Option<(Event, Arc<Queue>, Option<Op>)> {
         let mut consumers = self.consumers.lock();
         let attached = consumers.get_mut(&consumer)?;
         if attached.cancelled || attached.resume.prefetch == GETTER {
@@ -72,11 +79,17 @@ impl Shared {
             consumer: Consumer(consumer),
             by_client,
         };
-        let (queue, held) = (attached.queue.clone(), attached.resume(false));
-        if attached.is_done() {
+        let (queue, host) = (attached.queue.clone(), links.host(&attached.queue));
+        let is_done = attached.is_done(matches!(host, Host::Broker(_)));
+        let op = match host {
+            Host::Shard(_) => Some(attached.resume(false)),
+            Host::Broker(_) => is_done.then_some(Op::Leave { consumer }),
+            Host::Driver(_) | Host::Topic(_) => None,
+        };
+        if is_done {
             consumers.remove(&consumer);
         }
-        Some((event, queue, held))
+        Some((event, queue, op))
     }
 
     /// What to tell a host that may have lost what was under way. `fenced`: whatever it or another has said
@@ -196,6 +209,38 @@ impl Shared {
                 attached.arrived(settled);
             }
         }
+    }
+
+    /// These requests have reached the remote home of their queues, or were dropped. Returns the leaves of the
+    /// cancelled consumers that are done now: the home may have missed their cancel.
+    pub(crate) fn finish_settlements(&self, requests: &[Request]) -> Option<Batch> {
+        let mut leaves = Vec::new();
+        let mut consumers = self.consumers.lock();
+        for request in requests {
+            if let Op::Settle {
+                consumer,
+                positions,
+                ..
+            } = &request.op
+                && let Some(attached) = consumers.get_mut(consumer)
+            {
+                attached.finish_settlements(positions);
+                if attached.is_done(true) {
+                    consumers.remove(consumer);
+                    leaves.push(Request {
+                        queue: request.queue,
+                        op: Op::Leave {
+                            consumer: *consumer,
+                        },
+                    });
+                }
+            }
+        }
+        (!leaves.is_empty()).then(|| Batch {
+            session: self.key,
+            requests: leaves,
+            permit: self.inflight.take(0),
+        })
     }
 
     pub(crate) fn key(&self) -> SessionKey {

@@ -61,6 +61,18 @@ fn a_consumer_without_acks_is_bounded_by_the_bytes_it_has_not_written() {
 }
 
 #[test]
+fn the_lost_deliveries_of_a_cancelled_consumer_go_to_another_before_later_messages() {
+    let mut scene = Scene::classic();
+    attach_windowed(&mut scene, 0, 2);
+    scene.put(1..=3).says("1<1 1<2");
+    let effects = &mut scene.effects;
+    scene.machine.resume_cancelled(NOW, key(1), &[1], effects);
+    assert_eq!(*effects, [Effect::Cancelled { consumer: key(1) }]);
+    let next = scene.machine.get(NOW, key(2), true, effects);
+    assert_eq!(next.map(|got| (got.position, got.left)), Some((2, 1)));
+}
+
+#[test]
 fn deliveries_that_were_lost_on_the_way_leave_the_window() {
     let mut scene = Scene::classic();
     attach_windowed(&mut scene, 0, 2);

@@ -80,6 +80,7 @@ impl Hosted {
     /// Returns the brokers that have consumers or unacknowledged gets.
     pub(in crate::classic) fn freeze(&mut self) -> Result<BTreeSet<BrokerId>, MoveError> {
         self.check_service()?;
+        self.check_no_suspects()?;
         self.leaving = Some(Box::new(Leaving::Frozen(Vec::new())));
         let consumers = self.machine.consumers().into_iter();
         Ok(consumers.map(|key| BrokerId(key.broker)).collect())

@@ -9,10 +9,11 @@ use machine::metadata::image::{Image, Queue, QueueKind};
 use model::BrokerId;
 
 use super::Hosted;
-use crate::classic::Context;
+use crate::classic::{Context, Suspicion};
 use crate::links::Links;
+use crate::moving::MoveError;
 use crate::outbox::Outbox;
-use crate::protocol::{Op, Reply, Response, SessionKey};
+use crate::protocol::{Op, Reply, Response, Resume, SessionKey};
 use crate::shared_store::SharedStore;
 use crate::sync::Syncer;
 use crate::testing::{text, transient};
@@ -68,6 +69,38 @@ fn get(hosted: &mut Hosted, context: &Context) -> Reply {
         Some(Response::Called { reply, .. }) => reply,
         other => panic!("no answer but {other:?}"),
     }
+}
+
+#[test]
+fn a_queue_with_a_suspected_consumer_is_not_frozen() {
+    let dir = tempfile::tempdir().unwrap();
+    let context = context(dir.path());
+    let mut hosted = Hosted::open(
+        queue(),
+        dir.path().join("q"),
+        &Image::default(),
+        &context,
+        0,
+    );
+    let resume = Resume {
+        consumer: 1,
+        holding: false,
+        no_ack: false,
+        exclusive: false,
+        prefetch: 0,
+        priority: 0,
+        token: 0,
+        timeout_ms: None,
+    };
+    let (broker, outbox) = (HERE, &mut Outbox::default());
+    hosted.take(SESSION, Op::Consume(resume, 1), 0, &context, outbox);
+    assert!(!hosted.suspect(Suspicion { broker, number: 1 }, 0));
+    assert!(matches!(hosted.freeze(), Err(MoveError::Silent(HERE))));
+
+    hosted.take(SESSION, Op::Resume(resume, Vec::new()), 0, &context, outbox);
+    hosted.freeze().unwrap();
+    assert!(hosted.suspect(Suspicion { broker, number: 2 }, 0));
+    assert!(hosted.check_undisturbed().is_err());
 }
 
 #[test]
