@@ -1,7 +1,7 @@
 """A broker is paused for three seconds, while consumers of the second broker hold deliveries of the first broker's classic queues.
 
 During the pause one consumer acknowledges its delivery, and another closes its connection. The acknowledged message must not come
-again. The other message must come again. Both consumers must leave their queues. Each of the two brokers is paused once."""
+again. The other message must come again. Both consumers must leave their queues. Each of the two brokers is paused once, in a cluster of its own."""
 
 import argparse
 import os
