@@ -97,6 +97,8 @@ impl Server {
             leader_epoch: None,
             last_fetched_epoch: None,
         };
+        // Callers take an empty read for the end. A new leader's high watermark may be behind its predecessor's.
+        let knows_end = ends(&replica).is_some();
         let cached = replica.read_cached(read).transpose();
         let data = match cached {
             Some(data) => data,
@@ -109,6 +111,7 @@ impl Server {
             }
         };
         match data {
+            Ok(data) if !knows_end && data.batches.iter().all(Bytes::is_empty) => Answer::Again,
             Ok(data) => data.without_aborted().map_or(Answer::Again, Answer::Read),
             Err(ReadError::OffsetOutOfRange { start, end }) => Answer::Ends(Ends { start, end }),
             Err(ReadError::Beyond { epoch, start, end }) => {
