@@ -453,7 +453,7 @@ async fn restarted_leader_knows_what_was_committed_before_its_followers_say_so()
     // A reader inside the broker must not take that watermark for the end.
     let broker = &cluster.brokers[&1];
     let (roster, mesh) = (broker.partitions.roster(), broker.mesh.clone());
-    let leaders = crate::leaders::Leaders::start(cluster.metadata.clone(), roster, mesh);
+    let leaders = leaders::Leaders::start(cluster.metadata.clone(), roster, mesh);
     let reading = leaders.read(partition, Offset(2), 1 << 20);
     let (run, ()) = futures::join!(reading, async { cluster.connect(2) });
     assert_eq!(run.unwrap().next_offset(), Offset(3));
