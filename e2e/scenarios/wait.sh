@@ -5,6 +5,9 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../..
 namespace=flights
 say() { printf '   %s %s\n' "$(date +%T)" "$*" >&2; }
+# `set -e` ends a scenario without a message.
+set -E
+trap '[ $BASH_SUBSHELL -gt 0 ] || say "failed in ${BASH_SOURCE[0]##*/}, line $LINENO: $BASH_COMMAND"' ERR
 k() { kubectl -n "$namespace" "$@"; }
 until_true() { # SECONDS WHAT CMD...: polls a state that `kubectl wait` cannot express
   local end=$((SECONDS + $1)) what=$2; shift 2
@@ -39,6 +42,7 @@ spec:
         env:
         - {name: PYTHONPATH, value: /site-packages}
         - {name: PYTHONUNBUFFERED, value: "1"}
+        - {name: PYTHONFAULTHANDLER, value: "1"}
         - {name: KAFKA, value: "$(brokers 'flights-%d.flights-brokers:9092')"}
         - {name: AMQP_PASSWORD, valueFrom: {secretKeyRef: {name: flights-client, key: password}}}
         - {name: AMQP, value: "$(brokers 'amqp://flights:$(AMQP_PASSWORD)@flights-%d.flights-brokers:5672/')"}
@@ -49,8 +53,13 @@ spec:
 E
 }
 job_ended() { [ -n "$(k get job "$1" -o jsonpath='{.status.conditions[?(@.status=="True")].type}' | grep -E 'Complete|Failed')" ]; }
+abort_job() { # NAME: prints the Python stack of each process. `kill -1` leaves out pid 1.
+  k exec "job/$1" -- /bin/sh -c 'kill -ABRT -1; kill -ABRT 1' || true
+  until_true 30 "the aborted job $1" job_ended "$1" || true
+  k logs "job/$1" --tail=60
+}
 end_job() {
-  until_true 900 "job $1" job_ended "$1"
+  until_true 900 "job $1" job_ended "$1" || { abort_job "$1"; return 1; }
   k logs "job/$1" --tail=30
   k get job "$1" -o jsonpath='{.status.succeeded}' | grep -qx 1
 }
