@@ -97,6 +97,20 @@ fn every_own_key_that_is_read_is_in_the_catalogue_with_its_default() {
 }
 
 #[test]
+fn every_own_key_whose_range_starts_at_zero_takes_zero() {
+    let keys = api::config::catalogue(api::config::Scope::Broker).iter();
+    let from_zero: Vec<&str> = keys
+        .filter(|key| matches!(key.rule, api::config::Rule::Range { min: Some(0.0), .. }))
+        .map(|key| key.name)
+        .filter(|name| name.starts_with("millrace."))
+        .collect();
+    assert!(from_zero.contains(&"millrace.log.tail.bytes"));
+    for name in from_zero {
+        Config::parse(SMALL, &[format!("{name}=0")]).expect(name);
+    }
+}
+
+#[test]
 fn a_value_of_any_known_key_is_refused_in_kafkas_words() {
     check_refused(
         "num.partitions=many",

@@ -212,7 +212,7 @@ descriptions:
   millrace.peer.queue.bytes: Maximum bytes that wait to be sent on one connection to another broker.
   millrace.peer.suspect.ms: Silence after which another broker is considered down. It is counted in this broker's heartbeats, so it stretches when CPU is short. It must exceed twice `millrace.peer.heartbeat.ms`.
   millrace.queue.cache.bytes.max: Memory for the cached messages of each classic queue.
-  millrace.queue.consumer.grace.ms: Time for which a classic queue keeps the consumers of a silent broker, with their unacknowledged deliveries. The broker refuses 0, so the lowest value is 1.
+  millrace.queue.consumer.grace.ms: Time for which a classic queue keeps the consumers of a silent broker, with their unacknowledged deliveries.
   millrace.queue.consumer.unwritten.bytes.max: Maximum bytes that are assigned to a consumer and not yet written to its socket.
   millrace.queue.consumer.unwritten.max: Maximum number of messages that are assigned to a consumer and not yet written to its socket.
   millrace.queue.drivers: Number of threads that run classic queues.
