@@ -27,6 +27,7 @@ class Member:
             "auto.offset.reset": "earliest",
             "enable.auto.commit": False,
             "session.timeout.ms": 10_000,
+            **flights.NO_REBOOTSTRAP,
         })
         self.reports = confluent_kafka.Producer({
             "bootstrap.servers": os.environ["KAFKA"],

@@ -14,6 +14,8 @@ GROUP = "flight-book"
 EXCHANGE = "flights.events"
 QUEUE = "flights.cancelled"
 ROWS = 336_776
+# A consumer of librdkafka 2.16 can deadlock in a re-bootstrap; see "Limits" in docs/clients.md.
+NO_REBOOTSTRAP = {"metadata.recovery.strategy": "none"}
 
 
 def rows():

@@ -111,6 +111,7 @@ def read_dead_letters():
         "group.id": "flights-reconciliation",
         "socket.connection.setup.timeout.ms": 5_000,
         "enable.auto.commit": False,
+        **flights.NO_REBOOTSTRAP,
     })
     partitions = consumer.list_topics(flights.DEAD_LETTERS, 30).topics[flights.DEAD_LETTERS].partitions
     letters, uncaused = set(), 0
