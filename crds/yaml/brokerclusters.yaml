@@ -2440,9 +2440,21 @@ spec:
                 type: array
               update:
                 default:
+                  minReady: 30s
                   strategy: Auto
                 description: How a change that needs a restart reaches the brokers.
                 properties:
+                  minReady:
+                    default: 30s
+                    description: |-
+                      How long all other brokers must have been ready before a restart begins. Clients reach a new
+                      pod only when their DNS caches have dropped the old address. 0s turns the wait off.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: update.minReady must be at most 5m
+                      rule: duration(self) <= duration('5m')
                   restart:
                     description: >-
                       Any text, such as a date. Each new value restarts every broker once. Removing
@@ -2453,7 +2465,7 @@ spec:
                   strategy:
                     default: Auto
                     description: |-
-                      Auto: one broker at a time, as soon as the brokers allow it. Supervised: each restart also
+                      Auto: one broker at a time, when the brokers and minReady allow it. Supervised: each restart also
                       waits for the annotation millrace.dev/approve-restart. Paused: no broker is restarted.
                     enum:
                     - Auto

@@ -36,6 +36,8 @@ pub struct Pod {
     /// Hash of the template that it was made from.
     pub target: String,
     pub ready: bool,
+    /// When it became ready, by its node's clock.
+    pub ready_since_ms: Option<i64>,
     /// Deletion has begun.
     pub terminating: bool,
     /// Its broker has run, be it for a moment.
@@ -85,6 +87,8 @@ pub struct World<'a> {
     /// `Some` if each restart needs an approval: the one that is given, or an empty text.
     pub approved: Option<&'a str>,
     pub holder: &'a str,
+    /// How long the other pods must have been ready before a restart begins.
+    pub min_ready_ms: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -137,11 +141,11 @@ pub fn candidate<'a>(world: &World<'a>) -> Option<&'a Pod> {
 pub fn next(world: &World<'_>, now_ms: i64) -> Next {
     match world.current {
         Some(current) => go_on(world, current, now_ms),
-        None => begin(world),
+        None => begin(world, now_ms),
     }
 }
 
-fn begin(world: &World<'_>) -> Next {
+fn begin(world: &World<'_>, now_ms: i64) -> Next {
     let outdated = outdated(world);
     let Some(pod) = outdated.first() else {
         return Next::Idle;
@@ -162,6 +166,14 @@ fn begin(world: &World<'_>) -> Next {
         && let Some(why) = somebody_missing(world, pod)
     {
         return blocked(why);
+    }
+    if !pod.is_idle()
+        && let Some(recent) = recently_ready(world, pod, now_ms)
+    {
+        return wait(format!(
+            "{} has been ready for less than update.minReady",
+            recent.name
+        ));
     }
     Next::Record(Restart {
         pod: pod.name.clone(),
@@ -298,6 +310,15 @@ fn somebody_missing(world: &World<'_>, except: &Pod) -> Option<String> {
             Some(p) if !p.ready => Some(with_trouble(p, "is not ready")),
             Some(_) => None,
         })
+}
+
+/// A pod that clients may still look up at its former address. Without this wait, a roll of three
+/// brokers ends within one DNS cache time, and clients can reach none of them.
+fn recently_ready<'a>(world: &World<'a>, except: &Pod, now_ms: i64) -> Option<&'a Pod> {
+    // A time far in the future comes from a wrong clock, which must not hold the roll.
+    let is_recent = |since: i64| now_ms.abs_diff(since) < world.min_ready_ms;
+    let mut others = world.pods.iter().filter(|p| p.broker != except.broker);
+    others.find(|p| p.ready_since_ms.is_some_and(is_recent))
 }
 
 fn with_trouble(pod: &Pod, state: &str) -> String {

@@ -10,10 +10,10 @@ use crate::duration::Duration;
 pub const APPROVE_RESTART: &str = "millrace.dev/approve-restart";
 
 /// How a change that needs a restart reaches the brokers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Update {
-    /// Auto: one broker at a time, as soon as the brokers allow it. Supervised: each restart also
+    /// Auto: one broker at a time, when the brokers and minReady allow it. Supervised: each restart also
     /// waits for the annotation millrace.dev/approve-restart. Paused: no broker is restarted.
     #[serde(default)]
     pub strategy: UpdateStrategy,
@@ -21,6 +21,28 @@ pub struct Update {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub restart: Option<String>,
+    /// How long all other brokers must have been ready before a restart begins. Clients reach a new
+    /// pod only when their DNS caches have dropped the old address. 0s turns the wait off.
+    // The limit stays below the 10 minutes after which a waiting roll raises an alert.
+    #[serde(default = "dns_cache_time")]
+    #[x_kube(validation = Rule::new("duration(self) <= duration('5m')")
+        .message("update.minReady must be at most 5m"))]
+    pub min_ready: Duration,
+}
+
+impl Default for Update {
+    fn default() -> Self {
+        Self {
+            strategy: UpdateStrategy::default(),
+            restart: None,
+            min_ready: dns_cache_time(),
+        }
+    }
+}
+
+/// The time for which the DNS server of a kubeadm cluster caches an answer.
+fn dns_cache_time() -> Duration {
+    Duration::from_millis(30_000)
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -51,6 +51,9 @@ cases:
   - { name: supervised restart, update: { update: { strategy: Supervised, restart: monday } } }
   - { name: rebalance, update: { rebalance: { id: monday, action: DryRun } } }
   - { name: rebalance without an id, create: { rebalance: { action: Run } }, refused: required }
+  - { name: no wait between restarts, update: { update: { minReady: 0s } } }
+  - { name: longest wait between restarts, update: { update: { minReady: 5m } } }
+  - { name: too long a wait between restarts, create: { update: { minReady: 301s } }, refused: at most 5m }
   - { name: rebuild, update: { rebuild: { policy: Never, after: 1h } } }
   - { name: rebuild by default, update: { rebuild: {} } }
   - { name: rebuild at once, create: { rebuild: { after: 1s } }, refused: at least 10s }

@@ -37,11 +37,18 @@ pub(super) fn for_roller(pod: &Pod, cluster: &Deployed) -> Option<roller::Pod> {
         broker: ordinal(pod)?,
         target: pod.annotations().get(TARGET).cloned().unwrap_or_default(),
         ready: is_ready(pod),
+        ready_since_ms: ready_since_ms(pod),
         terminating: pod.metadata.deletion_timestamp.is_some(),
         started: has_started(pod),
         broken: trouble.as_ref().is_some_and(|t| t.broken),
         trouble: trouble.map(|t| t.words),
     })
+}
+
+fn ready_since_ms(pod: &Pod) -> Option<i64> {
+    let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
+    let ready = conditions.find(|c| c.type_ == "Ready" && c.status == "True")?;
+    Some(ready.last_transition_time.as_ref()?.0.as_millisecond())
 }
 
 pub(super) fn ordinal(pod: &Pod) -> Option<i32> {

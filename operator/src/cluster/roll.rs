@@ -43,6 +43,7 @@ pub(super) async fn step(
         approved: (object.spec.update.strategy == UpdateStrategy::Supervised)
             .then(|| approved.map_or("", String::as_str)),
         holder: &holder,
+        min_ready_ms: object.spec.update.min_ready.as_millis().unsigned_abs(),
     };
     let answers = ask(view, &world).await;
     world.brokers = answers.as_ref();

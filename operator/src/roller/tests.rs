@@ -2,6 +2,7 @@ use super::*;
 use api::admin::PartitionName;
 
 const NEW: &str = "new";
+const MIN_READY_MS: u64 = 30_000;
 
 fn pod(broker: i32, target: &str) -> Pod {
     Pod {
@@ -11,6 +12,7 @@ fn pod(broker: i32, target: &str) -> Pod {
         broker,
         target: target.into(),
         ready: true,
+        ready_since_ms: None,
         terminating: false,
         started: true,
         broken: false,
@@ -59,6 +61,7 @@ fn step(pods: &[Pod], current: Option<&Restart>, brokers: Option<&Brokers>) -> N
             paused: false,
             approved: None,
             holder: "me",
+            min_ready_ms: MIN_READY_MS,
         },
         0,
     )
@@ -128,6 +131,7 @@ fn a_paused_update_restarts_nothing() {
         paused: true,
         approved: None,
         holder: "me",
+        min_ready_ms: MIN_READY_MS,
     };
     assert_eq!(next(&world, 0), Next::Paused { outdated: 1 });
 }
@@ -396,6 +400,7 @@ fn world<'a>(pods: &'a [Pod], brokers: &'a Brokers) -> World<'a> {
         paused: false,
         approved: None,
         holder: "me",
+        min_ready_ms: MIN_READY_MS,
     }
 }
 
@@ -444,4 +449,43 @@ fn the_restart_of_a_broker_that_was_scaled_away_ends() {
     let pods = [0, 1, 2].map(|id| pod(id, NEW));
     let next = step(&pods, Some(&intent(&pod(3, "old"))), Some(&brokers()));
     assert_eq!(next, Next::Finish { permit: None });
+}
+
+fn ready_since(since_ms: i64, pod: Pod) -> Pod {
+    Pod {
+        ready_since_ms: Some(since_ms),
+        ..pod
+    }
+}
+
+#[test]
+fn a_restart_begins_only_when_the_other_pods_have_been_ready_for_min_ready() {
+    let pods = [pod(0, "old"), ready_since(0, pod(1, NEW)), pod(2, "old")];
+    let (brokers, begins) = (brokers(), Next::Record(intent(&pods[0])));
+    let mut world = world(&pods, &brokers);
+    waits_for(next(&world, 0), "main-1 has been ready for less");
+    waits_for(next(&world, 29_999), "update.minReady");
+    assert_eq!(next(&world, 30_000), begins);
+    world.min_ready_ms = 0;
+    assert_eq!(next(&world, 0), begins);
+}
+
+#[test]
+fn min_ready_delays_neither_a_pod_by_its_own_age_nor_a_repair_nor_the_end() {
+    let recent = |id, target| ready_since(0, pod(id, target));
+    let pods = [recent(0, "old"), pod(1, NEW), pod(2, NEW)];
+    assert_eq!(step(&pods, None, None), Next::Record(intent(&pods[0])));
+    let mut pods = [pod(0, "old"), recent(1, NEW), recent(2, NEW)];
+    pods[0].broken = true;
+    assert_eq!(step(&pods, None, None), Next::Record(intent(&pods[0])));
+    let pods = [0, 1, 2].map(|id| recent(id, NEW));
+    assert_eq!(step(&pods, None, None), Next::Idle);
+}
+
+#[test]
+fn a_node_clock_that_is_far_ahead_does_not_hold_the_roll() {
+    let ahead_by = |ms| [pod(0, "old"), ready_since(ms, pod(1, NEW)), pod(2, NEW)];
+    waits_for(step(&ahead_by(2_000), None, None), "update.minReady");
+    let pods = ahead_by(3_600_000);
+    assert_eq!(step(&pods, None, None), Next::Record(intent(&pods[0])));
 }
