@@ -5,9 +5,9 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../..
 namespace=flights
 say() { printf '   %s %s\n' "$(date +%T)" "$*" >&2; }
-# `set -e` ends a scenario without a message.
+# `set -e` ends a scenario without a message, so this trap names the failed line and its callers.
 set -E
-trap '[ $BASH_SUBSHELL -gt 0 ] || say "failed in ${BASH_SOURCE[0]##*/}, line $LINENO: $BASH_COMMAND"' ERR
+trap '[ $BASH_SUBSHELL -gt 0 ] || say "failed in ${BASH_SOURCE[*]##*/}, lines $LINENO ${BASH_LINENO[*]}: $BASH_COMMAND"' ERR
 k() { kubectl -n "$namespace" "$@"; }
 until_true() { # SECONDS WHAT CMD...: polls a state that `kubectl wait` cannot express
   local end=$((SECONDS + $1)) what=$2; shift 2
@@ -53,7 +53,7 @@ spec:
 E
 }
 job_ended() { [ -n "$(k get job "$1" -o jsonpath='{.status.conditions[?(@.status=="True")].type}' | grep -E 'Complete|Failed')" ]; }
-abort_job() { # NAME: prints the Python stack of each process. `kill -1` leaves out pid 1.
+abort_job() { # NAME: aborts the job to print its Python stacks. The target -1 excludes pid 1, hence the second kill.
   k exec "job/$1" -- /bin/sh -c 'kill -ABRT -1; kill -ABRT 1' || true
   until_true 30 "the aborted job $1" job_ended "$1" || true
   k logs "job/$1" --tail=60

@@ -36,7 +36,7 @@ pub struct Pod {
     /// Hash of the template that it was made from.
     pub target: String,
     pub ready: bool,
-    /// When it became ready, by its node's clock.
+    /// When the pod became ready, by its node's clock.
     pub ready_since_ms: Option<i64>,
     /// Deletion has begun.
     pub terminating: bool,
@@ -163,17 +163,9 @@ fn begin(world: &World<'_>, now_ms: i64) -> Next {
     // A pod that has not started is repaired first and takes nobody's availability. Otherwise every
     // other broker has to be there, or a second one would be down.
     if !pod.is_idle()
-        && let Some(why) = somebody_missing(world, pod)
+        && let Some(step) = wait_for_others(world, pod, now_ms)
     {
-        return blocked(why);
-    }
-    if !pod.is_idle()
-        && let Some(recent) = recently_ready(world, pod, now_ms)
-    {
-        return wait(format!(
-            "{} has been ready for less than update.minReady",
-            recent.name
-        ));
+        return step;
     }
     Next::Record(Restart {
         pod: pod.name.clone(),
@@ -218,8 +210,8 @@ fn go_on(world: &World<'_>, current: &Restart, now_ms: i64) -> Next {
     if pod.is_idle() {
         return delete(pod);
     }
-    if let Some(why) = somebody_missing(world, pod) {
-        return blocked(why);
+    if let Some(step) = wait_for_others(world, pod, now_ms) {
+        return step;
     }
     let Some(brokers) = world.brokers else {
         return blocked("no broker answers".to_owned());
@@ -300,6 +292,16 @@ fn outdated<'a>(world: &World<'a>) -> Vec<&'a Pod> {
     pods
 }
 
+/// The step to take while the other pods do not allow the restart of `pod`.
+fn wait_for_others(world: &World<'_>, pod: &Pod, now_ms: i64) -> Option<Next> {
+    if let Some(why) = somebody_missing(world, pod) {
+        return Some(blocked(why));
+    }
+    let name = &recently_ready(world, pod, now_ms)?.name;
+    let why = format!("{name} has been ready for less than update.minReady");
+    Some(wait(why))
+}
+
 fn somebody_missing(world: &World<'_>, except: &Pod) -> Option<String> {
     let by_broker: BTreeMap<i32, &Pod> = world.pods.iter().map(|p| (p.broker, p)).collect();
     (0..world.replicas)
@@ -312,8 +314,8 @@ fn somebody_missing(world: &World<'_>, except: &Pod) -> Option<String> {
         })
 }
 
-/// A pod that clients may still look up at its former address. Without this wait, a roll of three
-/// brokers ends within one DNS cache time, and clients can reach none of them.
+/// A pod that clients may still look up at its former address. Without `update.minReady`, a roll of
+/// three brokers can end before DNS caches expire. Clients then reach no broker.
 fn recently_ready<'a>(world: &World<'a>, except: &Pod, now_ms: i64) -> Option<&'a Pod> {
     // A time far in the future comes from a wrong clock, which must not hold the roll.
     let is_recent = |since: i64| now_ms.abs_diff(since) < world.min_ready_ms;

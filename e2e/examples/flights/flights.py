@@ -14,7 +14,7 @@ GROUP = "flight-book"
 EXCHANGE = "flights.events"
 QUEUE = "flights.cancelled"
 ROWS = 336_776
-# A consumer of librdkafka 2.16 can deadlock in a re-bootstrap; see "Limits" in docs/clients.md.
+# A consumer of librdkafka 2.16 can deadlock in a re-bootstrap: https://github.com/confluentinc/librdkafka/issues/5476
 NO_REBOOTSTRAP = {"metadata.recovery.strategy": "none"}
 
 

@@ -15,6 +15,9 @@ use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
 
+#[cfg(test)]
+mod tests;
+
 /// Reason of a roll that may not go on.
 pub(super) const BLOCKED: &str = "RollBlocked";
 /// Life of a permit; a restart that takes longer asks again.
@@ -241,7 +244,7 @@ async fn finish(
 }
 
 async fn conclude(pass: &mut Pass<'_>, before: Option<&Roll>, mut roll: Roll) {
-    let same_wait = before.filter(|before| before.phase == roll.phase && before.done == roll.done);
+    let same_wait = before.filter(|before| is_same_wait(before, &roll));
     let since = same_wait.and_then(|before| before.waiting_since.clone());
     if !roll.waiting_for.is_empty() {
         roll.waiting_since = since.or(Some(Time(pass.now)));
@@ -258,6 +261,13 @@ async fn conclude(pass: &mut Pass<'_>, before: Option<&Roll>, mut roll: Roll) {
         RollPhase::Idle | RollPhase::Paused => {}
     }
     pass.status.roll = Some(roll);
+}
+
+/// A step of the roll ends a wait by clearing `waiting_since`. A pod whose readiness flaps changes the
+/// phase and `done` without any progress, and must not restart the time of the alert.
+fn is_same_wait(before: &Roll, roll: &Roll) -> bool {
+    let is_active = |roll: &Roll| matches!(roll.phase, RollPhase::Rolling | RollPhase::Blocked);
+    (is_active(before) && is_active(roll)) || (before.phase, before.done) == (roll.phase, roll.done)
 }
 
 /// What the verdict tolerates: no order of restarts keeps it serving.

@@ -471,7 +471,7 @@ fn a_restart_begins_only_when_the_other_pods_have_been_ready_for_min_ready() {
 }
 
 #[test]
-fn min_ready_delays_neither_a_pod_by_its_own_age_nor_a_repair_nor_the_end() {
+fn min_ready_ignores_the_next_pod_a_broken_pod_and_a_finished_roll() {
     let recent = |id, target| ready_since(0, pod(id, target));
     let pods = [recent(0, "old"), pod(1, NEW), pod(2, NEW)];
     assert_eq!(step(&pods, None, None), Next::Record(intent(&pods[0])));
@@ -480,6 +480,16 @@ fn min_ready_delays_neither_a_pod_by_its_own_age_nor_a_repair_nor_the_end() {
     assert_eq!(step(&pods, None, None), Next::Record(intent(&pods[0])));
     let pods = [0, 1, 2].map(|id| recent(id, NEW));
     assert_eq!(step(&pods, None, None), Next::Idle);
+}
+
+#[test]
+fn a_recorded_restart_waits_for_a_pod_that_was_replaced_meanwhile() {
+    let pods = [pod(0, "old"), ready_since(0, pod(1, NEW)), pod(2, "old")];
+    let (brokers, current) = (brokers(), intent(&pods[0]));
+    let mut world = world(&pods, &brokers);
+    world.current = Some(&current);
+    waits_for(next(&world, 0), "main-1 has been ready for less");
+    assert_eq!(next(&world, 30_000), Next::Acquire { broker: 0 });
 }
 
 #[test]
