@@ -14,6 +14,9 @@ until_true() { # SECONDS WHAT CMD...: polls a state that `kubectl wait` cannot e
   until "$@"; do [ $SECONDS -lt $end ] || { say "gave up waiting: $what"; return 1; }; sleep 0.5; done
 }
 ready() { k wait --for=condition=Ready "$@" --timeout=240s >/dev/null; }
+established() { # kubectl's selection of CRDs. `kubectl wait` fails at once while a new CRD's conditions are null.
+  until_true 60 "the definitions" "${KUBECTL:-kubectl}" wait --for=condition=Established --timeout=10s "$@" >/dev/null
+}
 all_brokers_ready() { k wait --for=condition=Ready pod -l app.kubernetes.io/part-of=millrace --timeout=240s >/dev/null; }
 brokers() { # FORMAT: each broker's address, separated by commas
   local i separator=; for i in 0 1 2; do printf "%s$1" "$separator" "$i"; separator=,; done
