@@ -28,7 +28,7 @@ impl Log {
             return self.reset_to(offset);
         }
         let last_kept = self.shared().segment_for(Offset(offset.0 - 1));
-        let _paused = last_kept.as_ref().map(|segment| segment.sending.pause());
+        let paused = last_kept.as_ref().map(|segment| segment.sending.pause());
         if let Some(segment) = &last_kept {
             self.protect_sent(segment, offset)?;
         }
@@ -39,6 +39,11 @@ impl Log {
         self.drop_newest(offset)?;
         let segment = self.active.clone();
         let Cut { first, end } = Cut::find(&segment, offset)?;
+        if end < self.start_offset() {
+            // The cut batch also holds the start, so no record is left.
+            drop(paused);
+            return self.reset_to(self.start_offset());
+        }
         // A batch that reaches over `offset` goes whole, and compaction may have left none right before
         // it: the log ends where its last batch does, as it will when it is opened anew.
         if end < offset {

@@ -139,17 +139,33 @@ impl Model {
     }
 }
 
+fn check_steps(steps: &[Step]) {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), small());
+    let mut model = Model::default();
+    for step in steps {
+        log = model.apply(step, log, dir.path());
+        model.check(&log);
+    }
+}
+
+#[test]
+fn a_cut_of_the_batch_that_holds_the_start_empties_the_log() {
+    let append = || Step::Append {
+        batches: 2,
+        records: 3,
+    };
+    for after in [append(), Step::Reopen, Step::CleanRestart] {
+        let (start_at_4, cut_at_5) = (Step::DeleteBefore(4), Step::Truncate(1));
+        check_steps(&[append(), start_at_4, cut_at_5, after, append()]);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 60, ..ProptestConfig::default() })]
 
     #[test]
     fn log_behaves_as_a_list_of_batches(steps in proptest::collection::vec(any_step(), 1..40)) {
-        let dir = tempfile::tempdir().unwrap();
-        let mut log = open(dir.path(), small());
-        let mut model = Model::default();
-        for step in &steps {
-            log = model.apply(step, log, dir.path());
-            model.check(&log);
-        }
+        check_steps(&steps);
     }
 }
