@@ -16,7 +16,7 @@ pub const LEVEL: Level = Level(5);
 #[derive(Clone, Debug)]
 pub struct Digests {
     pub index: u64,
-    /// `None` of a member that is away or behind.
+    /// `None` if the member is unreachable, is behind, or restarted meanwhile.
     pub members: Vec<(BrokerId, Option<Bytes>)>,
 }
 

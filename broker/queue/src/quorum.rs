@@ -223,7 +223,7 @@ impl Shard {
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
             Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
             Command::Ledger(call) => return Ok(self.answer_ledger(call, now_ms)),
-            Command::Digest => return Ok(self.digest(entry.index)),
+            Command::Digest => return Ok(self.digest(entry)),
             Command::Tick => self.tick(now_ms),
             Command::Gone { broker } => self.gone(broker, false, now_ms),
             Command::Adopt { level } => self.adopt(level, now_ms),
@@ -233,11 +233,14 @@ impl Shard {
         Ok(Bytes::new())
     }
 
-    /// Takes down a digest of the state at this entry; the reply is its index.
-    fn digest(&self, index: u64) -> Bytes {
-        let digest = snapshot::digest(&self.state).ok();
-        *self.outlook.digest.lock() = digest.map(|digest| (index, digest));
-        Bytes::copy_from_slice(&index.to_be_bytes())
+    /// Computes a digest of the state, unless the entry is recovered. The reply is the entry's index.
+    fn digest(&self, entry: &Entry) -> Bytes {
+        // A digest reads every queued message. A restart must not repeat that for each past request.
+        if !entry.is_recovered {
+            let digest = snapshot::digest(&self.state).ok();
+            *self.outlook.digest.lock() = digest.map(|digest| (entry.index, digest));
+        }
+        Bytes::copy_from_slice(&entry.index.to_be_bytes())
     }
 
     /// After an entry: what the keeper has to know, and what sessions hear.

@@ -48,6 +48,8 @@ pub(super) struct Parts {
 struct Shared {
     parts: Parts,
     state: Mutex<State>,
+    /// The last log id when the group started on this broker.
+    last_recovered: Option<LogId>,
     /// Continues from the highest time that an entry carried. Apart from `state`, which is locked while a snapshot is
     /// installed.
     clock: Mutex<Steady>,
@@ -91,7 +93,9 @@ impl Applier {
         let snapshot_bytes = parts.shelf.size_bytes(parts.group);
         let mut clock = Steady::new();
         clock.advance(state.clock_ms, Instant::now());
+        let last_recovered = parts.log.lock().last();
         Ok(Self(Arc::new(Shared {
+            last_recovered,
             clock: Mutex::new(clock),
             may_lead: AtomicBool::new(false),
             snapshot_bytes: AtomicU64::new(snapshot_bytes),
@@ -171,6 +175,7 @@ impl Applier {
                     now_ms: state.clock_ms,
                     commands,
                     leading: state.leading.is_leading(),
+                    is_recovered: Some(entry.log_id) <= self.0.last_recovered,
                 };
                 let applied = state.machine.apply(&entry);
                 let replies = applied.map_err(|stuck| self.halt(entry.index, &stuck))?;

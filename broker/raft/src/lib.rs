@@ -97,6 +97,9 @@ pub struct Entry {
     pub commands: Vec<Bytes>,
     /// Whether this broker leads the group while it applies the entry.
     pub leading: bool,
+    /// Whether the entry's (term, index) is at or below the end of this broker's log when the group started here.
+    /// Never true for an entry proposed since then. It must not affect state or replies.
+    pub is_recovered: bool,
 }
 
 /// Writes one snapshot; captured at an index, run later and elsewhere, again after a failure.
@@ -128,7 +131,7 @@ pub enum Stuck {
     Disk(String),
 }
 
-/// What a group replicates. `apply` must be deterministic in the entry (but for `leading`).
+/// What a group replicates. `apply` must be deterministic in the entry (but for `leading` and `is_recovered`).
 pub trait StateMachine: Send + 'static {
     /// Applies one entry; one reply per command, in order.
     ///

@@ -32,6 +32,7 @@ pub(super) fn start(
                 now_ms: steady_ms(),
                 commands,
                 leading: true,
+                is_recovered: false,
             };
             let outcomes = match machine.apply(&entry) {
                 Ok(outcomes) => outcomes,

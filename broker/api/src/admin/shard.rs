@@ -37,7 +37,8 @@ pub struct ShardDigests {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberDigest {
     pub broker: i32,
-    /// SHA-256 in hexadecimal, of all but the bodies of messages; `None` of a member that is away or behind.
+    /// SHA-256 in hexadecimal, of all but the bodies of messages.
+    /// `None` if the member is unreachable, is behind, or restarted meanwhile.
     pub digest: Option<String>,
 }
 

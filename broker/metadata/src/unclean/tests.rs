@@ -75,6 +75,7 @@ impl Cluster {
             now_ms: self.index.into(),
             commands: vec![replica::encode(&Submission { id, command })],
             leading: false,
+            is_recovered: false,
         };
         let replies = self.replica.apply(&entry).unwrap();
         let (_, reply) = replica::decode_reply(&replies[0]).unwrap();

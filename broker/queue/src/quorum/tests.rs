@@ -199,6 +199,7 @@ fn entry(index: u64, commands: Vec<Bytes>) -> Entry {
         now_ms: 1_000 + i64::try_from(index).unwrap(),
         commands,
         leading: false,
+        is_recovered: false,
     }
 }
 
@@ -824,4 +825,20 @@ fn the_keeper_declares_before_it_configures_and_removes() {
         ),
         "{commands:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restart_does_not_compute_the_digests_in_its_log_again() {
+    let broker = Broker::new();
+    let mut shard = shard(&broker);
+    let mut digest_index = |index: u64, is_recovered| {
+        let entry = Entry {
+            is_recovered,
+            ..entry(index, vec![Command::Digest.encode()])
+        };
+        assert_eq!(apply(&mut shard, &entry), [index.to_be_bytes().as_slice()]);
+        shard.outlook.digest.lock().as_ref().map(|(at, _)| *at)
+    };
+    assert_eq!(digest_index(1, true), None);
+    assert_eq!(digest_index(2, false), Some(2));
 }

@@ -87,7 +87,7 @@ impl Shards {
     }
 
     /// The digest that this member took at that index, once it has come there. `None` when it does not carry the shard,
-    /// had the entry as part of a snapshot, or has taken a later one since.
+    /// received the entry in a snapshot, recovered it from its log after a restart, or has taken a later digest.
     pub(super) async fn digest(&self, shard: ShardId, index: u64) -> Option<Bytes> {
         let Carried { group, outlook } = self.0.here.read().get(&shard).cloned()?;
         let mut applied = group.applied();

@@ -151,6 +151,7 @@ impl Log {
             now_ms: 0,
             commands: vec![command],
             leading: false,
+            is_recovered: false,
         };
         self.push(&mut self.0.state.lock(), entry);
     }
@@ -189,6 +190,7 @@ impl Log {
                 now_ms: wall_ms(),
                 commands,
                 leading: false,
+                is_recovered: false,
             });
         }
         Ok(term)
@@ -296,6 +298,7 @@ impl Log {
             now_ms: 0,
             commands: Vec::new(),
             leading: false,
+            is_recovered: false,
         };
         self.push(&mut state, begins);
         state.follow(chosen);

@@ -1,7 +1,8 @@
 use std::path::Path;
 
 use super::*;
-use crate::types::log_id;
+use crate::types::{self, log_id};
+use crate::wal::Kind;
 
 /// Its process ends while it takes over a snapshot; `None` if it does not.
 struct Dies(Option<&'static str>);
@@ -23,10 +24,14 @@ impl StateMachine for Dies {
 }
 
 fn opened(dir: &Path, machine: Dies) -> Applier {
+    opened_with(dir, Log::default(), machine)
+}
+
+fn opened_with(dir: &Path, log: Log, machine: impl StateMachine) -> Applier {
     let parts = Parts {
         group: GroupId(1),
         this: BrokerId(1),
-        log: Arc::default(),
+        log: Arc::new(Mutex::new(log)),
         shelf: Arc::new(Shelf::open(dir).expect("opens")),
         halt: Halt::default(),
     };
@@ -54,4 +59,49 @@ async fn a_crash_while_a_snapshot_is_installed_leaves_that_one() {
     let mut again = opened(dir.path(), Dies(None));
     let (applied, _) = again.applied_state().await.expect("known");
     assert_eq!(applied, meta.last_log_id);
+}
+
+/// Replies with one byte: whether the entry is recovered.
+struct ReportsRecovery;
+
+impl StateMachine for ReportsRecovery {
+    fn apply(&mut self, entry: &Entry) -> Result<Vec<bytes::Bytes>, Stuck> {
+        Ok(vec![vec![u8::from(entry.is_recovered)].into()])
+    }
+
+    fn leadership(&mut self, _leading: bool, _term: u64) {}
+
+    fn snapshot(&self) -> crate::Snapshot {
+        Box::new(|_: &mut dyn io::Write| Ok(()))
+    }
+
+    fn restore(&mut self, _from: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn entries_past_the_log_end_at_startup_are_not_recovered() {
+    let payload = codec::encode_commands(0, &[bytes::Bytes::new()]);
+    // The leader appends to the log in the first case. A new leader replaces the last entry in the second.
+    for (applied, expected) in [
+        ([(1, 1), (1, 2), (1, 3)], [true, true, false]),
+        ([(1, 1), (2, 2), (2, 3)], [true, false, false]),
+    ] {
+        let mut log = Log::default();
+        for index in [1, 2] {
+            log.push(log_id(1, index), Kind::Normal, payload.0.clone())
+                .expect("appended");
+        }
+        let dir = tempfile::tempdir().expect("directory");
+        let applier = opened_with(dir.path(), log, ReportsRecovery);
+        let recovered = applied.map(|(term, index)| {
+            let entry = types::Entry {
+                log_id: log_id(term, index),
+                payload: EntryPayload::Normal(payload.clone()),
+            };
+            applier.apply_one(entry).expect("applied").0 == [[1].as_slice()]
+        });
+        assert_eq!(recovered, expected);
+    }
 }

@@ -131,6 +131,7 @@ impl Group {
             now_ms: index.cast_signed(),
             commands: vec![command.encode()],
             leading: false,
+            is_recovered: false,
         };
         let replies: Vec<_> = self
             .members

@@ -65,6 +65,7 @@ impl Fixture {
             now_ms: 1_000,
             commands: vec![command.encode()],
             leading: false,
+            is_recovered: false,
         };
         self.shard.apply(&entry).unwrap().remove(0)
     }

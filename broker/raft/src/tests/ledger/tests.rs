@@ -21,6 +21,7 @@ fn apply(machine: &mut History, term: u64, command: u64) {
         now_ms: 0,
         commands: vec![command.to_be_bytes().to_vec().into()],
         leading: false,
+        is_recovered: false,
     };
     machine.apply(&entry).expect("applied");
 }
