@@ -13,9 +13,9 @@ pub enum Error {
         path: PathBuf,
         source: io::Error,
     },
-    /// A sync failed once. What was written since may be lost although the system says otherwise, so
-    /// nothing more is accepted until the log is mended ([`crate::Log::mend`]) or opened anew.
-    #[error("log is closed after a failed sync")]
+    /// A truncation failed half way, or a sync failed and its data may be lost although the system says
+    /// otherwise. Nothing more is accepted until the log is mended ([`crate::Log::mend`]) or opened anew.
+    #[error("log is closed after a failed sync or truncation")]
     Poisoned,
     /// Bytes that were synced are not a batch any more. Nothing was cut.
     #[error("log is damaged at offset {offset} ({path}, byte {position})", path = .path.display())]

@@ -13,6 +13,7 @@ pub(crate) mod tests;
 mod truncate;
 
 use std::{
+    collections::VecDeque,
     path::{Path, PathBuf},
     sync::{Arc, PoisonError, atomic::Ordering},
 };
@@ -50,8 +51,10 @@ pub struct Log {
     retired: Vec<(PathBuf, Option<i64>)>,
     /// Below it each key is there once, where the log is compacted.
     compacted_to: Offset,
-    /// The log was emptied and could not begin anew: where it is to.
-    emptied_to: Option<Offset>,
+    /// Segments that have left the log and whose files could not be renamed yet, oldest first.
+    to_retire: VecDeque<Arc<Segment>>,
+    /// The log is poisoned until [`Self::mend`] completes it.
+    unfinished_truncation: Option<truncate::Truncation>,
 }
 
 impl Log {
@@ -89,7 +92,8 @@ impl Log {
             active_first_ms: None,
             retired: Vec::new(),
             compacted_to: compacted_to.unwrap_or(Offset(0)),
-            emptied_to: None,
+            to_retire: VecDeque::new(),
+            unfinished_truncation: None,
         };
         log.know_active()?;
         Ok((log, recovered))
@@ -126,10 +130,10 @@ impl Log {
         self.unsynced_bytes
     }
 
-    /// A sync has failed, or an append that could not be undone: the log takes nothing more until it is
-    /// opened anew.
+    /// A sync or a truncation has failed, or an append that could not be undone: the log takes nothing more
+    /// until it is mended or opened anew.
     pub fn is_poisoned(&self) -> bool {
-        self.shared().poisoned.load(Ordering::Acquire)
+        self.unfinished_truncation.is_some() || self.shared().poisoned.load(Ordering::Acquire)
     }
 
     /// A sync of all that was appended so far, to be run anywhere; `None` when there is nothing to do. What
@@ -263,7 +267,7 @@ impl Log {
     }
 
     fn check_poison(&self) -> Result<(), Error> {
-        if self.shared().poisoned.load(Ordering::Acquire) {
+        if self.is_poisoned() {
             return Err(Error::Poisoned);
         }
         Ok(())

@@ -50,6 +50,9 @@ impl Local {
                 self.machine.cut_half_way(self.log.end_offset());
             }
         }
+        if let Error::Corrupt { offset, .. } = error {
+            effects.push(Effect::Damaged(offset));
+        }
         (false, effects)
     }
 

@@ -83,6 +83,8 @@ pub enum Effect {
     Failed,
     /// The log takes records again: whoever waits for this replica may look anew.
     Recovered,
+    /// The log is damaged at this offset and needs a repair.
+    Damaged(Offset),
 }
 
 /// See the crate. Dropping it loses nothing that was written; [`Self::close`] makes the next start quick.

@@ -447,6 +447,9 @@ impl World {
                     }
                 }
                 Effect::Failed => self.note(|| format!("{n} fails {partition}")),
+                Effect::Damaged(offset) => {
+                    self.note(|| format!("{n} finds {partition} damaged at {offset}"))
+                }
                 Effect::Recovered => {
                     self.note(|| format!("{n} recovers {partition}"));
                     self.look_everywhere(n, partition);

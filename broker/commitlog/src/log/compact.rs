@@ -163,8 +163,11 @@ impl Log {
 
     /// What is cut off is not compacted any more, whatever comes there.
     pub(super) fn lower_compacted_to(&mut self, offset: Offset) -> Result<(), Error> {
-        if offset < self.compacted_to {
-            self.store_compacted_to(offset)?;
+        let before = self.compacted_to;
+        if offset < before {
+            // A retry must write the file again.
+            self.store_compacted_to(offset)
+                .inspect_err(|_| self.compacted_to = before)?;
         }
         Ok(())
     }

@@ -17,25 +17,21 @@ use crate::{
 impl Log {
     /// Takes appends again after [`Error::Poisoned`]. The system may have marked pages clean that never
     /// reached the disk, so a sync alone would say nothing of them: every batch that no sync has covered
-    /// is read, checked and written again, and then synced. Nothing is cut. Does nothing to a log that
-    /// is in order.
+    /// is read, checked and written again, and then synced. Nothing is cut, except to complete a truncation
+    /// that failed. Does nothing to a log that is in order.
     ///
     /// # Errors
     /// The log stays poisoned: [`Error::Corrupt`] when such a batch is not there any more as it was
-    /// written, [`Error::Io`] when the disk refuses again. [`Error::Poisoned`] when it was cut and that ended
-    /// half way: only opening it finds out what is left.
+    /// written, [`Error::Io`] when the disk refuses again.
     pub fn mend(&mut self) -> Result<(), Error> {
-        if let Some(offset) = self.emptied_to {
-            self.begin_anew(offset)?;
+        if !self.is_poisoned() {
+            return Ok(());
         }
-        let last = self.shared().snapshot().pop();
-        if !last.is_some_and(|last| Arc::ptr_eq(&last, &self.active)) {
-            // What is written to was deleted, and nothing stands in its place.
-            self.shared().poisoned.store(true, Ordering::Release);
-            return Err(Error::Poisoned);
+        if let Some(truncation) = self.unfinished_truncation.clone() {
+            self.truncate(truncation)?;
         }
         if !self.shared().poisoned.load(Ordering::Acquire) {
-            return Ok(());
+            return self.sync_or_poison();
         }
         let from = self.reader.synced_offset();
         let segments = self.shared().snapshot();
@@ -55,6 +51,11 @@ impl Log {
         self.dirty_directory = true;
         self.dirty_epochs = true;
         self.shared().poisoned.store(false, Ordering::Release);
+        self.sync_or_poison()
+    }
+
+    /// Also poisons the log when the sync cannot begin, so that [`Self::mend`] repeats it.
+    pub(super) fn sync_or_poison(&mut self) -> Result<(), Error> {
         self.sync()
             .inspect_err(|_| self.reader.shared.poisoned.store(true, Ordering::Release))
     }

@@ -166,8 +166,12 @@ impl Log {
                 .bytes
                 .fetch_sub(segment.size(), Ordering::Relaxed);
             self.forget_unsynced(|s| Arc::ptr_eq(s, &segment));
+            self.to_retire.push_back(segment);
+        }
+        while let Some(segment) = self.to_retire.front() {
             self.dirty_directory = true;
             let names = segment.retire()?;
+            self.to_retire.pop_front();
             self.retired.extend(names.into_iter().map(|n| (n, None)));
         }
         Ok(())

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
 mod cutting;
+mod interrupted;
 mod large;
 mod reading;
 pub(crate) mod removing;

@@ -13,66 +13,91 @@ use crate::{
     segment::{Segment, scan},
 };
 
+/// A removal of the log's end. Every step of it can be repeated after a failure.
+#[derive(Clone, Debug)]
+pub(super) enum Truncation {
+    Cut(Cut),
+    /// Removes all records. The next record gets this offset.
+    Reset(Offset),
+}
+
 impl Log {
     /// Drops every batch that has a record at `offset` or later. Durable when it returns, so that a
     /// crash cannot bring back what a leader never had.
     ///
+    /// At or below the start, the log is emptied and begins at `offset`. If a dropped batch holds the
+    /// start, the log is emptied and keeps its start.
+    ///
     /// # Errors
-    /// [`Error::Io`], [`Error::Poisoned`]. Below the start the log is emptied and begins at `offset`.
+    /// [`Error::Io`], [`Error::Poisoned`]. The log then either has all its records, or is poisoned until
+    /// [`Self::mend`] completes the truncation. [`Error::Corrupt`] when damage hides the place of the cut.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<(), Error> {
         self.check_poison()?;
         if offset >= self.end_offset() {
             return Ok(());
         }
-        if offset <= self.start_offset() {
-            return self.reset_to(offset);
-        }
+        let start = self.start_offset();
         let last_kept = self.shared().segment_for(Offset(offset.0 - 1));
-        let paused = last_kept.as_ref().map(|segment| segment.sending.pause());
-        if let Some(segment) = &last_kept {
-            self.protect_sent(segment, offset)?;
-        }
-        self.lower_compacted_to(offset)?;
-        self.lower_recovery_point(offset)?;
-        self.shared().end.store(offset.0, Ordering::Release);
-        self.lock_tail().truncate(offset);
-        self.drop_newest(offset)?;
-        let segment = self.active.clone();
-        let Cut { first, end } = Cut::find(&segment, offset)?;
-        if end < self.start_offset() {
-            // The cut batch also holds the start, so no record is left.
-            drop(paused);
-            return self.reset_to(self.start_offset());
-        }
-        // A batch that reaches over `offset` goes whole, and compaction may have left none right before
-        // it: the log ends where its last batch does, as it will when it is opened anew.
-        if end < offset {
-            self.lower_compacted_to(end)?;
-            self.lower_recovery_point(end)?;
-        }
-        if let Some((position, base)) = first {
-            let gone = segment.size() - position;
-            segment.cut(position, base)?;
-            self.shared().bytes.fetch_sub(gone, Ordering::Relaxed);
-        }
-        self.shared().end.store(end.0, Ordering::Release);
-        self.lock_epochs().truncate_end(end);
-        self.dirty_epochs = true;
-        self.dirty.push(segment);
-        self.know_active()?;
-        self.sync()
+        let truncation = match last_kept.filter(|_| offset > start) {
+            Some(segment) => match Cut::find(segment, offset)? {
+                cut if cut.end < start => Truncation::Reset(start),
+                cut => Truncation::Cut(cut),
+            },
+            None => Truncation::Reset(offset),
+        };
+        self.truncate(truncation)?;
+        self.sync_or_poison()
     }
 
     /// Empties the log; the next record gets `offset`. What a follower does whose leader begins later
     /// than it ends.
     ///
     /// # Errors
-    /// [`Error::Io`], [`Error::Poisoned`].
+    /// As [`Self::truncate_to`].
     pub fn reset_to(&mut self, offset: Offset) -> Result<(), Error> {
         self.check_poison()?;
+        self.truncate(Truncation::Reset(offset))?;
+        self.sync_or_poison()
+    }
+
+    /// Leaves the final sync to the caller.
+    pub(super) fn truncate(&mut self, truncation: Truncation) -> Result<(), Error> {
+        match truncation {
+            Truncation::Cut(cut) => self.cut(&cut)?,
+            Truncation::Reset(offset) => self.empty(offset)?,
+        }
+        self.unfinished_truncation = None;
+        self.dirty_epochs = true;
+        Ok(())
+    }
+
+    fn cut(&mut self, cut: &Cut) -> Result<(), Error> {
+        let segment = &cut.segment;
+        let _paused = segment.sending.pause();
+        self.protect_sent(segment, cut.offset)?;
+        // A batch that reaches over the offset goes whole, and compaction may have left none right before
+        // it. So the end can be below the offset. Recovery refuses a log that ends below its recovery point.
+        self.lower_compacted_to(cut.end)?;
+        self.lower_recovery_point(cut.end)?;
+        self.unfinished_truncation = Some(Truncation::Cut(cut.clone()));
+        self.shared().end.store(cut.end.0, Ordering::Release);
+        self.lock_tail().truncate(cut.offset);
+        self.lock_epochs().truncate_end(cut.end);
+        self.drop_newest(cut.offset)?;
+        if let Some((position, base)) = cut.first {
+            let gone = segment.size() - position;
+            self.shared().bytes.fetch_sub(gone, Ordering::Relaxed);
+            segment.cut(position, base)?;
+        }
+        self.dirty.push(segment.clone());
+        self.know_active()
+    }
+
+    fn empty(&mut self, offset: Offset) -> Result<(), Error> {
         self.active.make()?;
         self.lower_compacted_to(Offset(0))?;
         self.lower_recovery_point(Offset(0))?;
+        self.unfinished_truncation = Some(Truncation::Reset(offset));
         self.lock_tail().clear();
         *self.lock_epochs() = crate::Epochs::default();
         let gone = std::mem::take(
@@ -84,17 +109,8 @@ impl Log {
         );
         self.retire(gone)?;
         self.shared().end.store(offset.0, Ordering::Release);
-        self.emptied_to = Some(offset);
-        self.begin_anew(offset)
-    }
-
-    /// The rest of [`Self::reset_to`], which may find no room at first.
-    pub(super) fn begin_anew(&mut self, offset: Offset) -> Result<(), Error> {
         self.store_start(offset)?;
-        self.begin_segment(offset)?;
-        self.emptied_to = None;
-        self.dirty_epochs = true;
-        self.sync()
+        self.begin_segment(offset)
     }
 
     /// A cut zeroes the rest of its page, and later appends fill that page. A socket that still refers to the page would
@@ -141,11 +157,11 @@ impl Log {
         synced.generation += 1;
         synced.upto = synced.upto.min(offset);
         if synced.indexed > offset {
-            synced.indexed = offset;
             let path = shared.dir.join(files::INDEX_POINT);
             checkpoint::write_offset(&path, offset)
                 .and_then(|()| std::fs::File::open(&path)?.sync_all())
                 .map_err(Error::io("write index point of", path))?;
+            synced.indexed = offset;
         }
         let path = shared.dir.join(files::RECOVERY_POINT);
         checkpoint::sync_offset(&*shared.disk, &path, synced.upto)
@@ -168,7 +184,12 @@ impl Log {
 }
 
 /// Where a segment is cut.
-struct Cut {
+#[derive(Clone, Debug)]
+pub(super) struct Cut {
+    /// The last segment that stays.
+    segment: Arc<Segment>,
+    /// No record at this offset or later stays.
+    offset: Offset,
     /// Position and base offset of the first batch that goes.
     first: Option<(u64, Offset)>,
     /// Where the last one that stays ends; the segment's base when none does.
@@ -177,12 +198,13 @@ struct Cut {
 
 impl Cut {
     /// Before the first batch that has a record at `offset` or later.
-    fn find(segment: &Arc<Segment>, offset: Offset) -> Result<Self, Error> {
+    fn find(segment: Arc<Segment>, offset: Offset) -> Result<Self, Error> {
         let mut below = offset;
         loop {
-            let from = segment.position_before(Offset(below.0 - 1).max(segment.base))?;
+            let sought = Offset(below.0 - 1).max(segment.base);
+            let from = segment.position_before(sought)?;
             let (mut first, mut end) = (None, None);
-            scan::headers(segment, from, |header, position| {
+            let scanned = scan::headers(&segment, from, |header, position| {
                 if header.last_offset() >= offset {
                     first = Some((position, header.base_offset));
                     return ControlFlow::Break(());
@@ -190,12 +212,29 @@ impl Cut {
                 end = Some(header.next_offset());
                 ControlFlow::Continue(())
             })?;
+            if let Some(source) = scanned.fault {
+                if end != Some(offset) {
+                    return Err(Error::Corrupt {
+                        path: segment.path(),
+                        position: scanned.position,
+                        offset: end.unwrap_or(sought),
+                        source,
+                    });
+                }
+                // The damaged batch is the first that goes.
+                first = Some((scanned.position, offset));
+            }
             match (first, end) {
                 // What stays was not looked at.
                 (Some((position, base)), None) if position > 0 && base < below => below = base,
                 (first, end) => {
                     let end = end.unwrap_or(segment.base);
-                    return Ok(Self { first, end });
+                    return Ok(Self {
+                        segment,
+                        offset,
+                        first,
+                        end,
+                    });
                 }
             }
         }

@@ -295,6 +295,7 @@ impl Hosted {
                 }
                 Effect::Report => self.report(),
                 Effect::Failed => self.context.metrics.failed(self.partition, true),
+                Effect::Damaged(offset) => self.handle().suspect(offset),
                 Effect::Recovered => {
                     self.context.metrics.failed(self.partition, false);
                     self.context.sessions.role_changed(self.partition);

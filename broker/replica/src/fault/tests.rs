@@ -127,6 +127,32 @@ fn batch_that_went_with_a_cut_which_found_no_room_is_taken_when_it_comes_again()
     assert!(matches!(again, Admission::Write { .. }), "{again:?}");
 }
 
+#[test]
+fn follower_asks_for_a_repair_when_damage_prevents_a_cut() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut local = open(directory.path(), Arc::default());
+    local.assign(agreed(1, 0, &[1]), RULES, None, 0);
+    let records = Answer::Records {
+        from: Offset(0),
+        high_watermark: Offset(1),
+        log_start: Offset(0),
+        batches: (0..4).map(|sequence| batch(sequence).bytes).collect(),
+    };
+    assert!(local.fetched(Epoch(0), records, 0).0);
+    let segment = directory.path().join("log/00000000000000000000.log");
+    let mut bytes = std::fs::read(&segment).unwrap();
+    *bytes.get_mut(2 * batch(0).bytes.len() - 1).unwrap() ^= 1;
+    std::fs::write(&segment, bytes).unwrap();
+    let diverging = Answer::Diverging {
+        from: Offset(4),
+        known: (Epoch(0), Offset(3)),
+    };
+    let (is_used, effects) = local.fetched(Epoch(0), diverging, 0);
+    assert!(!is_used && matches!(effects[..], [Effect::Damaged(Offset(1))]));
+    assert_eq!(local.log().end_offset(), Offset(4));
+    assert!(local.log().hole_at(Offset(1)).unwrap().is_some());
+}
+
 /// A leader whose sync began at 100 ms and has not ended.
 fn syncing(directory: &Path, in_sync: &[i32]) -> (Local, SyncTask) {
     let mut local = open(directory, Arc::default());

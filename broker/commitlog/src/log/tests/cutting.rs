@@ -1,5 +1,7 @@
 //! Deleted beginnings and cut ends.
 
+use std::os::unix::fs::FileExt;
+
 use super::*;
 
 #[test]
@@ -58,4 +60,36 @@ fn epochs_follow_appends_truncation_and_restart() {
     let log = open(dir.path(), small());
     assert_eq!(log.reader().epoch_end(Epoch(0)), (Epoch(0), Offset(5)));
     assert_eq!(log.reader().latest_epoch(), Some(Epoch(9)));
+}
+
+#[test]
+fn a_cut_behind_a_damaged_batch_is_refused_and_a_cut_at_it_removes_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = filled(dir.path(), Config::default(), 20);
+    log.sync().unwrap();
+    let end_of_batch_5 = 6 * one(0, 0, 0).len() as u64;
+    let file = log.active.file().unwrap();
+    file.write_all_at(&[0xff], end_of_batch_5 - 3).unwrap();
+
+    let refused = log.truncate_to(Offset(18)).unwrap_err();
+    assert!(
+        matches!(
+            refused,
+            Error::Corrupt {
+                offset: Offset(5),
+                ..
+            }
+        ),
+        "{refused:?}"
+    );
+    assert_eq!(log.end_offset(), Offset(20));
+
+    log.truncate_to(Offset(5)).unwrap();
+    log.append(&[one(5, 1, 0)]).unwrap();
+    drop(log);
+    let log = open(dir.path(), Config::default());
+    assert_eq!(
+        offsets(log.read(Offset(0), 1 << 20).unwrap()),
+        [0, 1, 2, 3, 4, 5]
+    );
 }
