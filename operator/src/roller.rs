@@ -210,6 +210,10 @@ fn go_on(world: &World<'_>, current: &Restart, now_ms: i64) -> Next {
     if pod.is_idle() {
         return delete(pod);
     }
+    if pod.ready && outdated(world).iter().any(|other| !other.ready) {
+        // With its old template, that pod may never stay ready for `update.minReady`. Let it restart first.
+        return finish;
+    }
     if let Some(step) = wait_for_others(world, pod, now_ms) {
         return step;
     }

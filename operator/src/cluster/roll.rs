@@ -263,8 +263,8 @@ async fn conclude(pass: &mut Pass<'_>, before: Option<&Roll>, mut roll: Roll) {
     pass.status.roll = Some(roll);
 }
 
-/// A step of the roll ends a wait by clearing `waiting_since`. A pod whose readiness flaps changes the
-/// phase and `done` without any progress, and must not restart the time of the alert.
+/// Whether `waiting_since` carries over. Flapping readiness changes the phase and `done` without
+/// progress, and must not reset the alert's timer. A step that leaves `waiting_for` empty resets it.
 fn is_same_wait(before: &Roll, roll: &Roll) -> bool {
     let is_active = |roll: &Roll| matches!(roll.phase, RollPhase::Rolling | RollPhase::Blocked);
     (is_active(before) && is_active(roll)) || (before.phase, before.done) == (roll.phase, roll.done)

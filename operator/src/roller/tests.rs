@@ -493,6 +493,18 @@ fn a_recorded_restart_waits_for_a_pod_that_was_replaced_meanwhile() {
 }
 
 #[test]
+fn a_recorded_restart_gives_way_to_an_outdated_pod_that_is_not_ready() {
+    let mut pods = [0, 1, 2].map(|id| pod(id, "old"));
+    pods[1].ready = false;
+    let (brokers, current) = (brokers(), intent(&pods[2]));
+    let mut world = world(&pods, &brokers);
+    world.current = Some(&current);
+    assert_eq!(next(&world, 0), Next::Finish { permit: None });
+    world.current = None;
+    assert_eq!(next(&world, 0), Next::Record(intent(&pods[1])));
+}
+
+#[test]
 fn a_node_clock_that_is_far_ahead_does_not_hold_the_roll() {
     let ahead_by = |ms| [pod(0, "old"), ready_since(ms, pod(1, NEW)), pod(2, NEW)];
     waits_for(step(&ahead_by(2_000), None, None), "update.minReady");
