@@ -102,7 +102,7 @@ fn records(log: &Log) -> Vec<i64> {
     loop {
         let from = found
             .last()
-            .map_or(log.start_offset(), |last| Offset(last + 1));
+            .map_or_else(|| log.start_offset(), |last| Offset(last + 1));
         let read = offsets(log.read(from, 1 << 20).unwrap());
         if read.is_empty() {
             return found;
