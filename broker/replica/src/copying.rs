@@ -137,13 +137,10 @@ impl Local {
             epoch = %known.0,
             "log parted from the leader's and is cut"
         );
-        self.note_cut(to)?;
+        // Batches go whole, so the new end may be below `to`. A cut that the log refuses must not be noted.
+        let new_end = self.log.end_after_truncation(to)?;
+        self.note_cut(new_end)?;
         self.log.truncate_to(to)?;
-        // Batches go whole: it may have been more.
-        let end = self.log.end_offset();
-        if end < to {
-            self.note_cut(end)?;
-        }
         let producers = self.recount_producers()?;
         self.machine.truncated(self.ends(), producers, now_ms);
         Ok(())

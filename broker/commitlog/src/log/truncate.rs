@@ -32,9 +32,30 @@ impl Log {
     /// [`Error::Io`], [`Error::Poisoned`]. The log then either has all its records, or is poisoned until
     /// [`Self::mend`] completes the truncation. [`Error::Corrupt`] when damage hides the place of the cut.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<(), Error> {
+        let Some(truncation) = self.plan_truncation(offset)? else {
+            return Ok(());
+        };
+        self.truncate(truncation)?;
+        self.sync_or_poison()
+    }
+
+    /// The end offset that [`Self::truncate_to`] would leave. Changes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Io`], [`Error::Poisoned`]. [`Error::Corrupt`] when damage hides the place of the cut.
+    pub fn end_after_truncation(&self, offset: Offset) -> Result<Offset, Error> {
+        Ok(match self.plan_truncation(offset)? {
+            Some(Truncation::Cut(cut)) => cut.end,
+            Some(Truncation::Reset(start)) => start,
+            None => self.end_offset(),
+        })
+    }
+
+    /// `None` if the log has no record at `offset` or later.
+    fn plan_truncation(&self, offset: Offset) -> Result<Option<Truncation>, Error> {
         self.check_poison()?;
         if offset >= self.end_offset() {
-            return Ok(());
+            return Ok(None);
         }
         let start = self.start_offset();
         let last_kept = self.shared().segment_for(Offset(offset.0 - 1));
@@ -45,8 +66,7 @@ impl Log {
             },
             None => Truncation::Reset(offset),
         };
-        self.truncate(truncation)?;
-        self.sync_or_poison()
+        Ok(Some(truncation))
     }
 
     /// Empties the log; the next record gets `offset`. What a follower does whose leader begins later

@@ -67,6 +67,8 @@ impl Hosted {
         let rules = settings.rules(&self.context.config);
         let before = self.local.machine().membership().in_sync.len();
         let was_leading = self.local.machine().is_leading();
+        // The new membership may have a source for a repair that had none.
+        self.look_again();
         let effects = self.local.assign(membership, rules, log, now_ms);
         self.act(effects);
         if (!self.local.machine().is_leading() || settings.topic().key_version_header.is_none())

@@ -63,7 +63,7 @@ impl Driver {
             }
         }
         if sources.is_empty() {
-            // Not looked at again for every reader that comes; a scrub, or another leader, will.
+            // Not looked at again for every reader that comes; a scrub, or a change of membership, ends that.
             return;
         }
         if hosted.scrubbing.asked.insert(hole.from) {
@@ -156,7 +156,7 @@ impl Driver {
 
 impl Hosted {
     /// Who comes upon damage says so again.
-    fn look_again(&self) {
+    pub(super) fn look_again(&self) {
         self.shared.suspected.store(false, Ordering::Release);
     }
 }

@@ -375,6 +375,44 @@ async fn leader_whose_hole_nobody_can_fill_hands_over_and_copies_its_log_again()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn former_leader_repairs_damage_that_it_found_alone_and_then_truncates() {
+    // With an index entry for each batch the hole is patched. Without, the log is copied again.
+    for index_interval in ["0", "4096"] {
+        let cluster = Cluster::start_with(2, forgetful()).await;
+        let configs = [("index.interval.bytes", index_interval)];
+        let partition = cluster.topic(&[1, 2], &configs).await;
+        let old = cluster.handle(1, partition);
+        put(&old, "both").await;
+        cluster.fence(2).await;
+        cluster.until(1, partition, |s| s.isr.len() == 1).await;
+
+        let segment = segment_of(cluster.directory(1), partition);
+        rewrite(&segment, &damaged(&std::fs::read(&segment).unwrap()));
+        let found = old.read(from(0, Limit::HighWatermark));
+        assert!(matches!(found, Err(ReadError::Damaged { .. })), "{found:?}");
+        // The driver answers this request after it has looked for a source in vain.
+        old.delete_records(Offset(0)).await.unwrap();
+
+        cluster.register(2).await;
+        cluster.until(1, partition, |s| s.isr.len() == 2).await;
+        cluster.disconnect(2);
+        let lost = append(values(&["lost"]), Acks::Leader);
+        old.append(lost).await.unwrap();
+        cluster.fence(1).await;
+        let new = cluster
+            .until(2, partition, |s| s.role == Role::Leader)
+            .await;
+        put(&new, "kept").await;
+
+        cluster.register(1).await;
+        let old = cluster
+            .until(1, partition, |s| s.high_watermark == Offset(2))
+            .await;
+        assert_eq!(read(&old, Limit::LogEnd), ["both", "kept"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn batch_that_a_follower_refused_is_not_overtaken_when_that_one_leads() {
     let cluster = Cluster::start(2).await;
     let partition = cluster.topic(&[1, 2], &[]).await;

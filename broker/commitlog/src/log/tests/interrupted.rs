@@ -174,7 +174,9 @@ fn a_failed_truncation_keeps_all_records_or_refuses_appends_until_mend_completes
         } else {
             log.mend().unwrap();
             assert_eq!(records(&log), written(&(*start..23)));
+            let predicted = log.end_after_truncation(Offset(*offset)).unwrap();
             log.truncate_to(Offset(*offset)).unwrap();
+            assert_eq!(log.end_offset(), predicted);
         }
         assert_continues(log, left);
     });

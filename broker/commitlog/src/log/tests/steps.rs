@@ -56,7 +56,9 @@ impl Model {
             }
             Step::Truncate(back) => {
                 let to = (self.end - i64::from(back)).max(0);
+                let predicted = log.end_after_truncation(Offset(to)).unwrap();
                 log.truncate_to(Offset(to)).unwrap();
+                assert_eq!(log.end_offset(), predicted);
                 if to <= self.start && to < self.end {
                     *self = Self {
                         start: to,

@@ -84,6 +84,35 @@ fn a_record_that_waits_in_place_of_a_lost_one_comes() {
 }
 
 #[test]
+fn a_held_record_is_handed_over_after_the_log_refused_to_cut_it() {
+    let mut pair = Pair::new(1);
+    let now_ms = pair.now_ms;
+    append(pair.local(0), now_ms, &[(1, None)]);
+    let segment = pair.directories[0]
+        .path()
+        .join("log/00000000000000000000.log");
+    let first_batch_bytes = fs::read(&segment).unwrap().len();
+    append(pair.local(0), now_ms, &[(1, Some(now_ms + 100))]);
+    let whole = fs::read(&segment).unwrap();
+    let mut damaged = whole.clone();
+    damaged[first_batch_bytes - 1] ^= 1;
+    fs::write(&segment, damaged).unwrap();
+
+    pair.agree(1, vec![id(0), id(1)]);
+    let diverging = Answer::Diverging {
+        from: Offset(2),
+        known: (Epoch(0), Offset(1)),
+    };
+    let (_, effects) = pair.local(0).fetched(Epoch(1), diverging, now_ms);
+    assert!(matches!(effects[..], [Effect::Damaged(Offset(0))]));
+
+    fs::write(&segment, whole).unwrap();
+    pair.agree(0, vec![id(0)]);
+    pair.check(0);
+    assert_eq!(hand_over_all(&mut pair), Offset(3));
+}
+
+#[test]
 fn what_is_known_to_wait_and_does_not_in_the_log_is_not_handed_over_but_looked_for() {
     let mut pair = Pair::new(1);
     pair.agree(0, vec![id(0)]);
