@@ -232,7 +232,7 @@ impl Mesh {
                 }
             }
         });
-        let newest = Arc::default();
+        let order = Arc::default();
         for listener in listeners {
             let accepting = tokio::spawn(listener::accept(
                 listener,
@@ -240,7 +240,7 @@ impl Mesh {
                 Arc::clone(&self.0.config),
                 Arc::clone(&self.0.handlers),
                 Arc::clone(&knock),
-                Arc::clone(&newest),
+                Arc::clone(&order),
             ));
             self.0.accepting.lock().push(accepting);
         }

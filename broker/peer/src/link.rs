@@ -208,8 +208,8 @@ impl Link {
         }
     }
 
-    /// Connects to all addresses that the peer may have, and greets at the first that accepts. Only one: the peer closes
-    /// the older of two connections.
+    /// Connects to all addresses that the peer may have, and greets at the first that accepts. Only one: the peer
+    /// orders connections by their greetings ([`super::listener::ConnectionOrder`]).
     async fn open(
         &self,
         identity: &Identity,

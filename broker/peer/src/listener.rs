@@ -1,6 +1,7 @@
 //! The serving side: accepts brokers of this cluster, runs the handlers, answers.
 
-use std::collections::HashMap;
+mod order;
+
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::panic::AssertUnwindSafe;
@@ -10,12 +11,11 @@ use broker_net::{PendingLogin, PendingLogins};
 use bytes::Bytes;
 use futures::FutureExt;
 use model::BrokerId;
-use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
 
+pub(super) use self::order::ConnectionOrder;
 use super::connection::{self, Inbox, Outbox};
 use super::frame::{Greeting, Header, Kind, VERSION};
 use super::{Config, Handlers, Identity, Service};
@@ -26,22 +26,6 @@ const PENDING_MAX: usize = 256;
 /// Told which peer has connected, and from where.
 pub(super) type Knock = Arc<dyn Fn(BrokerId, IpAddr) + Send + Sync>;
 
-/// The newest connection of each peer, which ends the one before: the network may bring what was sent there long
-/// after the peer has given it up, and has said other things since.
-#[derive(Default)]
-pub(super) struct Newest(Mutex<HashMap<BrokerId, CancellationToken>>);
-
-impl Newest {
-    /// Cancelled once there is a newer one.
-    fn begin(&self, peer: BrokerId) -> CancellationToken {
-        let connection = CancellationToken::new();
-        if let Some(former) = self.0.lock().insert(peer, connection.clone()) {
-            former.cancel();
-        }
-        connection
-    }
-}
-
 /// Accepts for as long as it is polled.
 pub(super) async fn accept(
     listener: TcpListener,
@@ -49,7 +33,7 @@ pub(super) async fn accept(
     config: Arc<Config>,
     handlers: Arc<Handlers>,
     knock: Knock,
-    newest: Arc<Newest>,
+    order: Arc<ConnectionOrder>,
 ) {
     let pending = PendingLogins::new(PENDING_MAX);
     loop {
@@ -61,7 +45,7 @@ pub(super) async fn accept(
                     Arc::clone(&config),
                     Arc::clone(&handlers),
                     Arc::clone(&knock),
-                    Arc::clone(&newest),
+                    Arc::clone(&order),
                 );
                 tokio::spawn(async move {
                     if let Err(error) = serving.await {
@@ -84,7 +68,7 @@ async fn serve(
     config: Arc<Config>,
     handlers: Arc<Handlers>,
     knock: Knock,
-    newest: Arc<Newest>,
+    order: Arc<ConnectionOrder>,
 ) -> io::Result<()> {
     let greeting = async {
         let securing = config.security.accept(socket);
@@ -96,14 +80,14 @@ async fn serve(
         return Ok(());
     };
     drop(pending);
-    let refusal = if theirs.cluster_id != identity.cluster_id {
-        Some("it belongs to another cluster")
+    let admitted = if theirs.cluster_id != identity.cluster_id {
+        Err("it belongs to another cluster")
     } else if theirs.to != identity.broker {
-        Some("it looks for another broker")
+        Err("it looks for another broker")
     } else if theirs.version != VERSION {
-        Some("it speaks another version")
+        Err("it speaks another version")
     } else {
-        None
+        Ok(order.add(theirs.from))
     };
     // Answered either way: the other side reports what it found here.
     let ours = Greeting {
@@ -114,20 +98,23 @@ async fn serve(
         cluster_id: identity.cluster_id.clone(),
     };
     connection::send_greeting(&mut stream, &ours).await?;
-    if let Some(reason) = refusal {
-        tracing::warn!(peer = %theirs.from, cluster = %theirs.cluster_id, reason, "peer refused");
-        return Ok(());
-    }
-    let replaced = newest.begin(theirs.from);
+    let position = match admitted {
+        Ok(position) => position,
+        Err(reason) => {
+            tracing::warn!(peer = %theirs.from, cluster = %theirs.cluster_id, reason, "peer refused");
+            return Ok(());
+        }
+    };
     knock(theirs.from, remote.ip().to_canonical());
     let forbidden = config.security.forbids(stream.is_tls());
-    tokio::pin!(forbidden);
+    let replaced = position.replaced();
+    tokio::pin!(forbidden, replaced);
     let outbox = Outbox::start(stream.writer, config.queue_bytes_max);
     let mut inbox = Inbox::new(stream.reader, config.frame_bytes_max);
     let calls = Arc::new(Semaphore::new(config.calls_max));
     loop {
         while let Some((header, payload)) = inbox.buffered()? {
-            if replaced.is_cancelled() {
+            if !position.admit_frame() {
                 return Ok(());
             }
             match header.kind {
@@ -135,6 +122,10 @@ async fn serve(
                     let Ok(slot) = Arc::clone(&calls).acquire_owned().await else {
                         return Ok(());
                     };
+                    // A newer connection may have begun during the wait.
+                    if !position.admit_frame() {
+                        return Ok(());
+                    }
                     let answering = answer(theirs.from, header, payload, &handlers, outbox.clone());
                     tokio::spawn(async move {
                         answering.await;
@@ -152,7 +143,7 @@ async fn serve(
         }
         tokio::select! {
             filled = inbox.fill() => filled?,
-            () = replaced.cancelled() => return Ok(()),
+            () = &mut replaced => return Ok(()),
             () = &mut forbidden => return Ok(()),
         }
     }

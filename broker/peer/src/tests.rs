@@ -7,8 +7,8 @@ use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use model::BrokerId;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -16,6 +16,7 @@ use uuid::Uuid;
 use super::frame::{self, Greeting, Header, Kind, Malformed};
 use super::{Address, Config, Error, Handler, Identity, Loss, Mesh, Service};
 
+mod reconnects;
 mod secured;
 
 const A: BrokerId = BrokerId(0);
@@ -202,47 +203,6 @@ async fn a_peer_whose_connection_ends_is_held_dead_without_a_silence() {
     ending.abort();
     await_alive(&a, B, false).await;
     assert!(a.last_loss(B).is_some_and(|loss| loss.is_closed_by_peer));
-}
-
-#[tokio::test]
-async fn what_a_peer_sent_on_a_former_connection_is_heard_no_more() {
-    let (b, address) = mesh(B, "c").await;
-    let (heard, mut hearing) = mpsc::unbounded_channel();
-    b.serve(Service::Queue, Arc::new(Echo(heard)));
-    let ours = Greeting {
-        version: frame::VERSION,
-        from: A,
-        to: B,
-        incarnation: Uuid::nil(),
-        cluster_id: "c".to_owned(),
-    };
-    let connect = async || {
-        let stream = TcpStream::connect((address.host.as_str(), address.port));
-        let mut stream = Stream::plain(stream.await.expect("b listens")).expect("open");
-        let greeted = super::connection::greet(&mut stream, &ours).await;
-        greeted.expect("greeting");
-        tokio::io::join(stream.reader, stream.writer)
-    };
-    let message = |body: &'static [u8]| {
-        let header = Header {
-            payload_len: u32::try_from(body.len()).expect("short"),
-            kind: Kind::Message,
-            service: Service::Queue as u8,
-            correlation: 0,
-        };
-        [header.encode().as_slice(), body].concat()
-    };
-    let mut former = connect().await;
-    former.write_all(&message(b"1")).await.expect("room");
-    assert_eq!(hearing.recv().await, Some(Bytes::from_static(b"1")));
-    let mut newest = connect().await;
-    newest.write_all(&message(b"2")).await.expect("room");
-    assert_eq!(hearing.recv().await, Some(Bytes::from_static(b"2")));
-    // It may be closed before this, or after.
-    let _closed = former.write_all(&message(b"late")).await;
-    let end = timeout(LONG, former.read_to_end(&mut Vec::new())).await;
-    end.expect("b closes it").ok();
-    assert!(hearing.try_recv().is_err());
 }
 
 #[tokio::test]

@@ -63,7 +63,7 @@ impl Driver {
             }
         }
         if sources.is_empty() {
-            // Not looked at again for every reader that comes; a scrub, or a change of membership, ends that.
+            // Readers do not report the damage again until the membership changes. A scrub still finds it.
             return;
         }
         if hosted.scrubbing.asked.insert(hole.from) {
