@@ -2,6 +2,7 @@
 
 use broker_net::testing::{Authority, settings};
 use broker_net::tls::{ClientAuth, Settings, Tls};
+use tokio::net::TcpStream;
 
 use super::*;
 use crate::Security;
