@@ -18,6 +18,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+import cluster as local_mode
+
 ROOT = Path(__file__).resolve().parents[2]
 HOST = "127.0.0.1"
 KAFKA, AMQP, ADMIN, MANAGEMENT = 9092, 5672, 9644, 15672
@@ -61,7 +64,7 @@ def generator(name: str, *words: object) -> Any:
 
 @dataclass
 class Cluster:
-    pid: int
+    local: local_mode.Local
     brokers: int
     offset: int
 
@@ -82,8 +85,7 @@ class Cluster:
         return json.loads(self.request(ADMIN, path, {})[1])
 
     def resident_mib(self) -> list[float]:
-        pids = [pid for task in Path(f"/proc/{self.pid}/task").iterdir() for pid in (task / "children").read_text().split()]
-        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in pids]
+        return [int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20 for pid in self.local.brokers()]
 
     def fill(self, count: int) -> None:
         """Creates empty classic queues with a binding each, topics with one replica, and groups with one commit."""
@@ -151,22 +153,13 @@ def pipelined(connection: socket.socket, api: int, version: int, bodies: list[by
 
 @contextlib.contextmanager
 def running(flags: argparse.Namespace, console: str) -> Iterator[Cluster]:
-    """A filled cluster with `millrace.console` set so."""
-    binary = os.environ.get("MILLRACE") or str(ROOT / "target/release/millrace")
-    if not os.access(binary, os.X_OK):
-        sys.exit(f"{binary} is not a program; run `cargo build --release -p millrace`, or set MILLRACE")
+    """A filled cluster with `millrace.console` set so. The binary is MILLRACE, or else a release build of this checkout."""
+    binary = local_mode.binary("release")
     spec = {"replicas": flags.brokers, "storage": {"size": "10Gi"}, "config": {"millrace.console": console}}
     with tempfile.TemporaryDirectory() as folder:
-        manifest, ready, log, data = (Path(folder, name) for name in ("cluster.yaml", "ready", "log", "data"))
+        manifest = Path(folder, "cluster.yaml")
         manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
-        words = ["local", "-f", manifest, "--data", data, "--port-offset", flags.port_offset, "--ready-file", ready]
-        with log.open("w") as output, subprocess.Popen([binary, *map(str, words)], stdout=output, stderr=output) as server:
-            try:
-                until("the cluster", lambda: ready.exists() or server.poll() is not None)
-                if not ready.exists():
-                    sys.exit(log.read_text())
-                cluster = Cluster(server.pid, flags.brokers, flags.port_offset)
-                cluster.fill(flags.objects)
-                yield cluster
-            finally:
-                server.terminate()
+        with local_mode.running(binary, Path(folder, "data"), "-f", manifest, "--port-offset", flags.port_offset) as local:
+            cluster = Cluster(local, flags.brokers, flags.port_offset)
+            cluster.fill(flags.objects)
+            yield cluster

@@ -2,8 +2,6 @@
 
 import contextlib
 import json
-import os
-import signal
 import subprocess
 import sys
 import time
@@ -13,6 +11,9 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+import cluster
 
 HERE = Path(__file__).resolve().parent
 DEADLINE_S = 60
@@ -53,13 +54,12 @@ def running(binary: str, manifests: str, folder: Path) -> Iterator[None]:
     """`manifests` is the rendered chart."""
     (folder / "pods.json").write_text(json.dumps({"items": [pod(broker, port) for broker, port in enumerate(ADMIN_PORTS)]}))
     subprocess.run([sys.executable, HERE.parent / "scenarios/prometheus.py", folder], input=manifests, text=True, check=True)
-    prometheus = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address={PROMETHEUS}"]
-    brokers = [binary, "local", "-f", str(HERE / "cluster.yaml")]
-    with (
-        server(prometheus, folder / "prometheus.log", "Server is ready to receive web requests"),
-        server(brokers, folder / "local.log", "Stop with Ctrl-C."),
-    ):
-        yield
+    with prometheus(folder), cluster.running(binary, folder / "data", "-f", HERE / "cluster.yaml") as local:
+        try:
+            yield
+        finally:
+            # The data is thrown away, and an orderly stop of the brokers would wait for their long failure detection.
+            local.kill()
 
 
 def pod(broker: int, port: int) -> dict[str, Any]:
@@ -72,20 +72,18 @@ def pod(broker: int, port: int) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def server(command: list[str], log: Path, ready: str) -> Iterator[None]:
+def prometheus(folder: Path) -> Iterator[None]:
+    command = ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address={PROMETHEUS}"]
+    log = folder / "prometheus.log"
+
     def starting() -> list[str]:
         if process.poll() is not None:
-            sys.exit(f"{command[0]} has ended:\n{log.read_text()}")
-        return [] if ready in log.read_text() else [f"{command[0]} is not ready:\n{log.read_text()}"]
+            sys.exit(f"Prometheus has ended:\n{log.read_text()}")
+        return [] if "Server is ready to receive web requests" in log.read_text() else [f"Prometheus is not ready:\n{log.read_text()}"]
 
-    with (
-        log.open("w") as output,
-        subprocess.Popen(command, cwd=log.parent, stdout=output, stderr=output, start_new_session=True) as process,
-    ):
+    with log.open("w") as output, subprocess.Popen(command, cwd=folder, stdout=output, stderr=output) as process:
         try:
             await_none(starting)
             yield
         finally:
-            # The data is thrown away, and an orderly stop of the brokers would wait for their long failure detection.
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
+            process.kill()

@@ -3,12 +3,13 @@
 import contextlib
 import pathlib
 import socket
-import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from typing import NamedTuple
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import cluster
 
 DEADLINE_S = 60
 PEER_PORT = 7644
@@ -35,16 +36,8 @@ def free_offset() -> int:
 @contextlib.contextmanager
 def running(binary: str, *flags: str) -> Iterator[Ports]:
     offset = free_offset()
-    with tempfile.TemporaryDirectory() as folder:
-        ready = pathlib.Path(folder, "ready")
-        command = [binary, "local", "-f", str(MANIFEST), "--data", f"{folder}/data", "--port-offset", str(offset)]
-        with subprocess.Popen([*command, *flags, "--ready-file", str(ready)], stdout=subprocess.DEVNULL) as process:
-            try:
-                deadline = time.monotonic() + DEADLINE_S
-                while not ready.exists():
-                    if process.poll() is not None or time.monotonic() > deadline:
-                        sys.exit("millrace local did not become ready")
-                    time.sleep(0.1)
-                yield Ports(*(port + offset for port in Ports()))
-            finally:
-                process.terminate()
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        cluster.running(binary, pathlib.Path(folder, "data"), "-f", MANIFEST, "--port-offset", offset, *flags),
+    ):
+        yield Ports(*(port + offset for port in Ports()))

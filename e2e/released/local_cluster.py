@@ -5,12 +5,16 @@ import contextlib
 import json
 import pathlib
 import subprocess
+import sys
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 import pika
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
+import cluster as local_mode
 
 HERE = pathlib.Path(__file__).parent
 # The stored metadata names the brokers' ports, so the offset is the one that the data was recorded with.
@@ -65,25 +69,9 @@ def assert_whole() -> None:
 @contextlib.contextmanager
 def running(binary: str, data: pathlib.Path) -> Iterator[None]:
     """Serves `data` for the length of the block, then stops in order."""
-    ready = data.with_name("ready")
-    command = [binary, "local", "-f", str(HERE / "cluster.yaml"), "--data", str(data), "--port-offset", str(PORT_OFFSET)]
-    with subprocess.Popen([*command, "--ready-file", str(ready)], stdout=subprocess.DEVNULL) as process:
-
-        def assert_ready() -> None:
-            if process.poll() is not None:
-                raise RuntimeError(f"millrace local exited with {process.returncode}")
-            assert ready.exists(), "millrace local is not ready"
-            assert_whole()
-
-        try:
-            eventually(assert_ready)
-            yield
-        except Exception:
-            for log in sorted(data.glob("*.log")):
-                print(f"--- {log.name}", *log.read_text().splitlines()[-10:], sep="\n")
-            raise
-        finally:
-            process.terminate()
+    with local_mode.running(binary, data, "-f", HERE / "cluster.yaml", "--port-offset", PORT_OFFSET):
+        eventually(assert_whole)
+        yield
 
 
 def pack(data: pathlib.Path, archive: pathlib.Path) -> None:

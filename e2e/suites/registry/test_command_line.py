@@ -5,10 +5,13 @@ import json
 import os
 import socket
 import subprocess
+import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
+import cluster
 
 MILLRACE = os.environ["MILLRACE"]
 SCHEMAS = Path(__file__).parent / "schemas"
@@ -23,17 +26,11 @@ def schema(*arguments, fails=False):
 @contextlib.contextmanager
 def local(offset, *options):
     """Yields the folder of a cluster with one broker, and the lines of its ready file."""
-    with tempfile.TemporaryDirectory() as name, open(Path(name) / "log", "w") as log:
-        folder = Path(name)
-        command = [MILLRACE, "local", "--brokers", "1", "--data", folder / "data", "--port-offset", str(offset), *options]
-        with subprocess.Popen([*command, "--ready-file", folder / "ready"], stdout=log, stderr=log) as cluster:
-            try:
-                while not (folder / "ready").exists():
-                    assert cluster.poll() is None, (folder / "log").read_text()
-                    time.sleep(0.05)
-                yield folder, dict(line.split("=", 1) for line in (folder / "ready").read_text().splitlines())
-            finally:
-                cluster.terminate()
+    with (
+        tempfile.TemporaryDirectory() as name,
+        cluster.running(MILLRACE, Path(name) / "data", "--brokers", 1, "--port-offset", offset, *options) as started,
+    ):
+        yield Path(name), started.addresses()
 
 
 class CommandLine(unittest.TestCase):

@@ -7,6 +7,7 @@ import pty
 import re
 import select
 import subprocess
+import sys
 import time
 import urllib.request
 from collections.abc import Callable, Sequence
@@ -15,6 +16,9 @@ from typing import Any
 
 import pika
 import yaml
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
+import cluster as local_mode
 
 MILLRACE = os.environ["MILLRACE"]
 DEADLINE_S = 90
@@ -44,7 +48,7 @@ def rows(text: str) -> list[dict[str, str]]:
 class Cluster:
     def __init__(self, folder: Path, offset: int, brokers: int, arguments: Sequence[object] = ()) -> None:
         scheme = "https" if "--tls" in arguments else "http"
-        self.offset, self.data, self.log = offset, folder / "data", folder / "log"
+        self.offset, self.data = offset, folder / "data"
         self.kafka = ",".join(f"127.0.0.1:{9092 + offset + broker}" for broker in range(brokers))
         self.amqp = f"amqp://guest:guest@127.0.0.1:{5672 + offset}/"
         self.admin = f"{scheme}://127.0.0.1:{9644 + offset}"
@@ -58,24 +62,17 @@ class Cluster:
             "XDG_CONFIG_HOME": str(folder / "config"),
         }
         self.spawned: list[subprocess.Popen[str]] = []
-        ready = folder / "ready"
-        words = ["local", "--brokers", brokers, "--data", self.data, "--port-offset", offset, "--ready-file", ready, *arguments]
-        with self.log.open("w") as log:
-            self.server = subprocess.Popen([MILLRACE, *map(str, words)], stdin=subprocess.DEVNULL, stdout=log, stderr=log, text=True, env=inherited)
-        try:
-            until("the cluster", lambda: ready.exists() or self.server.poll() is not None)
-            assert ready.exists(), self.log.read_text()
-        except BaseException:
-            self.stop()
-            raise
+        self.local = local_mode.start(MILLRACE, self.data, "--brokers", brokers, "--port-offset", offset, *arguments, env=inherited)
+        self.server, self.log = self.local.process, self.local.log
 
     def stop(self) -> None:
-        for process in [*self.spawned, self.server]:
+        for process in self.spawned:
             process.terminate()
             try:
                 process.wait(DEADLINE_S)
             except subprocess.TimeoutExpired:
                 process.kill()
+        self.local.stop()
 
     def variables(self, changes: Variables) -> dict[str, str]:
         return {key: value for key, value in {**self.env, **(changes or {})}.items() if value is not None}
@@ -148,6 +145,4 @@ class Cluster:
         return opened
 
     def pid(self, broker: int) -> int:
-        tasks = Path(f"/proc/{self.server.pid}/task").iterdir()
-        children = [pid for task in tasks for pid in (task / "children").read_text().split()]
-        return next(int(pid) for pid in children if f"broker-{broker}" in Path(f"/proc/{pid}/cmdline").read_text())
+        return next(pid for pid in self.local.brokers() if f"broker-{broker}" in Path(f"/proc/{pid}/cmdline").read_text())
