@@ -13,7 +13,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -22,7 +22,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: brokerclusters.millrace.dev
 spec:
   group: millrace.dev
@@ -3397,7 +3397,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: consumergroups.millrace.dev
 spec:
   group: millrace.dev
@@ -4012,7 +4012,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: eventcontracts.millrace.dev
 spec:
   group: millrace.dev
@@ -4418,7 +4418,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: exchanges.millrace.dev
 spec:
   group: millrace.dev
@@ -5126,7 +5126,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: queues.millrace.dev
 spec:
   group: millrace.dev
@@ -5667,7 +5667,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: schemas.millrace.dev
 spec:
   group: millrace.dev
@@ -5990,7 +5990,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: topics.millrace.dev
 spec:
   group: millrace.dev
@@ -6536,7 +6536,7 @@ metadata:
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: millrace
     app.kubernetes.io/name: millrace
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.3.0
   name: users.millrace.dev
 spec:
   group: millrace.dev
@@ -7141,7 +7141,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
@@ -7219,7 +7219,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
   # A broker's rack is a label of its node. A local volume names its node by a label.
   - apiGroups: [""]
@@ -7243,7 +7243,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [millrace.dev]
@@ -7258,7 +7258,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -7277,7 +7277,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "millrace:millrace" }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -7289,7 +7289,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "millrace:millrace-nodes" }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -7303,7 +7303,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -7322,7 +7322,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: millrace-lease }
 subjects: [{ kind: ServiceAccount, name: millrace, namespace: "millrace" }]
 ---
@@ -7335,7 +7335,7 @@ metadata:
     app.kubernetes.io/name: millrace
     app.kubernetes.io/component: operator
     app.kubernetes.io/instance: "millrace"
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 1
   selector:
@@ -7349,7 +7349,7 @@ spec:
         app.kubernetes.io/name: millrace
         app.kubernetes.io/component: operator
         app.kubernetes.io/instance: "millrace"
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "0.3.0"
     spec:
       serviceAccountName: millrace
       terminationGracePeriodSeconds: 20
@@ -7360,13 +7360,13 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: operator
-          image: millrace:0.1.0
+          image: millrace:0.3.0
           imagePullPolicy: IfNotPresent
           command: [/millrace]
           args: [operator, --lease-name, millrace]
           env:
             - { name: RUST_LOG, value: "info" }
-            - { name: MILLRACE_BROKER_IMAGE, value: "millrace:0.1.0" }
+            - { name: MILLRACE_BROKER_IMAGE, value: "millrace:0.3.0" }
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MILLRACE_LEASE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: MILLRACE_DELETION_LIMIT, value: "10" }
