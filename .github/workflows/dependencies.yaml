@@ -1,4 +1,4 @@
-# Checks licences, bans, sources and advisories. See docs/supply-chain.md.
+# Checks licences, bans, sources and advisories. See docs/testing.md#dependency-checks.
 name: dependencies
 
 on:

@@ -1,4 +1,4 @@
-# A merge patch for Argo CD's ConfigMap argocd-cm: the health of Millrace's resources. See docs/gitops.md.
+# A merge patch for Argo CD's ConfigMap argocd-cm: the health of Millrace's resources. See docs/install.md#gitops.
 # Each kind has its own key. A wildcard would need the key resource.customizations, and replace what you have there.
 apiVersion: v1
 kind: ConfigMap

@@ -1,4 +1,4 @@
-# Fields for a Flux Kustomization that applies Millrace's resources. See docs/gitops.md.
+# Fields for a Flux Kustomization that applies Millrace's resources. See docs/install.md#gitops.
 # Flux compares status.observedGeneration with metadata.generation before it evaluates an expression.
 spec:
   wait: true
