@@ -34,12 +34,12 @@ func TestApiVersionsDiffersOnlyByTheKeysThatTheDocsList(t *testing.T) {
 
 // documentedKeys reads the first column of the table, in the order in which lists are compared.
 func documentedKeys(t *testing.T) []string {
-	page, err := os.ReadFile("../../../docs/clients.md")
+	page, err := os.ReadFile("../../../docs/kafka.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## APIs that are not offered\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, _ := strings.Cut(string(page), "\n### APIs that are not offered\n")
+	section, _, _ = strings.Cut(section, "\n#")
 	var keys []string
 	for _, row := range regexp.MustCompile(`(?m)^\| (\d+)(?: to (\d+))? \|`).FindAllStringSubmatch(section, -1) {
 		first, _ := strconv.Atoi(row[1])
