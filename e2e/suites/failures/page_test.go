@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const page = "../../../docs/consumer-code.md"
+const page = "../../../docs/kafka-retries.md"
 
 func TestThePageShowsTheProgramsThatRunHere(t *testing.T) {
 	text, err := os.ReadFile(page)

@@ -1,4 +1,4 @@
-// Usage: java Plain.java GROUP TOPIC. docs/consumer-code.md shows this consumer.
+// Usage: java Plain.java GROUP TOPIC. docs/kafka-retries.md shows this consumer.
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;

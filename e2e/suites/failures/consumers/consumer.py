@@ -1,4 +1,4 @@
-"""Usage: consumer.py GROUP TOPIC. docs/consumer-code.md shows this consumer."""
+"""Usage: consumer.py GROUP TOPIC. docs/kafka-retries.md shows this consumer."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-// Usage: kafka-go GROUP TOPIC. docs/consumer-code.md shows this consumer.
+// Usage: kafka-go GROUP TOPIC. docs/kafka-retries.md shows this consumer.
 package main
 
 import (

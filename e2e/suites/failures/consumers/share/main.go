@@ -1,4 +1,4 @@
-// Usage: share GROUP TOPIC. docs/consumer-code.md shows this consumer.
+// Usage: share GROUP TOPIC. docs/kafka-retries.md shows this consumer.
 package main
 
 import (
