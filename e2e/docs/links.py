@@ -1,22 +1,26 @@
-"""Checks that need no cluster: links, anchors, the README's size and table, and pages that the sources name."""
+"""Checks that need no cluster: links, anchors, the README's size, the indexes, and pages that the sources name."""
 
 import re
 import subprocess
+from collections import Counter
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from urllib.parse import unquote
 
+from contents import INDEX, RUNBOOKS, entries, index_of
 from pages import ROOT, Page, indented_code, manual, name_of, read
 
-README_BYTES_MAX = 8192
+README_BYTES_LIMIT = 8000
+# Pages outside the manual whose links are checked, if they exist.
+OTHER_PAGES = ["ARCHITECTURE.md", "e2e/README.md"]
 LINK = re.compile(r"\]\(<?([^)\s>]+)[^)]*\)|^\[[^\]]+\]:\s+(\S+)")
 # Not `other/docs/page.md`, which is a path in another project.
 NAMED_PAGE = r"(?<![\w/.-])docs/[\w/-]+\.md(#[\w-]+)?"
 
 
 def problems() -> Iterator[str]:
-    for path in [*manual(), ROOT / "ARCHITECTURE.md"]:
+    for path in [*manual(), *(ROOT / name for name in OTHER_PAGES if (ROOT / name).exists())]:
         page = read(path)
         for number, target in links_of(page):
             if problem := check_target(path.parent, target, path):
@@ -25,6 +29,7 @@ def problems() -> Iterator[str]:
         for number in indented_code(read(path)):
             yield f"{name_of(path)}:{number}: indented code is not tested; use a fence"
     yield from check_readme()
+    yield from check_indexes()
     yield from check_sources()
 
 
@@ -63,14 +68,18 @@ def anchors_of(path: Path) -> set[str]:
 
 
 def check_readme() -> Iterator[str]:
-    readme, *others = manual()
-    if (size := readme.stat().st_size) > README_BYTES_MAX:
-        yield f"README.md: {size} bytes, more than {README_BYTES_MAX}"
-    page = read(readme)
-    listed = {ROOT / target for number, target in links_of(page) if page.prose[number].startswith("|")}
-    for path in others:
-        if path not in listed and path.parent.name != "runbooks":
-            yield f"README.md: the table of pages lacks {name_of(path)}"
+    if (size := (ROOT / "README.md").stat().st_size) >= README_BYTES_LIMIT:
+        yield f"README.md: {size} bytes; keep it under {README_BYTES_LIMIT}"
+
+
+def check_indexes() -> Iterator[str]:
+    listed = Counter((index, entry.path) for index in (INDEX, RUNBOOKS) for entry in entries(index))
+    for path in manual():
+        if path.is_relative_to(INDEX.parent) and path != INDEX and (index_of(path), path) not in listed:
+            yield f"{name_of(index_of(path))}: no line `- [Title](page.md): purpose` lists {name_of(path)}"
+    for (index, path), count in listed.items():
+        if count > 1 or index != index_of(path):
+            yield f"{name_of(index)}: list {name_of(path)} only once, in {name_of(index_of(path))}"
 
 
 def check_sources() -> Iterator[str]:
