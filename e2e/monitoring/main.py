@@ -17,6 +17,17 @@ from alerts import catalogue
 # The reason of the `skip` marker on a runbook's block that this test runs.
 RUNS_HERE = "e2e/monitoring/run runs this block"
 CONTRACTS = "millrace-contracts"
+# Stands in for kubectl in those blocks. It runs the plugin's commands, and those in a broker's pod, against the local brokers.
+KUBECTL = f"""
+kubectl() {{
+  local ports=({" ".join(map(str, servers.ADMIN_PORTS))})
+  case "$*" in
+    "millrace -n shop "*) millrace "${{@:4}}" ;;
+    "-n shop exec main-"[0-2]" -c broker -- /millrace "*) MILLRACE_ADMIN=localhost:${{ports[${{4#main-}}]}} millrace "${{@:9}}" ;;
+    *) echo "this test cannot run: kubectl $*" >&2; return 1 ;;
+  esac
+}}
+"""
 
 
 def main() -> None:
@@ -76,8 +87,8 @@ def run_runbooks(binary: str, folder: Path) -> int:
     if not blocks:
         sys.exit(f"no block of a runbook is marked with: {RUNS_HERE}")
     for block in blocks:
-        result = subprocess.run(["bash", "-euo", "pipefail", "-c", block.text], env=environment, cwd=folder, text=True, check=False,
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=servers.DEADLINE_S)
+        result = subprocess.run(["bash", "-euo", "pipefail", "-c", KUBECTL + block.text], env=environment, cwd=folder, text=True,
+                                check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=servers.DEADLINE_S)
         if result.returncode != 0:
             sys.exit(f"{block.place}: exit code {result.returncode}\n{result.stdout}")
     return len(blocks)

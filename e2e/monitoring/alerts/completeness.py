@@ -12,6 +12,7 @@ from catalogue import METRIC, Alert
 
 ANNOTATIONS = ("summary", "description", "runbook", "dashboard")
 SECTIONS = ("## Meaning", "## Check", "## Remedy")
+INDEX = "docs/runbooks/README.md"
 
 
 def problems(root: Path) -> Iterator[str]:
@@ -24,7 +25,7 @@ def problems(root: Path) -> Iterator[str]:
     for name in {case.alert for case in all_cases} - {alert.name for alert in alerts}:
         yield f"{name}: it has cases, but no rule"
     named = {root / alert.annotations.get("runbook", "") for alert in alerts}
-    for page in set(root.glob("docs/runbooks/*.md")) - named:
+    for page in set(root.glob("docs/runbooks/*.md")) - named - {root / INDEX}:
         yield f"no alert names the runbook {page.relative_to(root)}"
 
 
@@ -53,6 +54,9 @@ def runbook_problems(alert: Alert, root: Path) -> Iterator[str]:
     row = f"| [`{alert.name}`]({path.removeprefix('docs/')}) | {alert.labels.get('severity')} |"
     if row not in (root / "docs/monitoring.md").read_text():
         yield f"docs/monitoring.md lacks the row {row}"
+    entry = f"- [{alert.name}]({Path(path).name}): "
+    if sum(line.startswith(entry) for line in (root / INDEX).read_text().splitlines()) != 1:
+        yield f"{INDEX} needs exactly one line that starts with {entry}"
 
 
 def case_problems(alert: Alert, own: list[Case], exported: set[str]) -> Iterator[str]:

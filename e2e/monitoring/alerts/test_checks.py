@@ -32,6 +32,7 @@ def changed(root, path, old, new):
     (CASES, "  pod replaced:", "  pod replaced: { 'millrace_queue_ready{}': 1x9 }\n  other:", "the case 'pod replaced' needs"),
     ("docs/runbooks/queue-backlog.md", "## Remedy", "## Fix", "docs/runbooks/queue-backlog.md lacks the heading ## Remedy"),
     ("docs/monitoring.md", "queue-backlog.md) | warning", "queue-backlog.md) | critical", "docs/monitoring.md lacks the row"),
+    (completeness.INDEX, "(queue-backlog.md)", "(queue-unacked.md)", f"{completeness.INDEX} needs exactly one line"),
 ])
 def test_an_incomplete_alert_is_named(tmp_path, path, old, new, problem):
     changed(tmp_path, path, old, new)
