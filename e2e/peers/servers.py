@@ -1,6 +1,7 @@
 """The three servers of a comparison, each started on loopback in a folder of its own and stopped whole."""
 
 import contextlib
+import functools
 import glob
 import json
 import os
@@ -19,14 +20,22 @@ from meter import thread_seconds
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.append(os.path.join(ROOT, "e2e/faults/campaign"))
+sys.path.append(os.path.join(ROOT, "e2e/lib"))
+import cluster as local_mode
 from brokers import Brokers, wait_for
 
 # Retention deletes segments and their files within seconds. The defaults take up to six minutes.
 RETENTION_KEYS = ("log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000")
 
 
+@functools.cache
 def binary() -> str:
-    return os.environ.get("MILLRACE") or os.path.join(ROOT, "target/release/millrace")
+    """MILLRACE, or else a build of this checkout. Benchmarks default to PROFILE=release."""
+    return local_mode.binary("release")
+
+
+def setup(*needs: str) -> None:
+    subprocess.run([os.path.join(ROOT, "e2e/setup"), *needs], check=True)
 
 
 def limit_descriptors() -> None:
@@ -240,6 +249,7 @@ class Millrace(Server):
     # The default offset keeps every listener below the ports that the kernel gives to outgoing connections.
     def __init__(self, work: str, nodes: int, offset: int = 13_000):
         self.dir, self.nodes, self.offset = os.path.join(work, f"millrace-{offset}"), nodes, offset
+        setup("iproute2")
         self.binary = binary()
         self.bootstrap = ",".join(f"127.0.0.1:{9092 + offset + i}" for i in range(nodes))
         self.urls = ",".join(f"amqp://guest:guest@127.0.0.1:{5672 + offset + i}/" for i in range(nodes))
@@ -422,6 +432,7 @@ class Apart(Server):
 
     def __init__(self, work: str, nodes: int):
         self.dir, self.nodes = os.path.join(work, "apart"), nodes
+        setup("gcc", "iproute2", "libc6-dev", "nftables")
         self.binary = binary()
 
     def start(self) -> None:

@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Sourced by suites that start brokers from properties files. It makes the folder $work, and stops the brokers at exit.
-# MILLRACE is the binary to run; without it the tree's release build.
+# e2e/lib/binary chooses the binary: MILLRACE, or a build of this checkout.
 suites=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+"$suites/../setup" curl
 work=$(mktemp -d)
 declare -A broker_pids=()
 
@@ -23,10 +24,8 @@ secured_properties() { sed "/^#/d; s|@CREDENTIALS@|$work/credentials|" "$suites/
 
 # start_broker NAME: starts Millrace with the properties on standard input.
 start_broker() {
-  if [ -z "${MILLRACE:-}" ]; then
-    (cd "$suites/../.." && cargo build --release --quiet -p millrace)
-    MILLRACE=$suites/../../target/release/millrace
-  fi
+  MILLRACE=$("$suites/../lib/binary")
+  export MILLRACE
   { cat; echo "log.dirs=$work/$1"; } >"$work/$1.properties"
   "$MILLRACE" broker --config "$work/$1.properties" >"$work/$1.log" 2>&1 &
   broker_pids[$1]=$!

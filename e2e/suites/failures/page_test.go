@@ -40,7 +40,7 @@ func TestTheProgramsOfThePageRetryAndRejectRecords(t *testing.T) {
 		"share":    {built + "/share"},
 		"java":     append(java, "consumers/Plain.java"),
 		"spring":   append(java, "consumers/Spring.java"),
-		"python":   {clients + "/python/bin/python", "-B", "consumers/consumer.py"},
+		"python":   {os.Getenv("PYTHON"), "-B", "consumers/consumer.py"},
 	} {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
