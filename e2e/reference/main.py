@@ -7,7 +7,9 @@ import string
 import sys
 from collections.abc import Callable
 
+import admin_api
 import command_line
+import conditions
 import configuration
 import metrics
 import resources
@@ -25,6 +27,8 @@ def generate(binary: str) -> tuple[dict[str, str], list[str]]:
         "configuration": configuration.sections,
         "metrics": lambda wording: metrics.sections(wording, binary),
         "command-line": lambda wording: command_line.sections(wording, binary),
+        "admin-api": admin_api.sections,
+        "conditions": conditions.sections,
     }
     for name, sections in generators.items():
         wording = Wording(name)

@@ -1,0 +1,555 @@
+# Section, condition, status, reason. A reason has its meaning, or a list of its meaning and its remedy.
+# `warnings` are conditions that are their own reason.
+# `other_words` are the remaining CamelCase strings of the section's modules: events, words of Kubernetes, and conditions
+# that the modules only read.
+Every kind:
+  other_words: [BrokerCluster, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
+  introduction: Every resource has `Ready`, `Available`, `Degraded` and `Progressing`. These reasons can occur on each kind.
+  Ready:
+    Reconciling:
+      BrokersUnavailable:
+        - A request to the brokers has failed.
+        - Look at the conditions of the `BrokerCluster`.
+      Retrying: An object changed between a read and a write. The operator reads it again.
+      ReconcileFailed:
+        - The API server did not answer, or the operator itself has failed.
+        - If it lasts, read the operator's log.
+    Stalled or Reconciling:
+      ApiServerRefused:
+        - >-
+          The API server refused a request or a broker's pod. The message quotes it. The resource stalls if a request of
+          the operator got 400, 403 or 422.
+        - Correct the spec, the quota, the admission policy or the operator's role.
+    Stalled:
+      Unreadable:
+        - The resource has a value that this operator cannot read. The message names the field.
+        - Correct the value, or upgrade the operator.
+  Available, Degraded and Progressing:
+    Unknown:
+      Unreadable:
+        - The operator cannot read the resource.
+        - See `Ready`.
+
+BrokerCluster:
+  other_words: [
+    # Events
+    CaAdded, CaDropped, CaRotated, CaSwitched,
+    # Words of Kubernetes and cert-manager
+    Always, Bound, BrokerCluster, Certificate, ConfigMap, CrashLoopBackOff, CreateContainerConfigError, CreateContainerError,
+    ErrImageNeverPull, ErrImagePull, ExternalDNS, ExternalIP, "False", FileSystemResizePending, ImagePullBackOff, In,
+    InternalDNS, InternalIP, InvalidImageName, Issuer, Lost, Platform, PodReadyToStartContainers, PodScheduled, ResizeError,
+    Secret, StatefulSet, "True", Unschedulable, Ki, Mi, Gi, Ti, Pi, Ei]
+  introduction: See also [Running a cluster](../cluster.md).
+  Ready:
+    meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
+    "True":
+      BrokersReady: All brokers are ready.
+      UpdatePaused:
+        - Brokers need a restart, and the roll is paused or waits for an approval.
+        - Set `spec.update.strategy` to `Auto`, or add the annotation that the message names.
+    True or Reconciling:
+      Paused:
+        - The cluster is paused, and changes of the spec are not applied. A cluster that has no brokers yet is not ready.
+        - Remove the annotation `millrace.dev/pause-reconciliation`.
+    Reconciling:
+      BrokersNotReady:
+        - Fewer brokers are ready than the cluster has. The message gives each known cause.
+        - If it lasts, see [Troubleshooting](../troubleshooting.md).
+      BrokersUnreachable:
+        - The pods are ready, and no broker answers the operator on port 9644.
+        - Check the network policies and the DNS between the operator and the brokers.
+      NoController:
+        - The metadata quorum has no leader.
+        - See the [runbook](../runbooks/no-controller.md).
+      Growing: The cluster has got more brokers, and the controller still adds voters or replicas.
+      Rolling: The operator restarts the brokers, one at a time.
+      RollBlocked:
+        - The next restart is not safe yet, another restart has the permit, or a restarted broker cannot start.
+        - See the [runbook](../runbooks/roll-blocked.md).
+      Configuring: The operator sets changed keys of `spec.config` in the running brokers.
+      ScalingIn: The operator empties and removes the brokers with the highest ids. The message says what they still have.
+      Rebuilding: The operator replaces a broker whose node or volume is lost.
+      ExpandingVolumes: The claims grow to `spec.storage.size`.
+      RaisingFeatureLevel: "`spec.featureLevel` waits until every broker is up to date and ready. Security and external listeners may wait for the level."
+      RequiringTls: The brokers begin to refuse peers without TLS.
+      AwaitingCertificate:
+        - A certificate or a CA from a Secret or an issuer has never been usable.
+        - Correct the Secret or the issuer that the message names.
+      AwaitingAddress:
+        - An external listener has no address yet.
+        - Check its Services and the load balancer.
+      Advertising: The certificates and the brokers get new external addresses.
+    Stalled:
+      InvalidName:
+        - Services cannot have the cluster's name.
+        - Create the cluster with a name that starts with a letter and has no dot.
+      NameTooLong:
+        - Pods cannot have the cluster's name.
+        - Create the cluster with a shorter name.
+      NameTaken:
+        - An object of another owner has a name that the cluster needs.
+        - Use another cluster name, or delete the object. The message about a claim names the label that gives it to the cluster.
+      InvalidConfig:
+        - "`spec.config` has an invalid value, a new misspelt key, or a key that belongs in `spec.security` or `spec.listeners`."
+        - Correct or remove the key.
+      InvalidListener:
+        - Two listeners have the same port, or an external listener is invalid.
+        - Correct the listener that the message names.
+      InvalidSecurity:
+        - Delegation tokens are on, and no SCRAM mechanism is.
+        - Add a SCRAM mechanism to `spec.security.mechanisms`.
+      InvalidResources:
+        - "`spec.resources` has an amount that is no quantity, such as `2GB`."
+        - Write `2Gi` or `2G`.
+      PlainListenersInUse:
+        - A new `spec.security` would close the plain listeners of a running cluster.
+        - Set `keepPlainListeners` to `true` while clients move, or to `false` to close the listeners now.
+      SecurityRemoved:
+        - The spec lacks `security`, and the running brokers have no plain listeners.
+        - Restore the block. To open the cluster, first apply it with `keepPlainListeners` set to `true`.
+      CaUnusable:
+        - The Secret of the built-in CA is damaged.
+        - Restore the Secret, or delete it to get a new CA.
+      VolumesTooSmall:
+        - A new cluster has a `spec.storage.size` below 300Mi.
+        - Raise the size.
+      VolumesNotExpandable:
+        - A claim has no StorageClass that allows expansion.
+        - Set `allowVolumeExpansion` on the class, or set the size back.
+      VolumesLeft:
+        - An earlier cluster of this name left the volumes of more brokers than `spec.replicas`.
+        - Ask for as many brokers, or delete the claims to get an empty cluster.
+      ScaleInRefused:
+        - The brokers refuse to empty those that leave. Usually a replication factor or a zone rule would break.
+        - Change the objects that the message names, or raise `spec.replicas` again.
+      RebalanceRefused:
+        - The brokers refuse `spec.rebalance`. The message quotes them.
+        - Change or remove the request, or raise the feature level if the message says so.
+      NeedsFeatureLevel:
+        - "`spec.security` or an external listener needs a higher feature level. The rest of the spec is applied."
+        - Raise `spec.featureLevel`. See [Upgrades](../upgrades.md).
+      FeatureLevelUnsupported:
+        - The brokers do not support `spec.featureLevel`.
+        - Lower it, or set a newer `spec.image`.
+      BrokersTooOld:
+        - The brokers are too old for `spec.featureLevel`, `spec.rebalance` or a scale-in.
+        - Set a newer `spec.image` and raise `spec.featureLevel`, or take the change back.
+  Available:
+    meaning: A broker is ready, and the metadata quorum has a leader. Single partitions and queues count under `Degraded`.
+    "True":
+      Serving: The cluster serves clients.
+    "False":
+      Starting: No broker has been created yet.
+      NoBrokerReady:
+        - No broker is ready.
+        - See `Ready`.
+      NoController:
+        - The metadata quorum has no leader.
+        - See the [runbook](../runbooks/no-controller.md).
+    Unknown:
+      BrokersUnreachable: &unreachable
+        - No broker answers the operator.
+        - See `Ready`.
+      NotObserved: &unobserved
+        - The reconcile ended before it looked at the brokers.
+        - See `Ready`.
+  Degraded:
+    meaning: >-
+      Something does not serve, or has fewer copies than it should. The reason of `True` is the first one below that holds.
+      The message has all that hold.
+    "True":
+      PartitionsOffline: &offline
+        - Partitions have no leader.
+        - See the [runbook](../runbooks/partition-offline.md).
+      QueuesUnavailable:
+        - Quorum queues have no majority, or the broker of a durable classic queue is down.
+        - See the [runbook](../runbooks/queue-no-quorum.md).
+      UnderMinInSync: &under-minimum
+        - Partitions have too few in-sync replicas, and refuse `acks=all`.
+        - See the [runbook](../runbooks/partition-under-min-isr.md).
+      BrokerLost:
+        - The node or the volume of a broker is lost.
+        - With `spec.rebuild.policy` set to `Auto`, the operator rebuilds the broker. The message says what it waits for.
+      BrokersDown:
+        - Brokers have no pod, are not ready or are fenced. The message gives each cause.
+        - See [Troubleshooting](../troubleshooting.md).
+      UnderReplicated: &under-replicated
+        - Partitions miss an in-sync replica.
+        - See the [runbook](../runbooks/partition-under-replicated.md).
+      QueuesDegraded:
+        - Quorum queues have a majority, and miss a member.
+        - Bring the member's broker back.
+      PartitionsMisplaced:
+        - Partitions break a zone rule or could use more zones, and no change is under way.
+        - See the [runbook](../runbooks/zone-spread-violated.md).
+    "False":
+      Healthy: Every replica is in sync.
+      Starting: The brokers of a new cluster are starting.
+      Rolling: At most the broker that a roll restarts is down, and everything serves.
+    Unknown:
+      BrokersUnreachable: *unreachable
+      NotObserved: *unobserved
+  Progressing:
+    meaning: >-
+      A change is under way. Its reason is one of these, or one of `Ready`. Without a change under way, it is `False` for a
+      cluster that is stalled, paused or degraded.
+    "True":
+      Rebalancing: The brokers move replicas, or an automatic rebalance waits for its delay.
+      LoadingCertificates: A broker has not loaded its new certificates yet.
+    "False":
+      Settled: No change is under way.
+  MetadataReplicated:
+    meaning: The metadata survives the loss of any one disk.
+    "True":
+      Replicated: The metadata quorum has at least 3 voters.
+    "False":
+      TooFewVoters:
+        - The quorum has fewer than 3 voters. One lost disk loses the metadata, and with it every topic and queue.
+        - Run at least 3 brokers, and do not set `millrace.quorum.size` below 3.
+    Unknown:
+      BrokersUnreachable: *unreachable
+  Secured:
+    meaning: It describes the running pods. The reason of `False` is the first one below that holds. See [Security](../security.md).
+    "True":
+      Secured: Every listener needs TLS and a login.
+    "False":
+      PlainListeners:
+        - Client listeners have no TLS. The message names them.
+        - Add `spec.security`, turn `keepPlainListeners` off, and use no listener with `InsecurePlaintext`.
+      AdminOpen:
+        - The admin API needs no login.
+        - Add `spec.security`, and turn `keepPlainListeners` off.
+      PlainPeers:
+        - Brokers still accept peers without TLS.
+        - Let the roll finish. Raise `spec.featureLevel` if the message says so.
+    Unknown:
+      NotObserved: Not every broker has answered yet.
+  CertificatesHealthy:
+    meaning: The certificates are usable, and none expires soon. See [TLS](../tls.md).
+    "True":
+      Valid: The message names the certificate that expires first.
+      RotatingCa: The built-in CA is being replaced. The message says what the rotation waits for.
+    "False":
+      Unusable:
+        - The operator or a broker cannot use a certificate.
+        - See the [runbook](../runbooks/certificate-unusable.md).
+      Expiring:
+        - A certificate expires within 7 days.
+        - See the [runbook](../runbooks/certificate-expiring.md).
+    Unknown:
+      NotIssued: No certificate has been issued yet.
+  warnings:
+    Paused:
+      - The operator applies no change to the cluster. Its topics, queues and other resources are not paused.
+      - Remove the annotation `millrace.dev/pause-reconciliation`.
+    ConfigIgnored:
+      - "`spec.config` has keys that no broker reads, or that the operator replaces."
+      - Correct or remove them.
+    VolumesDiffer:
+      - Existing claims have another size or class than `spec.storage`. The brokers use them as they are.
+      - Make the spec match the claims, or ignore the warning.
+    VolumesTooSmall:
+      - "`spec.storage.size` is below the 300Mi that a broker needs to accept records."
+      - Raise the size.
+
+Every kind but BrokerCluster:
+  other_words: [PartitionsAdded]
+  introduction: >-
+    These resources each declare one object in the brokers. See [Resources](../resources.md) and [Ownership](../ownership.md).
+    The later sections add the reasons of each kind.
+  Ready:
+    meaning: The spec is applied.
+    "True":
+      Declared: The brokers have the object.
+    Reconciling:
+      ClusterNotFound:
+        - The `BrokerCluster` does not exist.
+        - Create it, or correct `spec.clusterRef`.
+      ClusterNotReady:
+        - No broker of the cluster runs.
+        - Look at the conditions of the `BrokerCluster`.
+      Absent: The object is not in the brokers, and the operator has not created it yet.
+      OwnerLeaving: Another resource owns the object, and is being deleted.
+      Paused:
+        - The resource is paused, and an edit or its deletion waits.
+        - Remove the annotation `millrace.dev/pause-reconciliation`.
+      InUse:
+        - The resource is being deleted, and its object is in use or not empty.
+        - Stop its users or empty it. To keep the object, set `spec.deletionPolicy` to `Retain`.
+      DeletionBlocked:
+        - The resource is being deleted, and a request has failed. Usually the brokers do not answer.
+        - Bring the brokers back. To keep the object, add the annotation `millrace.dev/force-finalize=true`.
+    Stalled:
+      NamespaceNotWatched:
+        - The cluster is in a namespace that this operator does not watch.
+        - Install the chart with `watchAllNamespaces=true`, or move the resource.
+      NamespaceNotAllowed:
+        - The cluster does not allow the namespace of the resource.
+        - Add the namespace to `spec.allowedNamespaces` of the `BrokerCluster`.
+      Refused:
+        - The brokers refused a change. The message quotes them.
+        - Correct the spec.
+      NeedsFeatureLevel:
+        - The kind or a field needs a higher feature level.
+        - Upgrade the brokers, then raise `spec.featureLevel` of the `BrokerCluster`. See [Upgrades](../upgrades.md).
+      AlreadyExists:
+        - The object exists, and `spec.adoptionPolicy` is `Fail`.
+        - Choose another name, or set the policy to `Adopt` or `AdoptIfIdentical`.
+      Conflict:
+        - Another resource declares the same object. Or the object exists and differs, and `spec.adoptionPolicy` is `AdoptIfIdentical`.
+        - Delete one of the two resources. Or make the spec match, or set the policy to `Adopt`.
+      OwnedElsewhere:
+        - The owner is in another Kubernetes cluster, or in a namespace that is not watched or no longer allowed.
+        - Add the annotation `millrace.dev/take-over` with the value that the message names.
+      Missing:
+        - The object was deleted in the brokers. The resource is paused, or `spec.driftPolicy` is `Report`.
+        - End the pause. With `Report`, edit the spec or set the policy to `Correct`.
+      DeletionHeld:
+        - The guard against mass deletion has stopped this deletion.
+        - Add the annotation `millrace.dev/confirm-deletion=true` to delete the object, or `millrace.dev/force-finalize=true` to keep it.
+      NameTaken:
+        - The guard against mass deletion needs the ConfigMap `CLUSTER-deletions`, which has another owner.
+        - Rename that ConfigMap, or add the annotation `millrace.dev/confirm-deletion=true`.
+  Available and Degraded:
+    meaning: >-
+      `Available` says that clients can use the object. `Degraded` says that a part of it does not serve, or has fewer copies
+      than it should. Both have the same reason. The tables give the status of `Available`, then that of `Degraded`.
+    True, False:
+      Serving: The object serves.
+    False, False:
+      Absent: The object is not in the brokers.
+      ClusterNotFound:
+        - The `BrokerCluster` does not exist.
+        - See `Ready`.
+      ClusterNotReady:
+        - No broker of the cluster runs.
+        - See `Ready`.
+    Unknown, Unknown:
+      NotObserved:
+        - The operator has not looked at the object.
+        - See `Ready`.
+  Progressing:
+    meaning: It is `True` with the reason of `Ready` while the resource is `Reconciling`, except for `Paused`.
+    "False":
+      Idle: No change is under way.
+  warnings:
+    Paused:
+      - The operator changes nothing in the brokers for this resource. It keeps the status current.
+      - Remove the annotation `millrace.dev/pause-reconciliation`.
+    Drifted:
+      - The object was changed in the brokers. The resource is paused, or `spec.driftPolicy` is `Report`.
+      - Make the spec match the object. To restore the object, end the pause and set the policy to `Correct`.
+
+Topic:
+  Ready:
+    Reconciling:
+      ChangingReplicationFactor: The brokers add or remove replicas for `spec.replicationFactor`.
+      Placing: Partitions do not follow `spec.placement` yet.
+    Stalled:
+      TooFewBrokers:
+        - "`spec.replicationFactor` is above `spec.replicas` of the cluster."
+        - Lower it, or add brokers.
+      TooFewReplicas:
+        - "`spec.minInSync` or the number of required zones is above the replication factor."
+        - Lower it, or raise `spec.replicationFactor`.
+      PartitionsShrink:
+        - "`spec.partitions` is below the number that the topic has."
+        - Set it back. A topic cannot lose partitions.
+  Available and Degraded:
+    False, True:
+      PartitionsOffline: *offline
+      UnderMinInSync: *under-minimum
+    True, True:
+      UnderReplicated: *under-replicated
+      ZoneRuleBroken:
+        - Partitions break a zone rule, and no replica is moving.
+        - See the [runbook](../runbooks/zone-spread-violated.md).
+  Progressing:
+    "True":
+      ReplicasMoving: The brokers move replicas of the topic, as in a rebalance.
+  warnings:
+    PartitionsAdded:
+      - The topic has got more partitions. New records of a key may go to another partition than its old ones.
+      - Check the consumers that need the order of a key, and compaction. The next edit of the spec ends the warning.
+
+Queue:
+  Ready:
+    Stalled:
+      Conflict:
+        - The queue exists with another type, durability or fixed argument, or is exclusive.
+        - Change the resource, or delete the queue once its messages are handled.
+  Available and Degraded:
+    False, True:
+      NoQuorum:
+        - At least half of the members of a quorum queue are down.
+        - See the [runbook](../runbooks/queue-no-quorum.md).
+      BrokerDown:
+        - The broker of a classic queue is down.
+        - Bring that broker back.
+    False, Unknown:
+      NoAnswer:
+        - The broker that serves the queue does not answer. A new queue and an election also look like this.
+        - If it lasts, look at the conditions of the `BrokerCluster`.
+    True, True:
+      MembersDown:
+        - The queue serves without some of its members.
+        - Bring the brokers back that the message names.
+
+Exchange:
+  Ready:
+    Reconciling:
+      DestinationAbsent:
+        - A binding waits for its queue or exchange.
+        - Create the destination, or correct the binding.
+    Stalled:
+      Conflict:
+        - The exchange exists with another type, other flags or other arguments.
+        - Change the resource, or delete the exchange.
+  Available and Degraded:
+    True, True:
+      BindingsMissing:
+        - Declared bindings are not in place. The message names them.
+        - See `Ready` and `Drifted`.
+
+ConsumerGroup:
+  Ready:
+    "True":
+      Observed: The group exists. The message has its state and its number of members.
+      NoMembersYet: No client has joined or committed yet.
+    Reconciling:
+      ResetWaiting:
+        - "`spec.reset` waits until the group has no members."
+        - Stop the consumers, or set `spec.reset.whenActive` to `Fence`.
+      TopicNotFound:
+        - Retries and dead letters wait for a topic of `spec.topics`, or for the `Topic` that declares the dead-letter topic.
+        - Create the topic, or correct its name.
+      RecordsWaiting:
+        - The edit removes retries or parking, and records still wait for a retry or keys are parked.
+        - Let the retries finish. Release, skip or discard the parked keys.
+      CoordinatorOffline: &no-coordinator
+        - The group's partition of `__consumer_offsets` has no leader.
+        - See the [runbook](../runbooks/partition-offline.md).
+      UnderMinInSync: &no-commits
+        - The group's partition of `__consumer_offsets` has too few in-sync replicas, so commits fail.
+        - See the [runbook](../runbooks/partition-under-min-isr.md).
+  Available and Degraded:
+    False, True:
+      CoordinatorOffline: *no-coordinator
+      UnderMinInSync: *no-commits
+    True, True:
+      PartitionsOffline:
+        - Partitions of `spec.topics` have no leader.
+        - See the [runbook](../runbooks/partition-offline.md).
+  LagWithinSLO:
+    meaning: It is present with `spec.slo`. See [Lag](../lag.md).
+    "True":
+      WithinSLO: The lag is within `spec.slo`.
+    "False":
+      LagTime:
+        - The lag is above `spec.slo.maxLagTime`.
+        - See the [runbook](../runbooks/lag-time-above-slo.md).
+      LagRecords:
+        - The lag is above `spec.slo.maxLagRecords`.
+        - See the [runbook](../runbooks/lag-records-above-slo.md).
+    Unknown:
+      NothingCommitted: The group has committed nothing on `spec.topics` yet.
+      CoordinatorOffline: *no-coordinator
+      UnderMinInSync: *no-commits
+  RetentionSafe:
+    meaning: >-
+      It is present once the brokers know how much of the retention the unread records have used. The limit is
+      `spec.slo.maxRetentionUsedPercent`, by default 50.
+    "True":
+      WithinRetention: No unread record has used more of its retention than the limit.
+    "False":
+      RetentionAtRisk:
+        - An unread record has used more of its retention than the limit.
+        - See the [runbook](../runbooks/retention-at-risk.md).
+  DeadLettersHandled:
+    meaning: >-
+      It is present for a group with [retries or dead letters](../kafka-retries.md). The limit is
+      `spec.slo.maxDeadLetterAge`, by default 24 hours.
+    "True":
+      WithinSLO: No dead letter is older than the limit.
+    "False":
+      DeadLetterOld:
+        - A dead letter that was neither replayed nor dropped is older than the limit.
+        - See the [runbook](../runbooks/group-dead-letter-old.md).
+    Unknown:
+      Unavailable: The brokers cannot count the dead letters now.
+  SubscriptionMatches:
+    meaning: It is present for a group with [retries or dead letters](../kafka-retries.md).
+    "True":
+      Matches: The members read the topics that retries and order need.
+    "False":
+      TypeMismatch:
+        - The clients form another type of group than `spec.type`.
+        - Correct `spec.type`, or the clients.
+      InboxNotRead:
+        - No member reads the group's inbox, so retries and replays are not delivered.
+        - Subscribe the consumers to the inbox, which `status.failures.inbox` names.
+      SourceRead:
+        - Members of an ordered group read a source topic beside the inbox, so they get each record twice.
+        - Subscribe the consumers to the inbox only.
+    Unknown:
+      NoAssignment: No member has a partition.
+
+User:
+  other_words: ["False", Secured]
+  Ready:
+    Reconciling:
+      ClusterNotReady:
+        - The operator cannot read the `BrokerCluster`.
+        - Look at its conditions.
+      SecretNotFound:
+        - The Secret or the key of `spec.password.secretKeyRef` does not exist.
+        - Create it in the namespace of the `User`.
+      CaNotReady:
+        - A Secret of the cluster's CA does not exist yet, or is unusable.
+        - If it lasts, look at `CertificatesHealthy` of the `BrokerCluster`.
+      ListenersChanging: The user's Secret keeps its addresses until every broker runs the cluster's new listeners.
+    Stalled:
+      Invalid:
+        - The name, the name of the Secret or the ACLs are not allowed.
+        - Correct the field that the message names.
+      InvalidPassword:
+        - The value in the Secret of `spec.password.secretKeyRef` is no valid password.
+        - Correct the value.
+      SecretTaken:
+        - The Secret for the credentials exists, and does not belong to this `User`.
+        - Delete it, or create the `User` with another `spec.secret.name`.
+      CertificatesNotAccepted:
+        - The user logs in by certificate, and the cluster accepts none.
+        - Add `spec.security.clientCertificates` to the `BrokerCluster`.
+      NamespaceNotTrusted:
+        - The name, a tag, an ACL or the adoption of an existing user needs a trusted namespace.
+        - Change what the message names, or add the namespace to `spec.trustedNamespaces` of the `BrokerCluster`.
+  warnings:
+    AclsNotEnforced:
+      - The user has ACLs or Kafka quotas, and a Kafka listener of the cluster needs no login.
+      - Add `spec.security` to the `BrokerCluster`, and turn `keepPlainListeners` off.
+
+Schema:
+  Ready:
+    Reconciling:
+      ConfigMapNotFound:
+        - The ConfigMap or the key of a version does not exist.
+        - Create it in the namespace of the `Schema`.
+      DependencyAbsent:
+        - A version refers to a subject or a version that is not registered.
+        - Register it, or correct the reference.
+    Stalled:
+      Incompatible:
+        - A version breaks the compatibility rule of the subject. The versions before it stay registered.
+        - Change that version, or `spec.compatibility`.
+
+EventContract:
+  Ready:
+    Reconciling:
+      DependencyAbsent:
+        - The contract names a subject, a schema version or a consumer's topic that does not exist.
+        - Create it, or correct the name.
+    Stalled:
+      Conflict:
+        - Another contract has a consumer of the same name, or two consumers read one queue.
+        - Give the consumer its own name and its own queue.
