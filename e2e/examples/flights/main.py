@@ -21,6 +21,7 @@ import reconcile
 
 HERE = pathlib.Path(__file__).parent
 STALLED_S = 120
+PROGRESS_S = 20
 
 
 class Ledger:
@@ -54,7 +55,7 @@ def stop(processes):
 
 def wait_until(what, wanted, count, processes, at=None):
     """Waits until `count()` is `wanted`; calls each `at[n]` once it has passed n. Fails when nothing moves."""
-    begun = moved = time.monotonic()
+    begun = moved = shown = time.monotonic()
     last, at = 0, dict(at or {})
     while True:
         now = count()
@@ -63,6 +64,9 @@ def wait_until(what, wanted, count, processes, at=None):
         if now >= wanted:
             print(f"{what}: {now:,} after {time.monotonic() - begun:.1f} s", flush=True)
             return
+        if time.monotonic() - shown > PROGRESS_S:
+            shown = time.monotonic()
+            print(f"  {now:,} of {wanted:,} after {shown - begun:.0f} s", flush=True)
         if now != last:
             last, moved = now, time.monotonic()
         if time.monotonic() - moved > STALLED_S:
