@@ -1,7 +1,7 @@
 """upgrade.py RELEASED CURRENT: a rolling upgrade under the load of the fault campaign, judged by its checker.
 
 Three brokers of the released binary are replaced one at a time, as the operator does it. Then the feature level is raised to
-the newest, and each broker restarts once more to read what it wrote at that level. Fails when
+the newest, unless the release has that level. Each broker restarts once more to read what it wrote at that level. Fails when
 
 - the checker finds a record or message lost, repeated or out of order, or replicas or shard members differ,
 - a Kafka write fails, or a quorum queue refuses a publish,
@@ -29,6 +29,7 @@ from kafka.errors import KafkaError
 from shards import Shards
 
 STEP_S = 90
+FIRST_RELEASE_LEVEL = 8
 RECORDS_PER_SECOND = float(os.environ.get("RATE", "1500"))
 # What each writer must get acknowledged after each step.
 PROGRESS = 20
@@ -47,21 +48,22 @@ class Upgrade:
         self.restarts = 0
 
     def run(self, current: str) -> None:
-        # The release can miss the first loss of a peer (docs/upgrades.md). Brokers 1 and 2 see that loss here, before the load.
-        self.restart(0)
+        released_level, _ = feature_level.levels(self.brokers.bootstrap())
+        if released_level == FIRST_RELEASE_LEVEL:
+            # Release 0.1.0 can miss the first loss of a peer (docs/upgrades.md). Brokers 1 and 2 see that loss here, before the load.
+            self.restart(0)
         for client in self.clients:
             client.start()
         try:
-            self.steps(current)
+            self.steps(current, released_level)
         finally:
             for client in self.clients:
                 client.ended.set()
             for client in self.clients:
                 client.join(load.DELIVERY_TIMEOUT_S + 10)
 
-    def steps(self, current: str) -> None:
+    def steps(self, current: str, released_level: int) -> None:
         bootstrap = self.brokers.bootstrap()
-        released_level, _ = feature_level.levels(bootstrap)
         self.settle(f"the release runs at level {released_level}")
         self.brokers.binary = current
         for broker in range(self.brokers.count):
@@ -72,9 +74,10 @@ class Upgrade:
         level, newest = feature_level.levels(bootstrap)
         if level != released_level:
             raise Failure(f"the level went from {released_level} to {level} by itself")
-        feature_level.finalize(bootstrap, newest)
-        wait_for(f"the level is {newest}", STEP_S, lambda: feature_level.levels(bootstrap)[0] == newest)
-        self.settle(f"the level is {newest}")
+        if newest != released_level:
+            feature_level.finalize(bootstrap, newest)
+            wait_for(f"the level is {newest}", STEP_S, lambda: feature_level.levels(bootstrap)[0] == newest)
+            self.settle(f"the level is {newest}")
         for broker in range(self.brokers.count):
             self.restart(broker)
             self.settle(f"broker {broker} has restarted at level {newest}")
@@ -173,7 +176,6 @@ def main(released: str, current: str) -> int:
         print(*(f"FAILED: {line}" for line in wrong), f"(history, logs and data are in {directory})", sep="\n")
         return 1
     shutil.rmtree(directory)
-    print("1 passed, 0 failed")
     return 0
 
 
