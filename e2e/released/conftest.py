@@ -1,5 +1,6 @@
 import os
 
+import feature_level
 import pytest
 from local_cluster import HERE
 
@@ -13,3 +14,8 @@ def binary():
 def release(request):
     """The folder that `record` wrote."""
     return HERE / request.param
+
+
+@pytest.fixture
+def level(release):
+    return feature_level.of_release(release)

@@ -9,6 +9,7 @@ from typing import Any
 
 Contents = dict[str, Any]
 BODY_SHOWN = 40
+QUORUM_MESSAGE = r"\w+ (quorum[\w-]*|later|projection\S*|(early|late)-(filled|overridden)) \d+"
 
 
 def shown(value: Any) -> Any:
@@ -51,4 +52,11 @@ def _differences(place: str, stored: Any, found: Any) -> Iterator[str]:
 
 def _is_resent(place: str, stored: Any, found: Any) -> bool:
     """A quorum queue marks the first deliveries after a change of its leader as redelivered. It never removes the mark."""
-    return (stored, found) == (False, True) and re.fullmatch(r"\w+ (quorum[\w-]*|later) \d+\.redelivered", place) is not None
+    return (stored, found) == (False, True) and re.fullmatch(rf"{QUORUM_MESSAGE}\.redelivered", place) is not None
+
+
+def clear_chance_marks(contents: Contents) -> None:
+    """For a recording: removes that mark from each message that no consumer has had, since the next reading may lack it."""
+    for name, message in contents.items():
+        if re.fullmatch(QUORUM_MESSAGE, name) and not {"x-acquired-count", "x-delivery-count"} & message.get("headers", {}).keys():
+            message["redelivered"] = False

@@ -1,6 +1,7 @@
 """The cluster's feature level, by the Kafka API that `kafka-features.sh` uses."""
 
 import contextlib
+import pathlib
 
 from kafka import KafkaAdminClient
 
@@ -19,3 +20,9 @@ def finalize(brokers: str, level: int) -> None:
     with contextlib.closing(KafkaAdminClient(bootstrap_servers=brokers)) as client:
         answer = client.update_features({FEATURE: level})
     assert answer == {FEATURE: "OK"}, answer
+
+
+def of_release(folder: pathlib.Path) -> int:
+    """The level of the data in a folder that `record` wrote."""
+    prefix = f"feature {FEATURE} "
+    return max(int(item.removeprefix(prefix)) for item in (folder / "surface.txt").read_text().splitlines() if item.startswith(prefix))

@@ -3,15 +3,19 @@
 import base64
 import contextlib
 import json
+import lzma
 import pathlib
 import subprocess
 import sys
+import tempfile
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar
 
 import pika
+import yaml
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "lib"))
 import cluster as local_mode
@@ -20,7 +24,7 @@ HERE = pathlib.Path(__file__).parent
 # The stored metadata names the brokers' ports, so the offset is the one that the data was recorded with.
 PORT_OFFSET = 13800
 BROKERS = 3
-KAFKA_PORT, AMQP_PORT, ADMIN_PORT, MANAGEMENT_PORT = (port + PORT_OFFSET for port in (9092, 5672, 9644, 15672))
+KAFKA_PORT, AMQP_PORT, ADMIN_PORT, MANAGEMENT_PORT, REGISTRY_PORT = (port + PORT_OFFSET for port in (9092, 5672, 9644, 15672, 8081))
 KAFKA = ",".join(f"127.0.0.1:{KAFKA_PORT + broker}" for broker in range(BROKERS))
 DEADLINE_S = 60
 
@@ -42,16 +46,33 @@ def eventually(attempt: Callable[[], T]) -> T:
 def http(url: str, method: str = "GET", body: Any = None, login: str = "guest:guest") -> bytes:
     headers = {"Content-Type": "application/json", "Authorization": "Basic " + base64.b64encode(login.encode()).decode()}
     request = urllib.request.Request(url, None if body is None else json.dumps(body).encode(), headers, method=method)
-    with urllib.request.urlopen(request, timeout=DEADLINE_S) as answer:
-        return bytes(answer.read())
+    try:
+        with urllib.request.urlopen(request, timeout=DEADLINE_S) as answer:
+            return bytes(answer.read())
+    except urllib.error.HTTPError as error:
+        error.msg = f"{method} {url}: {error.read().decode(errors='replace')}"
+        raise
 
 
-def admin(path: str, method: str = "GET", body: Any = None) -> Any:
-    return json.loads(http(f"http://127.0.0.1:{ADMIN_PORT}/v1/{path}", method, body) or "null")
+def refusal(call: Callable[[], Any]) -> str:
+    """The status and the text of the error that `call` must get from an HTTP API."""
+    try:
+        call()
+    except urllib.error.HTTPError as error:
+        return f"{error.code} {error.msg}"
+    raise AssertionError("the request was not refused")
+
+
+def admin(path: str, method: str = "GET", body: Any = None, broker: int = 0) -> Any:
+    return json.loads(http(f"http://127.0.0.1:{ADMIN_PORT + broker}/v1/{path}", method, body) or "null")
 
 
 def management(path: str, method: str = "GET", body: Any = None, login: str = "guest:guest") -> Any:
     return json.loads(http(f"http://127.0.0.1:{MANAGEMENT_PORT}/api/{path}", method, body, login) or "null")
+
+
+def registry(path: str, method: str = "GET", body: Any = None) -> Any:
+    return json.loads(http(f"http://127.0.0.1:{REGISTRY_PORT}/{path}", method, body) or "null")
 
 
 def amqp(broker: int = 0, vhost: str = "%2F", login: str = "guest:guest") -> pika.BlockingConnection:
@@ -66,17 +87,33 @@ def assert_whole() -> None:
     assert all(s["leader"] is not None and s["joining"] is None and s["leaving"] is None for s in shards), shards
 
 
+def assert_preferred_members_lead() -> None:
+    shards = admin("shards")
+    assert all(shard["leader"] == shard["preferred"] for shard in shards), shards
+
+
 @contextlib.contextmanager
-def running(binary: str, data: pathlib.Path) -> Iterator[None]:
-    """Serves `data` for the length of the block, then stops in order."""
-    with local_mode.running(binary, data, "-f", HERE / "cluster.yaml", "--port-offset", PORT_OFFSET):
+def running(binary: str, data: pathlib.Path, config: dict[str, Any]) -> Iterator[None]:
+    """Serves `data` for the length of the block, then stops in order. `config` adds to the keys of cluster.yaml."""
+    resource, manifest = yaml.safe_load((HERE / "cluster.yaml").read_text()), data.with_name("cluster.yaml")
+    resource["spec"]["config"] |= config
+    manifest.write_text(yaml.safe_dump(resource))
+    with local_mode.running(binary, data, "-f", manifest, "--port-offset", PORT_OFFSET):
         eventually(assert_whole)
         yield
 
 
+@contextlib.contextmanager
+def running_with_tls(binary: str) -> Iterator[None]:
+    """One new broker with TLS."""
+    with tempfile.TemporaryDirectory() as work:
+        with local_mode.running(binary, pathlib.Path(work, "data"), "--tls", "--brokers", 1, "--port-offset", PORT_OFFSET):
+            yield
+
+
 def pack(data: pathlib.Path, archive: pathlib.Path) -> None:
     """Leaves out the logs and properties files, which each start writes anew. Keeps the hard links of shared bodies."""
-    subprocess.run(["tar", "--create", "--xz", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--anchored",
+    subprocess.run(["tar", "--create", "--use-compress-program=xz -9", "--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--anchored",
                     "--no-wildcards-match-slash", "--exclude=./*.log", "--exclude=./*.properties",
                     "--file", archive, "--directory", data, "."], check=True)
 
@@ -84,5 +121,6 @@ def pack(data: pathlib.Path, archive: pathlib.Path) -> None:
 def unpack(archive: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
     data = directory / "data"
     data.mkdir(parents=True)
-    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive, "--directory", data], check=True)
+    # Python decompresses, so that the tests need no xz.
+    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", "-", "--directory", data], input=lzma.decompress(archive.read_bytes()), check=True)
     return data

@@ -6,45 +6,39 @@ import tempfile
 import time
 
 import contents
-import stored_amqp
-import stored_kafka
+import feature_level
+import stored
 import surface_command
+import surface_reference
 import surface_served
 import surface_tree
-from local_cluster import eventually, pack, running, unpack
-
-# The last writes and the stop must fit in this time, so that the stored data has records and messages that still wait.
-WAIT_MS = 20_000
+from local_cluster import KAFKA, assert_preferred_members_lead, eventually, pack, running, unpack
 
 
-def fill(binary: str, data: pathlib.Path) -> None:
-    with running(binary, data):
-        stored_kafka.write(data)
-        stored_amqp.write()
-    with running(binary, data):
-        due_ms = int(time.time() * 1000) + WAIT_MS
-        stored_kafka.write_last(due_ms)
-        stored_amqp.write_last(due_ms)
-    for kind in ("queues/*/*.bodies", "raft/snapshots/0.snapshot", "raft/snapshots/[1-9]*.snapshot"):
-        assert any(data.glob(f"broker-*/{kind}")), f"the data has no file like {kind}"
-    left_s = due_ms / 1000 - time.time()
-    assert left_s > 0, "the delays were over before the brokers had stopped: record again on a less busy machine"
-    time.sleep(left_s)
+def read(binary: str, data: pathlib.Path, level: int) -> contents.Contents:
+    with running(binary, data, stored.config(level)):
+        eventually(assert_preferred_members_lead)
+        found = stored.read(binary, data, level)
+    contents.clear_chance_marks(found)
+    return found
 
 
-def surface(binary: str, tree: pathlib.Path) -> set[str]:
-    items = surface_tree.offered(tree, set())
-    items |= surface_command.offered(binary, surface_command.candidates(tree))
-    items |= surface_served.offered(binary, surface_served.candidates(tree))
-    with surface_served.activity():
+def surface(binary: str, tree: pathlib.Path, data: pathlib.Path, level: int) -> set[str]:
+    items = surface_tree.offered(tree, set()) | surface_served.with_tls(binary, level)
 
-        def settled_metrics() -> set[str]:
-            before = surface_served.metrics()
-            time.sleep(3)
-            assert surface_served.metrics() == before, "series still come and go"
-            return before
+    def with_settled_metrics() -> set[str]:
+        before = surface_served.metrics()
+        time.sleep(3)
+        assert surface_served.metrics() == before, "series still come and go"
+        missed = surface_reference.missed(tree, items | before)
+        assert not missed, "the release offers more than the recorder has found:\n" + "\n".join(missed)
+        return items | before
 
-        return items | eventually(settled_metrics)
+    with running(binary, data, stored.config(level)):
+        items |= surface_command.offered(binary, surface_command.candidates(tree))
+        items |= surface_served.offered(binary, surface_served.candidates(tree))
+        with surface_served.activity(level):
+            return eventually(with_settled_metrics)
 
 
 def main(binary: str, tree: pathlib.Path, folder: pathlib.Path) -> None:
@@ -52,12 +46,13 @@ def main(binary: str, tree: pathlib.Path, folder: pathlib.Path) -> None:
     archive = folder / "data.tar.xz"
     with tempfile.TemporaryDirectory() as name:
         work = pathlib.Path(name)
-        fill(binary, work / "data")
+        with running(binary, work / "empty", {}):
+            _, level = feature_level.levels(KAFKA)
+        stored.fill(binary, work / "data", level)
         pack(work / "data", archive)
-        with running(binary, unpack(archive, work / "contents")):
-            contents.save(stored_kafka.read() | stored_amqp.read(), folder / "contents.jsonl")
-        with running(binary, unpack(archive, work / "surface")):
-            (folder / "surface.txt").write_text("".join(f"{item}\n" for item in sorted(surface(binary, tree))))
+        contents.save(read(binary, unpack(archive, work / "contents"), level), folder / "contents.jsonl")
+        items = surface(binary, tree, unpack(archive, work / "surface"), level)
+        (folder / "surface.txt").write_text("".join(f"{item}\n" for item in sorted(items)))
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ Nothing here depends on the date of reading. Nothing expires, and each delay is 
 import contextlib
 import pathlib
 import time
+from collections.abc import Collection
 from typing import Any
 
 import confluent_kafka
@@ -48,11 +49,11 @@ def client() -> contextlib.closing[KafkaAdminClient]:
     return contextlib.closing(KafkaAdminClient(bootstrap_servers=KAFKA))
 
 
-def request(kafka: KafkaAdminClient, message: Any) -> Any:
-    """For the quota APIs, for which kafka-python has messages but no methods."""
+def request(kafka: KafkaAdminClient, message: Any, broker: int | None = None) -> Any:
+    """For the APIs for which kafka-python has messages but no methods."""
 
     async def send() -> Any:
-        return await kafka._manager.send(message)
+        return await kafka._manager.send(message, broker)
 
     return kafka._manager.run(send)
 
@@ -67,10 +68,10 @@ def produce(topic: str, records: list[dict[str, Any]], codec: str = "none", clie
     assert errors == [None] * len(records), errors
 
 
-def consumer(group: str) -> confluent_kafka.Consumer:
+def consumer(group: str, **settings: Any) -> confluent_kafka.Consumer:
     return confluent_kafka.Consumer({"bootstrap.servers": KAFKA, "group.id": group, "enable.auto.commit": False,
                                      "auto.offset.reset": "earliest", "enable.partition.eof": True, "check.crcs": True,
-                                     "fetch.wait.max.ms": 20})
+                                     "fetch.wait.max.ms": 20, **{key.replace("_", "."): value for key, value in settings.items()}})
 
 
 def numbered(topic: str, count: int, **more: Any) -> list[dict[str, Any]]:
@@ -153,25 +154,26 @@ def assert_compacted(data: pathlib.Path) -> None:
     assert segments and not any(b"kept-version-0" in segment.read_bytes() for segment in segments)
 
 
-def read() -> Contents:
+def read(more_groups: Collection[str] = (), read_elsewhere: Collection[str] = ()) -> Contents:
+    """`more_groups` exist beside the groups of this file. The records of the topics `read_elsewhere` are left out."""
     eventually(lambda: assert_equal(len(read_records([("timed", 0)])), HELD + 1))
     found: Contents = {}
     partitions = []
     for topic in admin("topics"):
         found[f"topic {topic['name']}"] = {"id": topic["id"], "internal": topic["internal"], "configs": topic["configs"],
                                            "replicas": [p["replicas"] for p in topic["partitions"]]}
-        if topic["name"] != "__consumer_offsets":
+        if not topic["name"].startswith("__") and topic["name"] not in read_elsewhere:
             partitions += [(topic["name"], p["partition"]) for p in topic["partitions"]]
     found |= read_records(partitions)
     found["cluster id"] = admin("cluster")["cluster_id"]
     with client() as kafka:
-        found |= read_groups(kafka) | read_settings(kafka)
+        found |= read_groups(kafka, more_groups) | read_settings(kafka)
     return found
 
 
-def read_records(partitions: list[tuple[str, int]]) -> Contents:
+def read_records(partitions: list[tuple[str, int]], **settings: Any) -> Contents:
     found: Contents = {}
-    with contextlib.closing(consumer("reader")) as reader:
+    with contextlib.closing(consumer("reader", **settings)) as reader:
         reader.assign([confluent_kafka.TopicPartition(*place, confluent_kafka.OFFSET_BEGINNING) for place in partitions])
         unfinished = set(partitions)
         while unfinished:
@@ -186,10 +188,10 @@ def read_records(partitions: list[tuple[str, int]]) -> Contents:
     return found
 
 
-def read_groups(kafka: KafkaAdminClient) -> Contents:
-    eventually(lambda: assert_equal(sorted(group["id"] for group in admin("groups")), ["audit", "billing"]))
+def read_groups(kafka: KafkaAdminClient, more_groups: Collection[str]) -> Contents:
+    eventually(lambda: assert_equal(sorted(group["id"] for group in admin("groups")), sorted(["audit", "billing", *more_groups])))
     found: Contents = {}
-    for group in admin("groups"):
+    for group in (group for group in admin("groups") if group["id"] not in more_groups):
         offsets = kafka.list_group_offsets(group["id"])[group["id"]]
         found[f"group {group['id']}"] = {
             "protocol type": group["protocol_type"],

@@ -1,5 +1,6 @@
-"""What a source tree offers: resource fields, chart values, alerts, and the names of the operator's metrics."""
+"""What a source tree offers: resource fields, chart values, alerts, and the names of environment variables and of the operator's metrics."""
 
+import functools
 import pathlib
 import re
 from collections.abc import Iterator
@@ -9,7 +10,7 @@ import yaml
 
 
 def offered(tree: pathlib.Path, recorded: set[str]) -> set[str]:
-    items = {*resources(tree), *chart_values(tree), *alerts(tree), *operator_metrics(tree)}
+    items = {*resources(tree), *chart_values(tree), *alerts(tree), *operator_metrics(tree), *variables(tree)}
     # A field that no longer lists its values takes each of them.
     restricted = {item.rpartition("=")[0] for item in items}
     for item in recorded:
@@ -17,6 +18,12 @@ def offered(tree: pathlib.Path, recorded: set[str]) -> set[str]:
         if field in items and field not in restricted:
             items.add(item)
     return items
+
+
+@functools.cache
+def parsed(text: str) -> Any:
+    """The definitions are large, and several tests read them."""
+    return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
 
 
 def fields(schema: dict[str, Any], path: str) -> Iterator[str]:
@@ -32,7 +39,7 @@ def fields(schema: dict[str, Any], path: str) -> Iterator[str]:
 
 def resources(tree: pathlib.Path) -> Iterator[str]:
     for file in (tree / "crds/yaml").glob("*.yaml"):
-        spec = yaml.safe_load(file.read_text())["spec"]
+        spec = parsed(file.read_text())["spec"]
         names = spec["names"]
         for name in (names["plural"], names["singular"], *names.get("shortNames", []), *names.get("categories", [])):
             yield f"resource-name {names['kind']} {name}"
@@ -45,17 +52,27 @@ def resources(tree: pathlib.Path) -> Iterator[str]:
 
 def chart_values(tree: pathlib.Path) -> Iterator[str]:
     """The chart refuses every value that its schema lacks."""
-    return fields(yaml.safe_load((tree / "charts/millrace/values.schema.json").read_text()), "chart-value ")
+    return fields(parsed((tree / "charts/millrace/values.schema.json").read_text()), "chart-value ")
 
 
 def alerts(tree: pathlib.Path) -> Iterator[str]:
     for file in (tree / "charts/millrace/rules").glob("*.yaml"):
-        for group in yaml.safe_load(file.read_text())["groups"]:
+        for group in parsed(file.read_text())["groups"]:
             yield from (f"alert {rule['alert']}" for rule in group["rules"] if "alert" in rule)
 
 
 def operator_metrics(tree: pathlib.Path) -> Iterator[str]:
     """Read from the source, because the operator exports most of them only once it has reconciled a resource."""
-    for file in (tree / "operator/src").rglob("*.rs"):
-        if "tests" not in file.relative_to(tree).with_suffix("").parts:
-            yield from (f"operator-metric {name}" for name in re.findall(r'"(millrace_[a-z_]+)"', file.read_text()))
+    for text in sources(tree / "operator/src"):
+        yield from (f"operator-metric {name}" for name in re.findall(r'"(millrace_[a-z_]+)"', text))
+
+
+def variables(tree: pathlib.Path) -> Iterator[str]:
+    """Read from the source, because no help text names those that the operator sets for a broker."""
+    for text in sources(tree / "operator"):
+        yield from (f"environment-variable {name}" for name in re.findall(r'"(MILLRACE_[A-Z_]+)"', text))
+
+
+def sources(folder: pathlib.Path) -> Iterator[str]:
+    """The text of each Rust file that is no test."""
+    return (file.read_text() for file in folder.rglob("*.rs") if "tests" not in file.relative_to(folder).with_suffix("").parts)

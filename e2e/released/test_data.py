@@ -1,26 +1,22 @@
 """The data directory of each release opens whole."""
 
+import time
 import urllib.request
 
 import contents
 import feature_level
-import stored_amqp
-import stored_kafka
-from local_cluster import KAFKA, MANAGEMENT_PORT, admin, eventually, running, unpack
+import stored
+import stored_events
+from local_cluster import KAFKA, MANAGEMENT_PORT, admin, assert_preferred_members_lead, eventually, running, unpack
 
 
-def assert_everything_is_found(release):
+def assert_everything_is_found(binary, data, release, level):
     # No leader is to change while the queues are read.
     eventually(assert_preferred_members_lead)
     for shard in admin("shards"):
         eventually(lambda shard=shard: assert_members_are_equal(shard))
-    wrong = contents.differences(contents.load(release / "contents.jsonl"), stored_kafka.read() | stored_amqp.read())
+    wrong = stored.differences(contents.load(release / "contents.jsonl"), stored.read(binary, data, level), level)
     assert not wrong, "\n".join(wrong)
-
-
-def assert_preferred_members_lead():
-    shards = admin("shards")
-    assert all(shard["leader"] == shard["preferred"] for shard in shards), shards
 
 
 def assert_members_are_equal(shard):
@@ -34,26 +30,31 @@ def assert_the_console_opens():
     assert b"<h1>Overview</h1>" in urllib.request.build_opener(urllib.request.HTTPCookieProcessor).open(login).read()
 
 
-def released_level(release):
-    prefix = f"feature {feature_level.FEATURE} "
-    return max(int(item.removeprefix(prefix)) for item in (release / "surface.txt").read_text().splitlines() if item.startswith(prefix))
-
-
-def test_everything_is_found_at_the_level_of_the_release(binary, release, tmp_path):
-    with running(binary, unpack(release / "data.tar.xz", tmp_path)):
-        assert_everything_is_found(release)
-        assert_the_console_opens()
-        assert feature_level.levels(KAFKA)[0] == released_level(release), "the level rose by itself"
-
-
-def test_everything_is_found_after_a_raise_to_the_newest_level_and_a_restart(binary, release, tmp_path):
+def test_everything_is_found_at_the_level_of_the_release(binary, release, level, tmp_path):
     data = unpack(release / "data.tar.xz", tmp_path)
-    with running(binary, data):
+    with running(binary, data, stored.config(level)):
+        assert_everything_is_found(binary, data, release, level)
+        assert_the_console_opens()
+        assert feature_level.levels(KAFKA)[0] == level, "the level rose by itself"
+
+
+def test_everything_is_found_after_a_raise_to_the_newest_level_and_a_restart(binary, release, level, tmp_path):
+    data = unpack(release / "data.tar.xz", tmp_path)
+    with running(binary, data, stored.config(level)):
         _, newest = feature_level.levels(KAFKA)
         feature_level.finalize(KAFKA, newest)
-    with running(binary, data):
+    with running(binary, data, stored.config(level)):
         assert feature_level.levels(KAFKA)[0] == newest
-        assert_everything_is_found(release)
+        assert_everything_is_found(binary, data, release, level)
+
+
+def test_receipts_are_compared_until_a_ledger_may_forget_them():
+    def differences(age_ms):
+        oldest = {stored_events.OLDEST_RECEIPT: {"recordedAtMs": time.time() * 1000 - age_ms}}
+        return stored.differences(oldest | {"contract": 1}, {}, 9)
+
+    assert differences(stored_events.KEEP_MS // 2) == ["contract: is gone", f"{stored_events.OLDEST_RECEIPT}: is gone"]
+    assert differences(stored_events.KEEP_MS) == ["contract: is gone"]
 
 
 def test_the_comparison_allows_new_fields_and_nothing_else():

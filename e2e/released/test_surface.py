@@ -3,6 +3,7 @@
 import shutil
 
 import pytest
+import stored
 import surface_command
 import surface_served
 import surface_tree
@@ -11,18 +12,18 @@ from local_cluster import HERE, eventually, running, unpack
 ROOT = HERE.parent.parent
 
 
-def test_nothing_that_was_released_is_gone(binary, release, tmp_path):
+def test_nothing_that_was_released_is_gone(binary, release, level, tmp_path):
     recorded = set((release / "surface.txt").read_text().splitlines())
-    with running(binary, unpack(release / "data.tar.xz", tmp_path)):
-        unseen = recorded - surface_tree.offered(ROOT, recorded)
+    unseen = recorded - surface_tree.offered(ROOT, recorded) - surface_served.with_tls(binary, level)
+
+    def assert_all_are_seen():
+        unseen.difference_update(surface_served.metrics())
+        assert not unseen, "released and now gone:\n" + "\n".join(sorted(unseen))
+
+    # One series appears only after five seconds of the activity, so that begins first.
+    with running(binary, unpack(release / "data.tar.xz", tmp_path), stored.config(level)), surface_served.activity(level):
         unseen -= surface_command.offered(binary, recorded) | surface_served.offered(binary, recorded)
-
-        def assert_all_are_seen():
-            unseen.difference_update(surface_served.metrics())
-            assert not unseen, "released and now gone:\n" + "\n".join(sorted(unseen))
-
-        with surface_served.activity():
-            eventually(assert_all_are_seen)
+        eventually(assert_all_are_seen)
 
 
 @pytest.mark.parametrize(("file", "text", "gone"), [
