@@ -19,7 +19,7 @@ use crate::parsed::Parsed;
 mod apply;
 mod build;
 mod certificates;
-pub(crate) mod client_access;
+pub mod client_access;
 mod conditions;
 mod config;
 mod deploy;
@@ -46,7 +46,7 @@ mod replacement;
 mod report;
 mod roll;
 mod scale_in;
-pub(crate) mod security_config;
+pub mod security_config;
 mod security_gate;
 mod storage;
 mod trouble;
@@ -58,9 +58,10 @@ use deployed::Deployed;
 use pass::{Pass, SOON};
 use view::View;
 
-pub(crate) use build::RESTART;
-pub(crate) use certificates::credentials::for_plugin as issue_plugin_credentials;
+pub use build::RESTART;
+pub use certificates::credentials::for_plugin as issue_plugin_credentials;
 pub(crate) use certificates::credentials::load as load_credentials;
+pub use validated::check_cluster_name;
 pub(crate) use validated::{check_access, check_name, check_resources};
 
 pub(crate) struct Brokers {

@@ -40,7 +40,8 @@ mod reconcile;
 pub(crate) mod sweep;
 
 pub(crate) use claimants::Claimants;
-pub(crate) use conditions::{Cause, Health, is_paused};
+pub use conditions::is_paused;
+pub(crate) use conditions::{Cause, Health};
 pub(crate) use installation::Installation;
 pub(crate) use reconcile::Declarer;
 

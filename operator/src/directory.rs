@@ -143,7 +143,7 @@ pub(crate) fn allows(cluster: &Parsed<BrokerCluster>, namespace: &str) -> bool {
 
 /// The cluster's label does not suffice: an application's pod may carry it. A broker's pod has no owner
 /// while its StatefulSet is created again.
-pub(crate) fn is_broker_of(pod: &Pod, cluster: &str) -> bool {
+pub fn is_broker_of(pod: &Pod, cluster: &str) -> bool {
     let label = |key: &str| pod.labels().get(key).map(String::as_str);
     match pod.owner_references() {
         [] => label("apps.kubernetes.io/pod-index").is_some_and(|index| {
@@ -154,7 +154,7 @@ pub(crate) fn is_broker_of(pod: &Pod, cluster: &str) -> bool {
     }
 }
 
-pub(crate) fn is_ready(pod: &Pod) -> bool {
+pub fn is_ready(pod: &Pod) -> bool {
     pod.status
         .iter()
         .flat_map(|s| s.conditions.iter().flatten())

@@ -9,15 +9,12 @@
 
 pub mod args;
 pub mod await_rack;
-pub mod forward;
+pub mod cluster;
 pub mod local;
-pub mod migrate;
 pub mod plan;
-pub mod plugin;
 pub mod roller;
 
 mod applied;
-mod cluster;
 mod consumer_group;
 mod controller;
 mod declared;
@@ -42,10 +39,13 @@ mod topic;
 mod user;
 mod watch;
 
+pub use declared::is_paused;
+pub use directory::{is_broker_of, is_ready};
+pub use parsed::Parsed;
 pub use run::run;
 pub use user::entries::key as credential_key;
 
 /// Field manager of everything the operator applies, and the name of its events.
 const MANAGER: &str = "millrace-operator";
 /// On the pods of a cluster: its name.
-const CLUSTER_LABEL: &str = "millrace.dev/cluster";
+pub const CLUSTER_LABEL: &str = "millrace.dev/cluster";

@@ -18,16 +18,16 @@ use crate::status::Kind;
 pub(crate) mod tests;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Parsed<K> {
+pub enum Parsed<K> {
     Valid(Box<K>),
     Invalid(Box<Invalid>),
 }
 
 /// The readable parts of a resource that does not deserialize.
 #[derive(Clone, Debug)]
-pub(crate) struct Invalid {
+pub struct Invalid {
     /// Path of the first unreadable field, and its fault.
-    pub(crate) error: String,
+    pub error: String,
     pub(crate) metadata: ObjectMeta,
     pub(crate) target: Target,
     /// Kept verbatim: it records whether the resource created its object in the brokers.
@@ -46,16 +46,17 @@ pub(crate) struct Target {
 }
 
 impl<K> Parsed<K> {
-    pub(crate) fn valid(&self) -> Option<&K> {
+    pub fn valid(&self) -> Option<&K> {
         match self {
             Self::Valid(object) => Some(object),
             Self::Invalid(_) => None,
         }
     }
-}
 
-impl<K: Kind> Parsed<K> {
-    pub(crate) fn conditions(&self) -> &[Condition] {
+    pub(crate) fn conditions(&self) -> &[Condition]
+    where
+        K: Kind,
+    {
         match self {
             Self::Valid(object) => object.status().map_or(&[][..], K::conditions),
             Self::Invalid(invalid) => &invalid.conditions,

@@ -31,12 +31,6 @@ pub const GROUP_EPOCH: &str = "millrace_group_epoch";
 /// Gauge, always 1. Labels `group`, `type`, `state`.
 pub const GROUP_STATE: &str = "millrace_group_state";
 
-/// Gauge: partitions this broker leads whose ISR is smaller than their replica set.
-pub const PARTITIONS_UNDER_REPLICATED: &str = "millrace_partitions_under_replicated";
-/// Gauge: partitions this broker leads whose ISR is below `min.insync.replicas`.
-pub const PARTITIONS_UNDER_MIN_ISR: &str = "millrace_partitions_under_min_isr";
-/// Gauge: partitions of the cluster without a leader, as this broker's metadata shows it.
-pub const PARTITIONS_OFFLINE: &str = "millrace_partitions_offline";
 /// Gauge: 1 on the broker that leads the metadata group.
 pub const CONTROLLER_ACTIVE: &str = "millrace_controller_active";
 /// Gauge: 1 while the broker is known to the metadata group and not fenced. Labels `broker`.
@@ -47,8 +41,6 @@ pub const BROKER_RESTART_PERMITTED: &str = "millrace_broker_restart_permitted";
 pub const QUORUMS_CRITICAL: &str = "millrace_quorums_critical";
 /// Gauge, seconds since 1970: the latest unclean election that this broker knows of, or 0.
 pub const UNCLEAN_ELECTION_TIMESTAMP: &str = "millrace_unclean_election_timestamp_seconds";
-/// Counter: records appended to a topic. Labels `topic`.
-pub const TOPIC_RECORDS: &str = "millrace_topic_records";
 /// Counter: records appended to a dead-letter topic, told by each partition's leader. Labels `topic`,
 /// `partition`.
 pub const DEAD_LETTER_TOPIC_RECORDS: &str = "millrace_dead_letter_topic_records";
@@ -90,11 +82,6 @@ pub const QUEUE_PARKED_KEYS: &str = "millrace_queue_parked_keys";
 /// offsets: also those that are compacted away, or that its filter will keep out. A second old, ten after retention;
 /// absent while a partition has no leader. Labels `vhost`, `queue`.
 pub const QUEUE_SOURCE_LAG: &str = "millrace_queue_source_lag";
-
-/// Gauge, bytes of the file system that holds `log.dirs`.
-pub const DISK_TOTAL_BYTES: &str = "millrace_disk_total_bytes";
-/// Gauge, bytes.
-pub const DISK_FREE_BYTES: &str = "millrace_disk_free_bytes";
 
 /// Gauge by `listener`, seconds since 1970.
 pub const CERTIFICATE_EXPIRY_TIMESTAMP: &str = "millrace_certificate_expiry_timestamp_seconds";

@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! partition leader                                  leader of a partition of __share_group_state
-//! Sessions -> SharePartition --- Stored ----------> Ledger ---> one snapshot record for each write
+//! Sessions -> SharePartition --- Stored ----------> StateStore ---> one snapshot record for each write
 //!             locks are volatile                    fences by state epoch and leader epoch
 //! ```
 //!
 //! A [`SharePartition`] changes at once and raises its version. The shell answers an acknowledgement when the
-//! [`Ledger`] has committed that version. Membership of share groups belongs to the group machine.
+//! [`StateStore`] has committed that version. Membership of share groups belongs to the group machine.
 
 mod acknowledge;
 mod acquire;
@@ -15,12 +15,12 @@ mod feed;
 mod handling;
 mod held;
 mod holding;
-mod ledger;
 mod pages;
 mod partition;
 mod reset;
 mod runs;
 mod session;
+mod store;
 mod stored;
 #[cfg(test)]
 mod tests;
@@ -33,9 +33,9 @@ pub(crate) use handling::backoff_ms;
 pub use handling::{Handling, Key, Park, Tiers};
 pub use held::{Failure, ParkedKey, Resolution};
 pub use holding::Busy;
-pub use ledger::{Command, Entry, Fence, HeldCount, Ledger, Record, Reply, Summary};
 pub use pages::Page;
 pub use partition::{DeadLetters, Rules, SharePartition, Tally};
 pub use reset::Reset;
 pub use session::{CLOSE_EPOCH, OPEN_EPOCH, Session, SessionError, SessionKey, Sessions};
+pub use store::{Command, Entry, Fence, HeldCount, Record, Reply, StateStore, Summary};
 pub use stored::{StateBatch, Stored, StoredState};

@@ -19,6 +19,7 @@ mod offsets;
 mod partitions;
 mod record;
 mod remote;
+mod retry;
 pub mod runtime;
 mod share_hook;
 #[cfg(any(test, feature = "testing"))]
@@ -45,6 +46,7 @@ pub use lag::{NAME_PRODUCERS, Report};
 pub use metrics::is_dead_letter;
 pub use offsets::{Existing, ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
+pub use retry::retry_while_unavailable;
 pub use share_hook::ShareState;
 
 use groups::{Groups, Input};

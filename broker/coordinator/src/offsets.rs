@@ -12,17 +12,13 @@ use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use machine::metadata::group;
 use machine::metadata::image::Topic;
 use model::TopicPartition;
-use tokio::time::{Instant, sleep};
 
 use super::clock::wall_ms;
-use super::{Coordinators, Unavailable, remote};
+use super::{Coordinators, Unavailable, remote, retry_while_unavailable};
 
 /// All moves of a reset are one record.
 const PARTITIONS_MAX: usize = 10_000;
 const ASKED_AT_ONCE: usize = 64;
-/// The wait for a coordinator that is being elected or loads its state.
-const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(10);
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A code of the admin API, and its message.
@@ -52,20 +48,15 @@ impl Coordinators {
         group: &str,
         reset: &GroupReset,
     ) -> Result<admin::ResetPlan, ResetError> {
-        let until = Instant::now() + COORDINATOR_TIMEOUT;
-        loop {
+        let attempt = || async {
             let answer = match self.find(group).await {
                 Ok(coordinator) => remote::reset(&self.0.mesh, coordinator, group, reset).await,
                 Err(_) => None,
             };
-            match answer.unwrap_or_else(|| Err(unavailable(Unavailable::NotAvailable))) {
-                // The request id makes it safe to ask again.
-                Err((ErrorCode::Unavailable, _)) if Instant::now() < until => {
-                    sleep(RETRY_PAUSE).await
-                }
-                answer => return answer,
-            }
-        }
+            answer.unwrap_or_else(|| Err(unavailable(Unavailable::NotAvailable)))
+        };
+        // The request id makes it safe to ask again.
+        retry_while_unavailable(attempt, |(code, _)| *code == ErrorCode::Unavailable).await
     }
 
     /// Where `millrace.group.start.from` lets the group begin. `None` leaves that to its clients.

@@ -38,7 +38,7 @@ use broker_coordinator::{Coordinators, Unavailable};
 use broker_metadata as metadata;
 use broker_partition::Roster;
 use broker_partition::leaders::{Gone, Leaders, Refused};
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use broker_queue::Queues;
 use broker_runtime::telemetry::Telemetry;
 use broker_share::Shares;
@@ -109,11 +109,8 @@ impl DeadLetters {
             jobs_changed: watch::Sender::default(),
             gauges,
         }));
-        letters
-            .0
-            .parts
-            .mesh
-            .serve(Service::DeadLetters, Arc::new(letters.clone()));
+        let (mesh, served) = (&letters.0.parts.mesh, letters.clone());
+        mesh.serve_questions(move |call| served.clone().answer(call));
         tokio::spawn(
             letters
                 .0

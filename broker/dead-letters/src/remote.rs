@@ -5,22 +5,17 @@ use std::time::Duration;
 use api::admin::{
     ErrorBody, ErrorCode, LetterJob, LetterJobSpec, LetterPage, LetterSearch, LetterStore,
 };
-use broker_coordinator::Unavailable;
-use broker_peer::{Handler, Service};
+use broker_coordinator::{Unavailable, retry_while_unavailable};
+use broker_peer::{Encode as _, Json, Question, Service};
 use bytes::Bytes;
-use futures::future::BoxFuture;
-use model::BrokerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 use crate::state::store_key;
 use crate::{DeadLetters, Error};
 
-/// The wait for a coordinator that is being elected or loads its state.
-const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Each may be repeated.
 #[derive(Debug, Serialize, Deserialize)]
@@ -32,6 +27,11 @@ pub(crate) enum Call {
     Jobs(LetterStore),
     Start(LetterStore, String, Box<LetterJobSpec>),
     Cancel(LetterStore, String),
+}
+
+impl Question for Call {
+    const SERVICE: Service = Service::DeadLetters;
+    type Codec = Json;
 }
 
 impl DeadLetters {
@@ -68,17 +68,11 @@ impl DeadLetters {
         key: &str,
         call: &Call,
     ) -> Result<T, ErrorBody> {
-        let until = Instant::now() + COORDINATOR_TIMEOUT;
-        loop {
+        let attempt = || async {
             let answer = self.ask_once(key, call).await;
-            match answer.unwrap_or_else(|| Err(Error::from(Unavailable::NotAvailable).into())) {
-                Err(ErrorBody {
-                    code: ErrorCode::Unavailable,
-                    ..
-                }) if Instant::now() < until => sleep(RETRY_PAUSE).await,
-                answer => return answer,
-            }
-        }
+            answer.unwrap_or_else(|| Err(Error::from(Unavailable::NotAvailable).into()))
+        };
+        retry_while_unavailable(attempt, |error| error.code == ErrorCode::Unavailable).await
     }
 
     async fn ask_once<T: DeserializeOwned>(
@@ -87,20 +81,20 @@ impl DeadLetters {
         call: &Call,
     ) -> Option<Result<T, ErrorBody>> {
         let coordinator = self.0.state.find(key).await.ok()?;
-        let answer = self
-            .0
-            .parts
-            .mesh
-            .call(
-                coordinator,
-                Service::DeadLetters,
-                serde_json::to_vec(call).ok()?.into(),
-            )
-            .await;
-        serde_json::from_slice(&answer.ok()?).ok()
+        self.0.parts.mesh.ask(coordinator, call).await.ok()
     }
 
-    async fn answer(&self, call: Call) -> Bytes {
+    pub(crate) async fn answer(self, call: Call) -> Option<Bytes> {
+        let late = |_| {
+            encode(Err::<(), _>(Error::NotAnswered(
+                "a partition or the queue has no leader; try again".to_owned(),
+            )))
+        };
+        let answered = timeout(ANSWER_TIMEOUT, self.answer_here(call)).await;
+        Some(answered.unwrap_or_else(late))
+    }
+
+    async fn answer_here(&self, call: Call) -> Bytes {
         match call {
             Call::Backlog(group) => encode(self.backlog_here(&group).await),
             Call::Count(topic) => encode(self.count_here(&topic).await),
@@ -116,26 +110,5 @@ impl DeadLetters {
 }
 
 fn encode(answer: Result<impl Serialize, Error>) -> Bytes {
-    serde_json::to_vec(&answer.map_err(ErrorBody::from))
-        .unwrap_or_default()
-        .into()
-}
-
-impl Handler for DeadLetters {
-    fn call(&self, _: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let letters = self.clone();
-        Box::pin(async move {
-            let Ok(call) = serde_json::from_slice(&request) else {
-                return Bytes::new();
-            };
-            let late = |_| {
-                encode(Err::<(), _>(Error::NotAnswered(
-                    "a partition or the queue has no leader; try again".to_owned(),
-                )))
-            };
-            timeout(ANSWER_TIMEOUT, letters.answer(call))
-                .await
-                .unwrap_or_else(late)
-        })
-    }
+    Json::encode(&answer.map_err(ErrorBody::from))
 }

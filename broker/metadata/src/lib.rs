@@ -18,6 +18,7 @@ use broker_peer::{Mesh, Service};
 use broker_raft::{Bootstrap, Group, Groups, Members, ProposeError};
 use broker_runtime::clock::wall_ms;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::image::{ConfigResource, Image};
 use machine::metadata::submission::Submission;
@@ -225,8 +226,8 @@ impl Handle {
     ///
     /// A command whose leader is lost on the way is offered again, under its number: it is carried out
     /// once at most.
-    pub async fn submit(&self, command: Command) -> Result<Reply, Unavailable> {
-        self.settle(command, Through::Leader).await
+    pub fn submit(&self, command: Command) -> BoxFuture<'_, Result<Reply, Unavailable>> {
+        Box::pin(self.settle(command, Through::Leader))
     }
 
     /// As [`Self::submit`], but only while this broker leads the group. What a leader decides from what it
@@ -235,8 +236,8 @@ impl Handle {
     ///
     /// # Errors
     /// [`Unavailable`] when this broker does not lead, or ceases to before the command is applied.
-    pub async fn submit_as_leader(&self, command: Command) -> Result<Reply, Unavailable> {
-        self.settle(command, Through::This).await
+    pub fn submit_as_leader(&self, command: Command) -> BoxFuture<'_, Result<Reply, Unavailable>> {
+        Box::pin(self.settle(command, Through::This))
     }
 
     /// Waits until [`Handle::image`] has all that the cluster had carried out when this was called.
@@ -420,46 +421,50 @@ impl Handle {
     ///
     /// # Errors
     /// [`Unavailable`] when nobody is found in time who leads.
-    pub async fn quorum(&self) -> Result<QuorumStatus, Unavailable> {
-        match &self.0.keeper {
-            Keeper::Memory(_) => {
-                let log_end = self.image().index + 1;
-                let now_ms = wall_ms();
-                Ok(QuorumStatus {
-                    leader: Some(self.0.this),
-                    term: 1,
-                    high_watermark: log_end,
-                    voters: vec![Member {
-                        id: self.0.this,
-                        log_end: Some(log_end),
-                        heard_ms: Some(now_ms),
-                        caught_up_ms: Some(now_ms),
-                    }],
-                    observers: Vec::new(),
-                })
+    pub fn quorum(&self) -> BoxFuture<'_, Result<QuorumStatus, Unavailable>> {
+        Box::pin(async move {
+            match &self.0.keeper {
+                Keeper::Memory(_) => {
+                    let log_end = self.image().index + 1;
+                    let now_ms = wall_ms();
+                    Ok(QuorumStatus {
+                        leader: Some(self.0.this),
+                        term: 1,
+                        high_watermark: log_end,
+                        voters: vec![Member {
+                            id: self.0.this,
+                            log_end: Some(log_end),
+                            heard_ms: Some(now_ms),
+                            caught_up_ms: Some(now_ms),
+                        }],
+                        observers: Vec::new(),
+                    })
+                }
+                Keeper::Group { quorum, .. } => match quorum.ask(Question::Describe).await? {
+                    Told::Status(status) => Ok(status),
+                    Told::Elsewhere | Told::Changed(_) => Err(Unavailable),
+                },
             }
-            Keeper::Group { quorum, .. } => match quorum.ask(Question::Describe).await? {
-                Told::Status(status) => Ok(status),
-                Told::Elsewhere | Told::Changed(_) => Err(Unavailable),
-            },
-        }
+        })
     }
 
     /// Has the leader change the voters.
     ///
     /// # Errors
     /// [`Unavailable`] when nobody is found in time who leads; the change may be carried out later.
-    pub async fn change_voters(
+    pub fn change_voters(
         &self,
         change: VoterChange,
-    ) -> Result<Result<(), VoterRefusal>, Unavailable> {
-        match &self.0.keeper {
-            Keeper::Memory(_) => Err(Unavailable),
-            Keeper::Group { quorum, .. } => match quorum.ask(Question::Change(change)).await? {
-                Told::Changed(done) => Ok(done),
-                Told::Elsewhere | Told::Status(_) => Err(Unavailable),
-            },
-        }
+    ) -> BoxFuture<'_, Result<Result<(), VoterRefusal>, Unavailable>> {
+        Box::pin(async move {
+            match &self.0.keeper {
+                Keeper::Memory(_) => Err(Unavailable),
+                Keeper::Group { quorum, .. } => match quorum.ask(Question::Change(change)).await? {
+                    Told::Changed(done) => Ok(done),
+                    Told::Elsewhere | Told::Status(_) => Err(Unavailable),
+                },
+            }
+        })
     }
 }
 

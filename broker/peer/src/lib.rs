@@ -1,7 +1,7 @@
 //! Talk between brokers: one framed TCP connection per pair and direction, carrying the calls and
 //! one-way messages of every service, and a failure detector per node.
 //!
-//! Never interprets a payload: a service is a number and a handler.
+//! A service is a number and a handler of bytes. A [`Question`] gives a service its types and its codec.
 #![deny(unsafe_code)]
 
 use std::collections::BTreeMap;
@@ -21,6 +21,7 @@ use uuid::Uuid;
 use link::Link;
 use locator::{Locator, Resolver};
 pub use security::Security;
+pub use typed::{Decode, Encode, Json, Question, Unanswered};
 
 mod connection;
 mod frame;
@@ -32,6 +33,7 @@ mod security;
 pub mod simulated;
 #[cfg(test)]
 mod tests;
+mod typed;
 
 /// Bounds and times of the mesh.
 #[derive(Clone, Debug)]
@@ -364,12 +366,12 @@ impl Mesh {
 
     /// Asks this broker and every peer that answers, all at once. Who says nothing `within` that time is left
     /// out, as is who does not know the service.
-    pub async fn ask_all(
+    pub fn call_all(
         &self,
         service: Service,
         request: Bytes,
         within: Duration,
-    ) -> Vec<(BrokerId, Bytes)> {
+    ) -> BoxFuture<'_, Vec<(BrokerId, Bytes)>> {
         let peers = self.0.alive.borrow().peers.clone();
         let answering = peers.into_iter().filter(|(_, answers)| *answers);
         let brokers = answering.map(|(id, _)| id).chain([self.this_broker()]);
@@ -380,7 +382,8 @@ impl Mesh {
                 Some((id, answer.ok()?.ok()?))
             }
         });
-        join_all(asked).await.into_iter().flatten().collect()
+        let answers = join_all(asked);
+        Box::pin(async { answers.await.into_iter().flatten().collect() })
     }
 
     /// Queues a one-way message; messages of one service to one peer arrive in order or not at all.

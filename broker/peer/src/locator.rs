@@ -195,7 +195,7 @@ async fn ask(mesh: Weak<Inner>, peer: BrokerId) -> Vec<IpAddr> {
         return Vec::new();
     };
     let request = Bytes::copy_from_slice(&peer.0.to_be_bytes());
-    let replies = mesh.ask_all(Service::Locate, request, ASK_TIMEOUT).await;
+    let replies = mesh.call_all(Service::Locate, request, ASK_TIMEOUT).await;
     let ip = |reply: &[u8]| std::str::from_utf8(reply).ok()?.parse::<IpAddr>().ok();
     replies.iter().filter_map(|(_, reply)| ip(reply)).collect()
 }

@@ -19,10 +19,10 @@ use super::{Address, Config, Error, Handler, Identity, Loss, Mesh, Service};
 mod reconnects;
 mod secured;
 
-const A: BrokerId = BrokerId(0);
-const B: BrokerId = BrokerId(1);
+pub(crate) const A: BrokerId = BrokerId(0);
+pub(crate) const B: BrokerId = BrokerId(1);
 /// Only a bound for a test that would otherwise hang.
-const LONG: Duration = Duration::from_secs(20);
+pub(crate) const LONG: Duration = Duration::from_secs(20);
 
 struct Echo(mpsc::UnboundedSender<Bytes>);
 
@@ -45,7 +45,11 @@ async fn mesh(broker: BrokerId, cluster_id: &str) -> (Mesh, Address) {
     mesh_with(broker, cluster_id, Config::default()).await
 }
 
-async fn mesh_with(broker: BrokerId, cluster_id: &str, config: Config) -> (Mesh, Address) {
+pub(crate) async fn mesh_with(
+    broker: BrokerId,
+    cluster_id: &str,
+    config: Config,
+) -> (Mesh, Address) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bind");
     let port = listener.local_addr().expect("bound").port();
     let identity = Identity {
@@ -60,7 +64,7 @@ async fn mesh_with(broker: BrokerId, cluster_id: &str, config: Config) -> (Mesh,
     (Mesh::start(identity, config, vec![listener]), address)
 }
 
-async fn await_alive(mesh: &Mesh, peer: BrokerId, expected: bool) {
+pub(crate) async fn await_alive(mesh: &Mesh, peer: BrokerId, expected: bool) {
     let mut alive = mesh.alive();
     timeout(LONG, alive.wait_for(|a| a.is_alive(peer) == expected))
         .await

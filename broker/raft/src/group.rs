@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use broker_runtime::clock::steady_ms;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use model::BrokerId;
 use openraft::rt::WatchReceiver;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
@@ -174,12 +175,14 @@ impl Group {
     }
 
     /// Has a snapshot taken here, unless one is being taken; does not wait for it. Nothing for a group in memory.
-    pub async fn begin_snapshot(&self) -> Result<(), ProposeError> {
-        let Some(replicated) = &self.replicated else {
-            return Ok(());
-        };
-        let begun = replicated.raft.trigger().snapshot().await;
-        begun.map_err(|_fatal| ProposeError::Stopped)
+    pub fn begin_snapshot(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let Some(replicated) = &self.replicated else {
+                return Ok(());
+            };
+            let begun = replicated.raft.trigger().snapshot().await;
+            begun.map_err(|_fatal| ProposeError::Stopped)
+        })
     }
 
     /// Index of the last entry applied here; for a group in memory always 0. Closed when the machine is gone.
@@ -223,35 +226,39 @@ impl Group {
     }
 
     /// Makes a broker follow the log without a vote. Only on the leader; no error if it does already.
-    pub async fn add_learner(&self, broker: BrokerId) -> Result<(), ProposeError> {
-        let Some(Replicated { raft, .. }) = &self.replicated else {
-            return Ok(());
-        };
-        let node = openraft::EmptyNode::new();
-        proposer::renew_lease(raft).await;
-        match raft.add_learner(types::node_id(broker), node, false).await {
-            Ok(_) => Ok(()),
-            Err(openraft::errors::RaftError::Fatal(_)) => Err(ProposeError::Stopped),
-            Err(openraft::errors::RaftError::APIError(_)) => {
-                Err(ProposeError::NotLeader { hint: None })
+    pub fn add_learner(&self, broker: BrokerId) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let Some(Replicated { raft, .. }) = &self.replicated else {
+                return Ok(());
+            };
+            let node = openraft::EmptyNode::new();
+            proposer::renew_lease(raft).await;
+            match raft.add_learner(types::node_id(broker), node, false).await {
+                Ok(_) => Ok(()),
+                Err(openraft::errors::RaftError::Fatal(_)) => Err(ProposeError::Stopped),
+                Err(openraft::errors::RaftError::APIError(_)) => {
+                    Err(ProposeError::NotLeader { hint: None })
+                }
             }
-        }
+        })
     }
 
     /// Ends what [`Self::add_learner`] began. Only on the leader; no error if it does not follow.
-    pub async fn remove_learner(&self, broker: BrokerId) -> Result<(), ProposeError> {
-        let Some(Replicated { raft, .. }) = &self.replicated else {
-            return Ok(());
-        };
-        proposer::renew_lease(raft).await;
-        let gone = openraft::ChangeMembers::RemoveNodes([types::node_id(broker)].into());
-        match raft.change_membership(gone, false).await {
-            Ok(_) => Ok(()),
-            Err(openraft::errors::RaftError::Fatal(_)) => Err(ProposeError::Stopped),
-            Err(openraft::errors::RaftError::APIError(_)) => {
-                Err(ProposeError::NotLeader { hint: None })
+    pub fn remove_learner(&self, broker: BrokerId) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let Some(Replicated { raft, .. }) = &self.replicated else {
+                return Ok(());
+            };
+            proposer::renew_lease(raft).await;
+            let gone = openraft::ChangeMembers::RemoveNodes([types::node_id(broker)].into());
+            match raft.change_membership(gone, false).await {
+                Ok(_) => Ok(()),
+                Err(openraft::errors::RaftError::Fatal(_)) => Err(ProposeError::Stopped),
+                Err(openraft::errors::RaftError::APIError(_)) => {
+                    Err(ProposeError::NotLeader { hint: None })
+                }
             }
-        }
+        })
     }
 
     /// Index up to which each member's log is known to agree with the leader's, this broker; `None` where

@@ -323,23 +323,25 @@ impl Groups {
     }
 
     /// Stops carrying a group; what it has on disk stays.
-    pub async fn stop_group(&self, id: GroupId) {
-        self.0.tasks.lock().retain(|(group, task)| {
-            let other = *group != id;
-            if !other {
-                task.abort();
+    pub fn stop_group(&self, id: GroupId) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            self.0.tasks.lock().retain(|(group, task)| {
+                let other = *group != id;
+                if !other {
+                    task.abort();
+                }
+                other
+            });
+            let durable = self.0.durable.as_ref();
+            let Some(served) = durable.and_then(|durable| durable.server.remove(id)) else {
+                return;
+            };
+            served.applier.stop();
+            if let Err(error) = served.raft.shutdown().await {
+                tracing::warn!(group = id.0, %error, "group did not stop cleanly");
             }
-            other
-        });
-        let durable = self.0.durable.as_ref();
-        let Some(served) = durable.and_then(|durable| durable.server.remove(id)) else {
-            return;
-        };
-        served.applier.stop();
-        if let Err(error) = served.raft.shutdown().await {
-            tracing::warn!(group = id.0, %error, "group did not stop cleanly");
-        }
-        served.applier.follow();
+            served.applier.follow();
+        })
     }
 
     /// Gives away the leadership of every group led here that has another voter in reach, and waits

@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use broker_peer::{Address, Mesh, Service};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use futures::future::BoxFuture;
 use model::BrokerId;
 use openraft::ChangeMembers;
 use openraft::errors::{ClientWriteError, RaftError};
@@ -111,40 +112,53 @@ impl Group {
     }
 
     /// Whether a broker may be made a voter: it is a candidate, and votes as far as it is concerned.
-    pub async fn is_candidate(&self, mesh: &Mesh, broker: BrokerId) -> bool {
-        let Some(Replicated { id, .. }) = self.replicated else {
-            return false;
-        };
-        let told = ask(mesh, id, broker).await;
-        let standing = network::probe(mesh, id, broker).await;
-        told.is_some_and(|told| told.candidate) && standing.is_some_and(|s| s.remembers)
+    pub fn is_candidate<'a>(&'a self, mesh: &'a Mesh, broker: BrokerId) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let Some(Replicated { id, .. }) = self.replicated else {
+                return false;
+            };
+            let told = ask(mesh, id, broker).await;
+            let standing = network::probe(mesh, id, broker).await;
+            told.is_some_and(|told| told.candidate) && standing.is_some_and(|s| s.remembers)
+        })
     }
 
     /// Makes a member that follows the log a voter; false when it is one already. Only on the leader. It
     /// should have caught up: while it has not, it counts and cannot help.
-    pub async fn add_voter(&self, broker: BrokerId) -> Result<bool, ProposeError> {
-        let change = ChangeMembers::AddVoterIds([node_id(broker)].into());
-        self.change_unless(|raft| voters(raft).contains(&broker), change)
-            .await
+    pub fn add_voter(&self, broker: BrokerId) -> BoxFuture<'_, Result<bool, ProposeError>> {
+        Box::pin(async move {
+            let change = ChangeMembers::AddVoterIds([node_id(broker)].into());
+            self.change_unless(|raft| voters(raft).contains(&broker), change)
+                .await
+        })
     }
 
     /// Makes several members voters in one change. Only on the leader.
-    pub async fn add_voters(&self, brokers: &[BrokerId]) -> Result<(), ProposeError> {
-        let nodes = brokers.iter().copied().map(node_id).collect();
-        self.change(ChangeMembers::AddVoterIds(nodes)).await
+    pub fn add_voters<'a>(
+        &'a self,
+        brokers: &'a [BrokerId],
+    ) -> BoxFuture<'a, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let nodes = brokers.iter().copied().map(node_id).collect();
+            self.change(ChangeMembers::AddVoterIds(nodes)).await
+        })
     }
 
     /// Takes the vote from a member, which goes on following. Only on the leader, and not the leader itself:
     /// it hands over first.
-    pub async fn remove_voter(&self, broker: BrokerId) -> Result<(), ProposeError> {
-        self.change(ChangeMembers::RemoveVoters([node_id(broker)].into()))
-            .await
+    pub fn remove_voter(&self, broker: BrokerId) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            self.change(ChangeMembers::RemoveVoters([node_id(broker)].into()))
+                .await
+        })
     }
 
     /// Brings to its end a change that an earlier leader has begun. Only on the leader.
-    pub async fn end_change(&self) -> Result<(), ProposeError> {
-        self.change(ChangeMembers::AddVoterIds(BTreeSet::new()))
-            .await
+    pub fn end_change(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            self.change(ChangeMembers::AddVoterIds(BTreeSet::new()))
+                .await
+        })
     }
 
     /// Has this broker, while it leads in this term, offer the leadership to the others until one takes it.

@@ -20,7 +20,7 @@ use api::admin::{Rebalance, RebalancePlan};
 use broker_config::Config;
 use broker_metadata::{self as metadata, Unavailable};
 use broker_partition::Roster;
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use futures::future::BoxFuture;
 use machine::metadata::image::Image;
@@ -52,11 +52,7 @@ impl Rebalancer {
         telemetry: &Telemetry,
     ) -> Self {
         let progress = Arc::new(Mutex::new(Progress::default()));
-        let answers = survey::Answers {
-            roster,
-            progress: Arc::clone(&progress),
-        };
-        mesh.serve(Service::Rebalancer, Arc::new(answers));
+        survey::serve(&mesh, roster, Arc::clone(&progress));
         metrics::register(telemetry, metadata.clone(), Arc::clone(&progress));
         Self {
             metadata,

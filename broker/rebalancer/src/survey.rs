@@ -5,9 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_partition::{Handle, Role, Roster};
-use broker_peer::{Handler, Mesh, Service};
+use broker_peer::{Encode as _, Json, Mesh, Service};
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use machine::placement::plan::Sizes;
 use model::{BrokerId, TopicId, TopicPartition};
 use parking_lot::Mutex;
@@ -22,6 +21,11 @@ enum Question {
     /// Of these partitions, or of all.
     Usage(Option<Vec<TopicPartition>>),
     Progress,
+}
+
+impl broker_peer::Question for Question {
+    const SERVICE: Service = Service::Rebalancer;
+    type Codec = Json;
 }
 
 /// One replica: topic, partition, bytes, and its number of records if it leads. A tuple keeps the answer short.
@@ -57,13 +61,9 @@ impl Usage {
 }
 
 pub(super) async fn usage(mesh: &Mesh, partitions: Option<Vec<TopicPartition>>) -> Usage {
-    let question = encode(&Question::Usage(partitions));
+    let question = Question::Usage(partitions);
     let mut usage = Usage::default();
-    for (broker, answer) in mesh
-        .ask_all(Service::Rebalancer, question, ANSWER_TIMEOUT)
-        .await
-    {
-        let rows: Vec<Row> = serde_json::from_slice(&answer).unwrap_or_default();
+    for (broker, rows) in mesh.ask_all::<_, Vec<Row>>(&question, ANSWER_TIMEOUT).await {
         for (topic, partition, bytes, records) in rows {
             let partition = TopicPartition { topic, partition };
             usage.bytes.insert((partition, broker), bytes);
@@ -76,44 +76,32 @@ pub(super) async fn usage(mesh: &Mesh, partitions: Option<Vec<TopicPartition>>) 
 }
 
 pub(super) async fn progress(mesh: &Mesh, controller: BrokerId) -> Option<Progress> {
-    let call = mesh.call(controller, Service::Rebalancer, encode(&Question::Progress));
-    let answer = tokio::time::timeout(ANSWER_TIMEOUT, call).await;
-    serde_json::from_slice(&answer.ok()?.ok()?).ok()
+    let asked = mesh.ask_within(controller, &Question::Progress, ANSWER_TIMEOUT);
+    asked.await.ok()
 }
 
-pub(super) struct Answers {
-    pub(super) roster: Roster,
-    pub(super) progress: Arc<Mutex<Progress>>,
+pub(super) fn serve(mesh: &Mesh, roster: Roster, progress: Arc<Mutex<Progress>>) {
+    mesh.serve_questions(move |question| {
+        let (roster, progress) = (roster.clone(), Arc::clone(&progress));
+        async move { Some(answer(question, &roster, &progress)) }
+    });
 }
 
-impl Handler for Answers {
-    fn call(&self, _from: BrokerId, question: Bytes) -> BoxFuture<'static, Bytes> {
-        let (roster, progress) = (self.roster.clone(), Arc::clone(&self.progress));
-        Box::pin(async move {
-            let replicas: Vec<Handle> = match serde_json::from_slice(&question) {
-                Ok(Question::Usage(Some(asked))) => {
-                    asked.into_iter().filter_map(|id| roster.get(id)).collect()
-                }
-                Ok(Question::Usage(None)) => roster
-                    .all()
-                    .into_iter()
-                    .map(|(_, replica)| replica)
-                    .collect(),
-                Ok(Question::Progress) => return encode(&*progress.lock()),
-                Err(_) => return Bytes::new(),
-            };
-            encode(&replicas.iter().map(row).collect::<Vec<Row>>())
-        })
-    }
+fn answer(question: Question, roster: &Roster, progress: &Mutex<Progress>) -> Bytes {
+    let replicas: Vec<Handle> = match question {
+        Question::Usage(Some(asked)) => asked.into_iter().filter_map(|id| roster.get(id)).collect(),
+        Question::Usage(None) => roster
+            .all()
+            .into_iter()
+            .map(|(_, replica)| replica)
+            .collect(),
+        Question::Progress => return Json::encode(&*progress.lock()),
+    };
+    Json::encode(&replicas.iter().map(row).collect::<Vec<Row>>())
 }
 
 fn row(replica: &Handle) -> Row {
     let (id, status) = (replica.partition(), replica.status());
     let records = (status.role == Role::Leader).then(|| status.log_end.0 - status.log_start.0);
     (id.topic, id.partition, status.size_bytes, records)
-}
-
-fn encode(value: &impl Serialize) -> Bytes {
-    // Lists and plain values only: this cannot fail.
-    serde_json::to_vec(value).unwrap_or_default().into()
 }

@@ -28,7 +28,7 @@ const RETRY: Duration = Duration::from_millis(100);
 /// Bytes of pages after which a further write begins.
 const WRITE_BYTES: usize = 256 << 10;
 
-/// The writer's place in the ledger.
+/// The writer's place in the state store.
 struct Writer<'a> {
     shares: &'a Shares,
     hosted: &'a Hosted,
@@ -113,7 +113,7 @@ async fn open(
             leader_epoch,
             topic_partitions,
         };
-        match shares.ask_ledger(&hosted.group, command).await {
+        match shares.ask_store(&hosted.group, command).await {
             Ok(Reply::Opened(fence, stored, created_ms)) => return Ok((fence, stored, created_ms)),
             Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
             Ok(_) => match shares.ask_status(&hosted.group).await {
@@ -140,7 +140,7 @@ async fn read_pages(shares: &Shares, hosted: &Hosted) -> Vec<Page> {
     loop {
         let from = pages.last().map_or(0, |page| page.number() + 1);
         match shares
-            .ask_ledger(&hosted.group, Command::ReadPages(hosted.partition, from))
+            .ask_store(&hosted.group, Command::ReadPages(hosted.partition, from))
             .await
         {
             Ok(Reply::Pages(more)) if more.is_empty() => return pages,
@@ -195,7 +195,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Fails if the state was altered and this broker missed the call to unload. The ledger ignores a repeated sequence.
+    /// Fails if the state was altered and this broker missed the call to unload. The state store ignores a repeated sequence.
     async fn probe(&self) -> Result<(), Error> {
         let command = Command::Write {
             partition: self.hosted.partition,
@@ -203,7 +203,7 @@ impl Writer<'_> {
             sequence: self.sequence,
             stored: Stored::starting_at(Stored::NO_START),
         };
-        match self.shares.ask_ledger(&self.hosted.group, command).await {
+        match self.shares.ask_store(&self.hosted.group, command).await {
             Ok(Reply::Done) | Err(_) => Ok(()),
             Ok(Reply::FencedLeader) => Err(Error::NotLeader),
             Ok(_) => Err(Error::Unloaded),
@@ -254,7 +254,7 @@ impl Writer<'_> {
         let hosted = self.hosted;
         let mut was_stalled = false;
         loop {
-            match self.shares.ask_ledger(&hosted.group, command.clone()).await {
+            match self.shares.ask_store(&hosted.group, command.clone()).await {
                 Ok(Reply::Done) => break,
                 Ok(Reply::FencedLeader) => return Err(Error::NotLeader),
                 Ok(_) => return Err(Error::Unloaded),

@@ -4,6 +4,7 @@ use broker_coordinator_machine::share::{
     Command, Fence, HeldCount, Page, Reply, StateBatch, Stored, StoredState, Summary,
 };
 use broker_coordinator_machine::{GroupId, ShareGroupStatus};
+use broker_peer::{Decode, Encode, Service};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::{Epoch, TopicId, TopicPartition};
 use uuid::Uuid;
@@ -11,13 +12,37 @@ use uuid::Uuid;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Question {
     /// To the leader of the group's partition of `__share_group_state`.
-    Ledger(Command),
+    Store(Command),
     /// To the group's coordinator.
     Status,
     /// To every broker: the group's state was altered or deleted.
     Unload,
     /// To the leader of a partition: a [`crate::parked::Request`] in JSON.
     Held(TopicPartition, Bytes),
+}
+
+/// A question about a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Request(pub(crate) GroupId, pub(crate) Question);
+
+impl broker_peer::Question for Request {
+    const SERVICE: Service = Service::Shares;
+    type Codec = Fields;
+}
+
+/// The codec of this service.
+pub(crate) struct Fields;
+
+impl<T: Field> Encode<T> for Fields {
+    fn encode(value: &T) -> Bytes {
+        value.encode()
+    }
+}
+
+impl<T: Field> Decode<T> for Fields {
+    fn decode(bytes: Bytes) -> Option<T> {
+        T::decode(bytes)
+    }
 }
 
 /// A value that crosses the mesh.
@@ -106,6 +131,24 @@ structs!(
 
 fn get<T: Field>(bytes: &mut Bytes) -> Option<T> {
     T::get(bytes)
+}
+
+impl Field for Request {
+    fn put(&self, out: &mut BytesMut) {
+        put!(out: self.0, self.1);
+    }
+
+    fn get(bytes: &mut Bytes) -> Option<Self> {
+        Some(Self(get(bytes)?, get(bytes)?))
+    }
+}
+
+impl Field for () {
+    fn put(&self, _: &mut BytesMut) {}
+
+    fn get(_: &mut Bytes) -> Option<Self> {
+        Some(())
+    }
 }
 
 impl<A: Field, B: Field> Field for (A, B) {
@@ -229,14 +272,14 @@ impl Field for Question {
         match self {
             Self::Status => put!(out: 0_i8),
             Self::Unload => put!(out: 1_i8),
-            Self::Ledger(Command::Open {
+            Self::Store(Command::Open {
                 partition,
                 leader_epoch,
                 topic_partitions,
             }) => {
                 put!(out: 2_i8, partition, leader_epoch, topic_partitions.unwrap_or(0));
             }
-            Self::Ledger(Command::Write {
+            Self::Store(Command::Write {
                 partition,
                 fence,
                 sequence,
@@ -244,25 +287,25 @@ impl Field for Question {
             }) => {
                 put!(out: 3_i8, partition, fence, sequence, stored);
             }
-            Self::Ledger(Command::Alter(starts)) => put!(out: 4_i8, starts),
-            Self::Ledger(Command::DeleteTopics(topics)) => put!(out: 5_i8, topics),
-            Self::Ledger(Command::DeleteGroup) => put!(out: 6_i8),
-            Self::Ledger(Command::Describe) => put!(out: 7_i8),
-            Self::Ledger(Command::WritePages {
+            Self::Store(Command::Alter(starts)) => put!(out: 4_i8, starts),
+            Self::Store(Command::DeleteTopics(topics)) => put!(out: 5_i8, topics),
+            Self::Store(Command::DeleteGroup) => put!(out: 6_i8),
+            Self::Store(Command::Describe) => put!(out: 7_i8),
+            Self::Store(Command::WritePages {
                 partition,
                 fence,
                 sequence,
                 stored,
                 pages,
             }) => put!(out: 8_i8, partition, fence, sequence, stored, pages),
-            Self::Ledger(Command::ReadPages(partition, from)) => put!(out: 9_i8, partition, from),
-            Self::Ledger(Command::CountHeld) => put!(out: 10_i8),
+            Self::Store(Command::ReadPages(partition, from)) => put!(out: 9_i8, partition, from),
+            Self::Store(Command::CountHeld) => put!(out: 10_i8),
             Self::Held(partition, request) => put!(out: 11_i8, partition, request),
         }
     }
 
     fn get(bytes: &mut Bytes) -> Option<Self> {
-        Some(Self::Ledger(match get::<i8>(bytes)? {
+        Some(Self::Store(match get::<i8>(bytes)? {
             0 => return Some(Self::Status),
             1 => return Some(Self::Unload),
             2 => Command::Open {
@@ -393,11 +436,11 @@ mod tests {
             },
         ];
         for question in commands
-            .map(Question::Ledger)
+            .map(Question::Store)
             .into_iter()
             .chain([Question::Status, Question::Unload])
         {
-            round_trip((GroupId::from("billing"), question));
+            round_trip(Request(GroupId::from("billing"), question));
         }
         let summary = Summary {
             partition,

@@ -1,5 +1,5 @@
 //! Share groups on this broker (KIP-932): share sessions, the share partitions of the partitions that it leads, and
-//! the ledgers of the partitions of `__share_group_state` that it leads.
+//! the state stores of the partitions of `__share_group_state` that it leads.
 //!
 //! ```text
 //! ShareFetch -> sessions -> Cursor -> log
@@ -9,7 +9,7 @@
 //! ```
 //!
 //! [`broker_coordinator_machine::share`] decides on locks, acknowledgements and fencing. Members belong to the group
-//! coordinator. All state of one group lives in one ledger, so one append serves all of the group's partitions.
+//! coordinator. All state of one group lives in one state store, so one append serves all of the group's partitions.
 
 #![forbid(unsafe_code)]
 
@@ -42,7 +42,7 @@ use broker_coordinator_machine::share::{Acknowledgements, Refusal, Sessions};
 use broker_metadata as metadata;
 use broker_partition::leaders::Leaders;
 use broker_partition::{Handle, Roster};
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use broker_runtime::clock::Clock;
 use broker_runtime::telemetry::Telemetry;
 use model::{Epoch, TopicPartition};
@@ -111,7 +111,7 @@ struct Inner {
     mesh: Mesh,
     leaders: Leaders,
     groups: Coordinators,
-    ledgers: Runtime<State>,
+    stores: Runtime<State>,
     defaults: Defaults,
     /// `share.coordinator.write.timeout.ms`.
     write_timeout: Duration,
@@ -136,7 +136,7 @@ impl Shares {
         let options = state::options(&config);
         let shares = Self(Arc::new(Inner {
             write_timeout: options.append_timeout,
-            ledgers: Runtime::start((), options, metadata.clone(), roster.clone()),
+            stores: Runtime::start((), options, metadata.clone(), roster.clone()),
             defaults: Defaults::of(&config),
             clock: Clock::start(),
             sessions: Mutex::new(Sessions::new(
@@ -152,10 +152,8 @@ impl Shares {
             leaders,
             groups,
         }));
-        shares
-            .0
-            .mesh
-            .serve(Service::Shares, Arc::new(shares.clone()));
+        let (mesh, served) = (&shares.0.mesh, shares.clone());
+        mesh.serve_questions(move |request| served.clone().answer(request));
         shares
             .0
             .groups

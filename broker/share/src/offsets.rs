@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::state::State;
 use crate::{Inner, Shares};
 
-/// The pause between attempts while the ledger is created, loaded or moved.
+/// The pause between attempts while the state store is created, loaded or moved.
 const RETRY: Duration = Duration::from_millis(50);
 
 /// The group coordinator's way to the state.
@@ -45,7 +45,7 @@ impl Shares {
         group: &GroupId,
         starts: Vec<(TopicPartition, i64)>,
     ) -> Result<(), Unavailable> {
-        self.0.ledgers.ensure_topic().await?;
+        self.0.stores.ensure_topic().await?;
         self.change(group, Command::Alter(starts)).await.map(drop)
     }
 
@@ -107,7 +107,7 @@ impl Shares {
         }
         let deadline = Instant::now() + self.0.write_timeout;
         loop {
-            match self.ask_ledger(group, command.clone()).await {
+            match self.ask_store(group, command.clone()).await {
                 Ok(reply) => return Ok(reply),
                 // The client's coordinator is the group's, so it must not be sent to look for another.
                 Err(_) if Instant::now() >= deadline => return Err(Unavailable::NotAvailable),
@@ -131,8 +131,8 @@ impl ShareState for StateHandle {
         Box::pin(async move {
             let shares = shares?;
             // A measurement must not create the topic.
-            shares.0.ledgers.coordinator(&group).ok()?;
-            match shares.ask_ledger(&group, Command::Describe).await.ok()? {
+            shares.0.stores.coordinator(&group).ok()?;
+            match shares.ask_store(&group, Command::Describe).await.ok()? {
                 Reply::Partitions(summaries) => Some(summaries),
                 _ => None,
             }

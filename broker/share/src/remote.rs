@@ -1,17 +1,15 @@
-//! Calls between brokers: to a group's ledger, to its coordinator, and to the leaders of its partitions.
+//! Calls between brokers: to a group's state store, to its coordinator, and to the leaders of its partitions.
 
 use std::time::Duration;
 
 use broker_coordinator::Unavailable;
 use broker_coordinator_machine::share::{Command, Reply};
 use broker_coordinator_machine::{GroupId, ShareGroupStatus};
-use broker_peer::{Handler, Service};
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use model::{BrokerId, TopicPartition};
 use tokio::time::timeout;
 
-use crate::frame::{Field, Question};
+use crate::frame::{Field, Question, Request};
 use crate::{Error, Shares};
 
 /// The time that brokers get to unload a group. One that misses the call is fenced at its next write or probe.
@@ -19,19 +17,17 @@ const UNLOAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Shares {
     /// One attempt. Creates `__share_group_state` at the first call. A command that fails may have taken effect.
-    pub(crate) async fn ask_ledger(
+    pub(crate) async fn ask_store(
         &self,
         group: &GroupId,
         command: Command,
     ) -> Result<Reply, Unavailable> {
         let attempt = async {
-            let coordinator = self.0.ledgers.find(group).await?;
+            let coordinator = self.0.stores.find(group).await?;
             if coordinator == self.0.metadata.this_broker() {
-                return self.0.ledgers.submit(group, command).await;
+                return self.0.stores.submit(group, command).await;
             }
-            let reply = self
-                .ask(coordinator, group, Question::Ledger(command))
-                .await;
+            let reply = self.ask(coordinator, group, Question::Store(command)).await;
             reply.ok_or(Unavailable::NotAvailable)
         };
         timeout(self.0.write_timeout, attempt)
@@ -48,11 +44,9 @@ impl Shares {
 
     /// Makes every broker drop the group's loaded share partitions.
     pub(crate) async fn unload_everywhere(&self, group: &GroupId) {
-        let request = (group.clone(), Question::Unload).encode();
-        self.0
-            .mesh
-            .ask_all(Service::Shares, request, UNLOAD_TIMEOUT)
-            .await;
+        let request = Request(group.clone(), Question::Unload);
+        let mesh = &self.0.mesh;
+        mesh.ask_all::<_, ()>(&request, UNLOAD_TIMEOUT).await;
     }
 
     pub(crate) async fn ask<T: Field>(
@@ -61,14 +55,8 @@ impl Shares {
         group: &GroupId,
         question: Question,
     ) -> Option<T> {
-        let request = (group.clone(), question).encode();
-        T::decode(
-            self.0
-                .mesh
-                .call(broker, Service::Shares, request)
-                .await
-                .ok()?,
-        )
+        let request = Request(group.clone(), question);
+        self.0.mesh.ask(broker, &request).await.ok()
     }
 
     fn knows_topics(&self, command: &Command) -> bool {
@@ -86,13 +74,12 @@ impl Shares {
         }
     }
 
-    async fn answer(&self, request: Bytes) -> Option<Bytes> {
-        let (group, question) = <(GroupId, Question)>::decode(request)?;
+    pub(crate) async fn answer(self, Request(group, question): Request) -> Option<Bytes> {
         match question {
-            // A ledger that is loaded again would take a topic that this broker does not know yet for a deleted one.
-            Question::Ledger(command) if !self.knows_topics(&command) => None,
-            Question::Ledger(command) => {
-                Some(self.0.ledgers.submit(&group, command).await.ok()?.encode())
+            // A state store that is loaded again would take a topic that this broker does not know yet for a deleted one.
+            Question::Store(command) if !self.knows_topics(&command) => None,
+            Question::Store(command) => {
+                Some(self.0.stores.submit(&group, command).await.ok()?.encode())
             }
             Question::Status => Some(
                 self.0
@@ -115,12 +102,5 @@ impl Shares {
                 None
             }
         }
-    }
-}
-
-impl Handler for Shares {
-    fn call(&self, _: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let shares = self.clone();
-        Box::pin(async move { shares.answer(request).await.unwrap_or_default() })
     }
 }

@@ -1,4 +1,4 @@
-//! Runs a [`Ledger`] on the coordinator runtime. Its records are Kafka's `ShareSnapshot`, and pages of held records.
+//! Runs a [`StateStore`] on the coordinator runtime. Its records are Kafka's `ShareSnapshot`, and pages of held records.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use broker_config::Config;
 use broker_coordinator::runtime::{Gone, Machine, Options, Step, Ticket, Unreadable, prefixed};
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{
-    Command, Entry, Fence, Ledger, Page, Record, Reply, StateBatch, Stored, StoredState,
+    Command, Entry, Fence, Page, Record, Reply, StateBatch, StateStore, Stored, StoredState,
 };
 use bytes::Bytes;
 use kafka_wire::messages::share_snapshot_record as wire;
@@ -17,7 +17,7 @@ use model::{Epoch, TopicId, TopicPartition};
 
 use crate::frame::Field;
 
-/// The topic that holds the ledgers.
+/// The topic that holds the state stores.
 pub const TOPIC: &str = "__share_group_state";
 
 /// The number in front of the key, and the version in front of the value.
@@ -26,7 +26,7 @@ const VERSION: i16 = 0;
 /// Kafka has no such record.
 const PAGE: i16 = 1000;
 
-pub(crate) struct State(Ledger);
+pub(crate) struct State(StateStore);
 
 /// [`PAGE`], the group, the partition and the number of the page.
 type PageKey = ((i16, GroupId), (TopicPartition, i64));
@@ -62,7 +62,7 @@ impl Machine for State {
     type Reply = Reply;
 
     fn new((): &()) -> Self {
-        Self(Ledger::default())
+        Self(StateStore::default())
     }
 
     fn load(&mut self, record: &batch::Record, _: Option<Producer>) -> Result<(), Unreadable> {

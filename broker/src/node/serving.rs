@@ -106,7 +106,7 @@ impl Serving {
         coordinators.reach_leaders(leaders.clone());
         queues.follow_groups(group_offsets(coordinators.clone()));
         telemetry.register_named(|registry| queues.checks().register(registry));
-        let browser = broker_browser::Browser::new(
+        let browser = broker_messages::Browser::new(
             Arc::clone(&base),
             metadata.clone(),
             leaders.clone(),
@@ -181,7 +181,7 @@ impl Serving {
         let amqp = Arc::new(amqp);
         let (kafka_front, amqp_connections) =
             (Arc::clone(&kafka), amqp.metrics.connections.clone());
-        let figures_survey = broker_survey::Survey::start(broker_survey::Parts {
+        let figures_survey = broker_stats::Survey::start(broker_stats::Parts {
             is_sampling: config.setting("millrace.console").map(str::trim) != Some("off"),
             metadata: metadata.clone(),
             mesh: mesh.clone(),
@@ -191,7 +191,7 @@ impl Serving {
             queues: queues.clone(),
             queue_metrics: figures.clone(),
             publishes: amqp.metrics.publishes.clone(),
-            connections: Box::new(move || broker_survey::Connections {
+            connections: Box::new(move || broker_stats::Connections {
                 kafka: kafka_front.connections() as u64,
                 amqp: amqp_connections.get().try_into().unwrap_or(0),
             }),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use broker_coordinator::{NAME_PRODUCERS, Unavailable};
 use broker_coordinator_machine::txn::{Error, Partition, TransactionalId};
+use broker_peer::{Decode, Encode, Question, Service};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use model::batch::txn::{Marker, Producer};
 
@@ -40,8 +41,34 @@ pub(crate) enum Request {
     Name(Vec<i64>),
 }
 
+impl Question for Request {
+    const SERVICE: Service = Service::Transactions;
+    type Codec = Frames;
+}
+
+/// The codec of this service. A reply stays bytes, because only its request tells how to read it.
+pub(crate) struct Frames;
+
+impl Encode<Request> for Frames {
+    fn encode(request: &Request) -> Bytes {
+        request.encode()
+    }
+}
+
+impl Decode<Request> for Frames {
+    fn decode(bytes: Bytes) -> Option<Request> {
+        Request::decode(bytes)
+    }
+}
+
+impl Decode<Bytes> for Frames {
+    fn decode(reply: Bytes) -> Option<Bytes> {
+        Some(reply)
+    }
+}
+
 impl Request {
-    pub(crate) fn encode(&self) -> Bytes {
+    fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         match self {
             Self::Join {
@@ -72,7 +99,7 @@ impl Request {
         out.freeze()
     }
 
-    pub(crate) fn decode(mut bytes: Bytes) -> Option<Self> {
+    fn decode(mut bytes: Bytes) -> Option<Self> {
         let bytes = &mut bytes;
         Some(match bytes.try_get_u8().ok()? {
             JOIN => Self::Join {

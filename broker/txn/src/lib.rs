@@ -17,14 +17,12 @@ mod metrics;
 mod record;
 mod remote;
 
-use std::sync::Arc;
-
 use broker_coordinator::runtime::Runtime;
 use broker_coordinator::{Coordinators, Unavailable};
 use broker_coordinator_machine::txn::{Command, Error, Reply, State, TransactionalId};
 use broker_metadata as metadata;
 use broker_partition::Roster;
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use broker_runtime::telemetry::Telemetry;
 use model::BrokerId;
 
@@ -76,7 +74,8 @@ impl Transactions {
             metrics,
             mesh: mesh.clone(),
         };
-        mesh.serve(Service::Transactions, Arc::new(transactions.clone()));
+        let served = transactions.clone();
+        mesh.serve_questions(move |request| served.clone().answer(request));
         transactions
     }
 

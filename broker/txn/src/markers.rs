@@ -8,7 +8,7 @@ use broker_coordinator_machine::txn::Partition;
 use broker_coordinator_machine::{self as group, Reply};
 use broker_metadata as metadata;
 use broker_partition::{Acks, Append, AppendError, Origin, Roster};
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use broker_runtime::clock;
 use bytes::Bytes;
 use futures::future::join_all;
@@ -174,11 +174,7 @@ impl Markers {
                     marker,
                     partitions: partitions.clone(),
                 };
-                let reply = self
-                    .mesh
-                    .call(leader, Service::Transactions, request.encode())
-                    .await;
-                reply.unwrap_or_default()
+                self.mesh.ask(leader, &request).await.unwrap_or_default()
             }
         };
         let mut done = done.iter();

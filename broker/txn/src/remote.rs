@@ -5,10 +5,8 @@ use std::sync::Arc;
 
 use broker_coordinator::Unavailable;
 use broker_coordinator_machine::txn::{Command, Partition, Reply, TransactionalId};
-use broker_peer::{Handler, Service};
+use broker_peer::{Encode as _, Json};
 use bytes::Bytes;
-use futures::future::BoxFuture;
-use model::BrokerId;
 use model::batch::txn::Producer;
 
 use crate::frame::{Request, decode_joined, encode_joined};
@@ -38,10 +36,7 @@ impl Transactions {
             adds,
             partitions,
         };
-        let reply = self
-            .mesh
-            .call(coordinator, Service::Transactions, request.encode())
-            .await;
+        let reply: Result<Bytes, _> = self.mesh.ask(coordinator, &request).await;
         decode_joined(&reply.map_err(|_| Unavailable::NotAvailable)?, count)
     }
 
@@ -81,32 +76,21 @@ impl Transactions {
                     .collect::<Vec<_>>()
             })
             .await;
-        serde_json::to_vec(&found.concat())
-            .unwrap_or_default()
-            .into()
+        Json::encode(&found.concat())
     }
-}
 
-impl Handler for Transactions {
-    fn call(&self, from: BrokerId, request: Bytes) -> BoxFuture<'static, Bytes> {
-        let this = self.clone();
-        Box::pin(async move {
-            match Request::decode(request) {
-                Some(Request::Join {
-                    id,
-                    producer,
-                    adds,
-                    partitions,
-                }) => encode_joined(&this.join_here(&id, producer, adds, partitions).await),
-                Some(Request::Mark { marker, partitions }) => {
-                    this.markers.write_here(marker, &partitions).await
-                }
-                Some(Request::Name(producer_ids)) => this.name(producer_ids).await,
-                None => {
-                    tracing::error!(%from, "a request about transactions was not understood");
-                    Bytes::new()
-                }
+    pub(crate) async fn answer(self, request: Request) -> Option<Bytes> {
+        Some(match request {
+            Request::Join {
+                id,
+                producer,
+                adds,
+                partitions,
+            } => encode_joined(&self.join_here(&id, producer, adds, partitions).await),
+            Request::Mark { marker, partitions } => {
+                self.markers.write_here(marker, &partitions).await
             }
+            Request::Name(producer_ids) => self.name(producer_ids).await,
         })
     }
 }

@@ -5,7 +5,7 @@ use api::admin::{Binding, ErrorBody, ExchangeSpec, QueueSpec, TopicSpec};
 use broker::admin::DryRun;
 use broker::queue::stream;
 use operator::local::manifest::Manifests;
-use operator::migrate::{self, Output};
+use operator_migrate::{self as migrate, Output};
 
 use crate::manifests::BROKERS;
 use crate::output;

@@ -7,7 +7,7 @@ use std::sync::{Mutex, Once, OnceLock, PoisonError};
 
 use anyhow::{Result, anyhow};
 use clap::{Command, Parser};
-use operator::plugin::{Cluster, Selection, Service};
+use operator_plugin::{Cluster, Selection, Service};
 use tokio::runtime::Runtime;
 
 use crate::access::{self, Api, Endpoint};

@@ -38,7 +38,7 @@ pub(super) const USER_IDS: &str = "millrace.dev/user-ids";
 /// On the StatefulSet: `spec.resources` as JSON. The API server rewrites the quantities in the template.
 pub(super) const RESOURCES: &str = "millrace.dev/resources";
 /// On a pod: the value of `spec.update.restart`.
-pub(crate) const RESTART: &str = "millrace.dev/restart";
+pub const RESTART: &str = "millrace.dev/restart";
 /// On a pod: the rack, set by the operator once the pod has a node; empty if the node has none.
 pub(super) const RACK: &str = "millrace.dev/rack";
 /// On a pod: `true` once [`RACK`] is final.

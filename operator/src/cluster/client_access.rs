@@ -6,9 +6,9 @@ use kube::ResourceExt;
 
 /// Key of [`ca_bundle_secret`] with the CAs that clients trust. It is absent if only public CAs sign the
 /// listeners' certificates.
-pub(crate) const CA_BUNDLE_KEY: &str = "ca.crt";
+pub const CA_BUNDLE_KEY: &str = "ca.crt";
 /// Key of [`ca_bundle_secret`] with the CAs that verify the admin API.
-pub(crate) const ADMIN_CA_KEY: &str = "admin-ca.crt";
+pub const ADMIN_CA_KEY: &str = "admin-ca.crt";
 /// Key of [`ca_secret`] with the certificate of the CA that signs now. It changes during a rotation, and so does
 /// `status.certificates.caFingerprint`.
 pub(crate) const CA_CERTIFICATE_KEY: &str = "tls.crt";
@@ -82,17 +82,17 @@ pub(crate) fn is_served(cluster: &BrokerCluster) -> bool {
 }
 
 /// Whether the management listener, if there is one, serves the console.
-pub(crate) fn has_console(spec: &BrokerClusterSpec) -> bool {
+pub fn has_console(spec: &BrokerClusterSpec) -> bool {
     let mode = spec.config.get("millrace.console");
     mode.is_none_or(|mode| mode.to_string().trim() != "off")
 }
 
 /// Holds no private key.
-pub(crate) fn ca_bundle_secret(cluster: &str) -> String {
+pub fn ca_bundle_secret(cluster: &str) -> String {
     format!("{cluster}-ca-bundle")
 }
 
-pub(crate) fn ca_secret(cluster: &str) -> String {
+pub fn ca_secret(cluster: &str) -> String {
     format!("{cluster}-brokers-ca")
 }
 

@@ -97,7 +97,7 @@ pub(crate) fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &st
     keys.0
 }
 
-pub(crate) fn needs_admin_login(spec: &BrokerClusterSpec) -> bool {
+pub fn needs_admin_login(spec: &BrokerClusterSpec) -> bool {
     let security = spec.security.as_ref();
     security.is_some_and(|security| !security.keeps_plain_listeners())
 }

@@ -180,6 +180,14 @@ pub(crate) fn check_name(name: &str) -> Result<(), Refusal> {
     })
 }
 
+/// Checks the name of a `BrokerCluster` that a command line gives.
+///
+/// # Errors
+/// The rule that the name breaks.
+pub fn check_cluster_name(name: &str) -> Result<(), String> {
+    check_name(name).map_err(|refusal| refusal.message)
+}
+
 /// The API server answers a malformed quantity in an apply with an internal error that names no field.
 pub(crate) fn check_resources(resources: &Resources) -> Result<(), Refusal> {
     for (list, amounts) in [

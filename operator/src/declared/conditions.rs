@@ -89,7 +89,7 @@ impl Health {
     }
 }
 
-pub(crate) fn is_paused(object: &impl ResourceExt) -> bool {
+pub fn is_paused(object: &impl ResourceExt) -> bool {
     is_annotated(object, PAUSE)
 }
 

@@ -114,7 +114,7 @@ pub fn read_clusters(sources: &Sources) -> Result<Vec<Manifests>, Error> {
 }
 
 /// Judges `text` as [`read`] judges a file that has only resources of this project.
-pub(crate) fn read_text(text: &str) -> Result<Manifests, Vec<Problem>> {
+pub fn read_text(text: &str) -> Result<Manifests, Vec<Problem>> {
     let documents = raw::parse("".as_ref(), text).map_err(|problem| vec![problem])?;
     let (mut judge, mut problems) = (resource::Judge::default(), Vec::new());
     let resources = documents.into_iter().map(|document| judge.judge(document));

@@ -1,8 +1,8 @@
 mod delivery;
 mod held;
-mod ledger;
 mod random;
 mod session;
+mod store;
 
 use std::ops::Range;
 

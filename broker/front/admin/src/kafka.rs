@@ -19,7 +19,7 @@ use std::sync::Arc;
 use api::admin::KafkaConnection;
 use axum::Router;
 use axum::routing::{get, post};
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 
 use crate::Api;
 
@@ -35,10 +35,7 @@ pub struct KafkaParts {
 }
 
 pub(super) fn serve_peers(api: &Api) {
-    api.parts
-        .kafka
-        .mesh
-        .serve(Service::Admin, Arc::new(remote::Server(api.clone())));
+    remote::serve(api);
 }
 
 pub(super) fn routes() -> Router<Api> {

@@ -55,7 +55,7 @@ async fn serve_it() -> Served {
     );
     let leaders =
         partition::leaders::Leaders::start(metadata.clone(), roster.clone(), mesh.clone());
-    let browser = broker_browser::Browser::new(
+    let browser = broker_messages::Browser::new(
         config.clone(),
         metadata.clone(),
         leaders.clone(),
@@ -95,7 +95,7 @@ async fn serve_it() -> Served {
         stop: stopping.clone(),
     };
     let dead_letters = broker_dead_letters::DeadLetters::start(dead_letters, &telemetry);
-    let survey = broker_survey::Survey::start(broker_survey::Parts {
+    let survey = broker_stats::Survey::start(broker_stats::Parts {
         is_sampling: false,
         metadata: metadata.clone(),
         mesh,

@@ -143,7 +143,7 @@ impl Tracking {
 
     async fn ask<T: serde::de::DeserializeOwned>(&self, question: &Question) -> Vec<T> {
         let mesh = &self.0.mesh;
-        let asked = mesh.ask_all(Service::Connections, question.encode(), ASK_TIMEOUT);
+        let asked = mesh.call_all(Service::Connections, question.encode(), ASK_TIMEOUT);
         let answers = asked.await.into_iter().filter_map(|(broker, answer)| {
             let answer = serde_json::from_slice(&answer);
             answer

@@ -30,7 +30,7 @@ use api::manifest::Manifests;
 use axum::Router;
 use broker_auth::Security;
 use broker_config::Config;
-use broker_survey::Survey;
+use broker_stats::Survey;
 use tokio_util::sync::CancellationToken;
 
 pub use server::router;

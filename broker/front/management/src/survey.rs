@@ -176,7 +176,7 @@ impl Survey {
     async fn ask<T: serde::de::DeserializeOwned>(&self, question: &Question) -> Vec<(BrokerId, T)> {
         let question = serde_json::to_vec(question).unwrap_or_default().into();
         let mesh = &self.0.mesh;
-        let answers = mesh.ask_all(Service::Survey, question, ASK_TIMEOUT).await;
+        let answers = mesh.call_all(Service::Survey, question, ASK_TIMEOUT).await;
         let answers = answers.into_iter().filter_map(|(broker, answer)| {
             let answer = serde_json::from_slice(&answer);
             let answer =

@@ -4,7 +4,7 @@
 //! log event is its real module path, such as `broker_kafka`. This module translates between the two.
 
 /// A logger, and a module that belongs to it. The first row that matches a module names it.
-const MODULES: [(&str, &str); 26] = [
+const MODULES: [(&str, &str); 30] = [
     ("broker::admin", "broker_admin"),
     ("broker::amqp", "broker_amqp"),
     ("broker::amqp", "broker_auth"),
@@ -33,7 +33,11 @@ const MODULES: [(&str, &str); 26] = [
     ("broker::slow_sync", "broker_runtime::slow_sync"),
     ("broker::telemetry", "broker_runtime::telemetry"),
     ("broker::trim", "broker_runtime::trim"),
+    ("broker_browser", "broker_messages"),
+    ("broker_survey", "broker_stats"),
     ("machine::group", "broker_coordinator_machine"),
+    ("operator::forward", "operator_plugin::forward"),
+    ("operator::plugin::logs", "operator_plugin::logs"),
 ];
 
 /// The logger of a log event's target, in two parts that are written one after the other.
@@ -66,4 +70,24 @@ pub fn filter(directives: &str) -> String {
         }
     }
     all.join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_that_moved_keeps_its_released_logger() {
+        for (module, released) in [
+            ("broker_stats::remote", "broker_survey::remote"),
+            ("broker_messages", "broker_browser"),
+            ("operator_plugin::forward", "operator::forward"),
+            ("operator_plugin::logs", "operator::plugin::logs"),
+        ] {
+            let (name, inside) = logger(module);
+            assert_eq!(format!("{name}{inside}"), released);
+            let directives = filter(&format!("warn,{released}=off"));
+            assert_eq!(directives, format!("warn,{released}=off,{module}=off"));
+        }
+    }
 }

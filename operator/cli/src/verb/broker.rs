@@ -47,7 +47,7 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
     if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
         config.base.rack = operator::await_rack::saved(file);
     }
-    config.manifests = Some(Arc::new(operator::migrate::Editor {
+    config.manifests = Some(Arc::new(operator_migrate::Editor {
         brokers: Box::new(crate::migration::Brokers::new()?),
         refused_by_brokers: crate::manifests::refused_by_brokers,
     }));

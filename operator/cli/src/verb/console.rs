@@ -1,7 +1,7 @@
 //! `millrace console`: the address of the web console. On Kubernetes it forwards the port.
 
 use anyhow::{Result, ensure};
-use operator::plugin::{Account, Selection, Service};
+use operator_plugin::{Account, Selection, Service};
 use serde_json::json;
 
 use super::Target;

@@ -6,8 +6,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use operator::migrate::convert::{self, Options};
-use operator::migrate::{Deletion, parse_cluster, parse_namespace};
+use operator_migrate::convert::{self, Options};
+use operator_migrate::{Deletion, parse_cluster, parse_namespace};
 
 use crate::manifests::Files;
 use crate::migration::{self, Brokers};

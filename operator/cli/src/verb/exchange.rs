@@ -5,7 +5,7 @@ use api::admin::{Destination, Exchange, ExchangeKind, ExchangeSpec};
 use api::client::Admin;
 use clap::Subcommand;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use operator::migrate::export::Kind;
+use operator_migrate::export::Kind;
 use serde_json::json;
 
 use super::target::typed_key_value;

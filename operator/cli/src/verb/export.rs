@@ -3,8 +3,8 @@
 use anyhow::{Result, anyhow};
 use api::client::Admin;
 use api::manifest::Exported;
-use operator::migrate::export::{self, Kind, Options, Snapshot};
-use operator::migrate::{CLUSTER_DEFAULT, Deletion, parse_cluster, parse_namespace};
+use operator_migrate::export::{self, Kind, Options, Snapshot};
+use operator_migrate::{CLUSTER_DEFAULT, Deletion, parse_cluster, parse_namespace};
 
 use super::Connection;
 use crate::migration::{self, Brokers};

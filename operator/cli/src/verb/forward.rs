@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use anyhow::Result;
-use operator::forward::{self, OFFSET_MAX, Options};
-use operator::migrate::{parse_cluster, parse_namespace};
-use operator::plugin::Selection;
+use operator_migrate::{parse_cluster, parse_namespace};
+use operator_plugin::Selection;
+use operator_plugin::forward::{self, OFFSET_MAX, Options};
 
 use crate::{output, plugin};
 

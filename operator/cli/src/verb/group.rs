@@ -8,7 +8,7 @@ mod watch;
 use anyhow::Result;
 use api::admin::{Group, GroupRisk, GroupSettings, GroupSummary, Resolution};
 use clap::Subcommand;
-use operator::migrate::export::Kind;
+use operator_migrate::export::Kind;
 
 use super::export::manifests;
 use super::{Target, cluster};

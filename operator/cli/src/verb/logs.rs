@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use api::escape;
-use operator::plugin::{LogLine, LogOptions, Selection};
+use operator_plugin::{LogLine, LogOptions, Selection};
 
 use crate::output::{self, Format};
 use crate::plugin;

@@ -16,7 +16,7 @@ use api::admin::{
 };
 use api::client::Admin;
 use clap::{Subcommand, ValueEnum};
-use operator::migrate::export::Kind::Queue as Queues;
+use operator_migrate::export::Kind::Queue as Queues;
 use serde_json::json;
 
 pub(super) use self::contents::find;

@@ -5,7 +5,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use operator::plugin::{Contents, Selection};
+use operator_plugin::{Contents, Selection};
 use serde_json::json;
 
 use crate::output::{self, Format, Progress};

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use operator::plugin::{Cluster, RollProgress, Selection};
+use operator_plugin::{Cluster, RollProgress, Selection};
 use serde_json::json;
 
 use crate::output::{self, Consent, Format, Loss};

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use api::admin::Health;
-use operator::plugin::{Selection, Status};
+use operator_plugin::{Selection, Status};
 
 use crate::output::{self, Format, Table, age, known};
 use crate::plugin;

@@ -10,7 +10,7 @@ mod template;
 use anyhow::Result;
 use api::admin::{Put, Topic, TopicSpec};
 use clap::Subcommand;
-use operator::migrate::export::Kind;
+use operator_migrate::export::Kind;
 
 use super::{Target, export, key_value};
 use crate::output::{Consent, Format, Table, known, list, show};

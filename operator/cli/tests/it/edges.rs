@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 39] = [
+const ARROWS: [(&str, &[&str]); 41] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
@@ -231,7 +231,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
         &[
             "api",
             "broker-auth",
-            "broker-browser",
+            "broker-messages",
             "broker-config",
             "broker-contract",
             "broker-coordinator",
@@ -246,7 +246,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
             "broker-rebalancer",
             "broker-runtime",
             "broker-share",
-            "broker-survey",
+            "broker-stats",
             "broker-txn",
             "machine",
             "model",
@@ -259,7 +259,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
             "broker-admin",
             "broker-amqp",
             "broker-auth",
-            "broker-browser",
+            "broker-messages",
             "broker-config",
             "broker-console",
             "broker-contract",
@@ -277,7 +277,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
             "broker-registry",
             "broker-runtime",
             "broker-share",
-            "broker-survey",
+            "broker-stats",
             "commitlog",
             "machine",
             "model",
@@ -301,7 +301,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
         ],
     ),
     (
-        "broker-browser",
+        "broker-messages",
         &[
             "amqp-wire",
             "api",
@@ -317,7 +317,7 @@ const ARROWS: [(&str, &[&str]); 39] = [
         ],
     ),
     (
-        "broker-survey",
+        "broker-stats",
         &[
             "api",
             "broker-coordinator",
@@ -341,16 +341,30 @@ const ARROWS: [(&str, &[&str]); 39] = [
             "broker-net",
             "broker-queue-store",
             "broker-runtime",
-            "broker-survey",
+            "broker-stats",
             "machine",
         ],
     ),
-    ("operator", &["crds", "api", "kafka-wire"]),
-    ("millrace", &["broker", "operator", "api"]),
+    ("operator", &["crds", "api"]),
+    ("operator-migrate", &["api", "crds", "operator"]),
+    (
+        "operator-plugin",
+        &["api", "crds", "kafka-wire", "operator", "operator-migrate"],
+    ),
+    (
+        "millrace",
+        &[
+            "api",
+            "broker",
+            "operator",
+            "operator-migrate",
+            "operator-plugin",
+        ],
+    ),
 ];
 
 /// Crates that a crate of ours must not reach, directly or through anything else.
-const ABSENT: [(&str, &[&str]); 20] = [
+const ABSENT: [(&str, &[&str]); 22] = [
     ("model", &["tokio", "kube", "openraft"]),
     ("kafka-wire", &["tokio", "kube", "openraft"]),
     ("amqp-wire", &["tokio", "kube", "openraft"]),
@@ -362,6 +376,8 @@ const ABSENT: [(&str, &[&str]); 20] = [
     ("crds", &["openraft"]),
     ("broker", &["kube", "k8s-openapi"]),
     ("operator", &["openraft"]),
+    ("operator-migrate", &["openraft"]),
+    ("operator-plugin", &["openraft"]),
     ("broker-coordinator-machine", &["tokio", "kube", "openraft"]),
     // An edit of a state machine or of a config key must not recompile openraft.
     ("broker-runtime", &["machine", "broker-config"]),

@@ -29,7 +29,7 @@ pub(crate) async fn load(desk: &Desk, namespace: &str, cluster: &str) {
 }
 
 /// A key and a certificate with the operator's role, for a user of `kubectl millrace` who may read the CA's Secret.
-pub(crate) fn for_plugin(ca: &Secret) -> Result<api::secret::Secret, pki::Error> {
+pub fn for_plugin(ca: &Secret) -> anyhow::Result<api::secret::Secret> {
     let ca = Ca::read(&store::files(ca))?;
     let leaf = pki::Leaf {
         common_name: "kubectl millrace".to_owned(),

@@ -143,7 +143,7 @@ impl Judge {
         let value = document.to_json();
         let mut problems = metadata::check(&document, &value["metadata"]);
         match admission.admit(value, None) {
-            Ok(value) if problems.is_empty() => match serde_json::from_value(value) {
+            Ok(value) if problems.is_empty() => match K::deserialize(&value) {
                 Ok(resource) => return Ok(Box::new(Located { resource, document })),
                 Err(error) => problems.push(document.problem("", error.to_string())),
             },

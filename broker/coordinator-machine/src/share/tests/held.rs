@@ -21,11 +21,11 @@ const PARK: Option<Park> = Some(Park {
     dead_letters_at_limit: false,
 });
 
-/// A share partition with its ledger. Each byte of `log` is the key of one record.
+/// A share partition with its state store. Each byte of `log` is the key of one record.
 struct Group {
     log: Vec<u8>,
     rules: Rules,
-    ledger: Ledger,
+    store: StateStore,
     partition: SharePartition,
     writer: (Fence, i32),
     now_ms: i64,
@@ -41,7 +41,7 @@ impl Group {
         let mut group = Self {
             log: log.to_vec(),
             rules,
-            ledger: Ledger::default(),
+            store: StateStore::default(),
             partition,
             writer: (fence, 0),
             now_ms: 0,
@@ -52,10 +52,10 @@ impl Group {
     }
 
     fn ask(&mut self, command: Command) -> Reply {
-        let (records, reply) = self.ledger.decide(&"g".into(), command, 0);
+        let (records, reply) = self.store.decide(&"g".into(), command, 0);
         records
             .into_iter()
-            .for_each(|record| self.ledger.apply(record));
+            .for_each(|record| self.store.apply(record));
         reply
     }
 

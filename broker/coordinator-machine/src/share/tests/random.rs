@@ -1,5 +1,5 @@
-//! Members, leaders and a ledger under a seeded schedule. Writes are lost, repeated and reordered, and leaders and the
-//! ledger fail over. No record is locked twice, none returns after a confirmed acknowledgement, and none is lost.
+//! Members, leaders and a state store under a seeded schedule. Writes are lost, repeated and reordered, and leaders and the
+//! state store fail over. No record is locked twice, none returns after a confirmed acknowledgement, and none is lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +17,8 @@ struct World {
     rules: Rules,
     now_ms: i64,
     log: Vec<Extent>,
-    ledger: Ledger,
-    /// The ledger's topic after compaction.
+    store: StateStore,
+    /// The state store's topic after compaction.
     snapshot: Option<Record>,
     /// Writes on their way, each with the version that it carries.
     network: Vec<(Command, u64)>,
@@ -64,7 +64,7 @@ impl World {
             rules,
             now_ms: 0,
             log: Vec::new(),
-            ledger: Ledger::default(),
+            store: StateStore::default(),
             snapshot: None,
             network: Vec::new(),
             partition: SharePartition::load(&Stored::starting_at(0), &rules),
@@ -85,10 +85,10 @@ impl World {
     }
 
     fn run(&mut self, command: Command) -> Reply {
-        let (records, reply) = self.ledger.decide(&"g".into(), command, self.now_ms);
+        let (records, reply) = self.store.decide(&"g".into(), command, self.now_ms);
         for record in records {
             self.snapshot = Some(record.clone());
-            self.ledger.apply(record);
+            self.store.apply(record);
         }
         reply
     }
@@ -114,8 +114,8 @@ impl World {
             }
             96..98 => self.elect(),
             _ => {
-                self.ledger = Ledger::default();
-                self.ledger.apply(self.snapshot.clone().unwrap());
+                self.store = StateStore::default();
+                self.store.apply(self.snapshot.clone().unwrap());
             }
         }
         assert_eq!(self.partition.locked_records(), self.locks.len() as u64);

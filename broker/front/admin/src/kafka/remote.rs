@@ -1,25 +1,21 @@
 //! Questions to one broker or to all, as JSON. A broker of level 8 refuses the service, and counts as not answering.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use api::admin::{ConfigEdit, ErrorBody, ErrorCode, GroupOffset, OffsetDeletion};
-use broker_coordinator::Unavailable;
-use broker_peer::{Handler, Service};
+use broker_coordinator::{Unavailable, retry_while_unavailable};
+use broker_peer::{Encode as _, Json, Service};
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use model::BrokerId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
 
 use super::{config, group, log_dir, share, transaction};
 use crate::Api;
 use crate::error::Failure;
 
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The wait for a coordinator that is being elected or loads its state.
-const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(10);
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Serialize, Deserialize)]
 pub(super) enum Question {
@@ -52,18 +48,17 @@ pub(super) enum Question {
     },
 }
 
-pub(super) struct Server(pub(super) Api);
+impl broker_peer::Question for Question {
+    const SERVICE: Service = Service::Admin;
+    type Codec = Json;
+}
 
-impl Handler for Server {
-    fn call(&self, _from: BrokerId, question: Bytes) -> BoxFuture<'static, Bytes> {
-        let api = self.0.clone();
-        Box::pin(async move {
-            match serde_json::from_slice(&question) {
-                Ok(question) => answer(&api, question).await,
-                Err(_) => Bytes::new(),
-            }
-        })
-    }
+pub(super) fn serve(api: &Api) {
+    let (mesh, api) = (&api.parts.kafka.mesh, api.clone());
+    mesh.serve_questions(move |question| {
+        let api = api.clone();
+        async move { Some(answer(&api, question).await) }
+    });
 }
 
 async fn answer(api: &Api, question: Question) -> Bytes {
@@ -92,13 +87,14 @@ pub(super) async fn ask<T: DeserializeOwned>(
     broker: BrokerId,
     question: &Question,
 ) -> Result<T, Failure> {
-    let answer = api
-        .parts
-        .kafka
-        .mesh
-        .call(broker, Service::Admin, encode(question))
-        .await;
-    decode(broker, &answer.unwrap_or_default())
+    let mesh = &api.parts.kafka.mesh;
+    match mesh.ask::<_, Result<T, ErrorBody>>(broker, question).await {
+        Ok(answer) => answer.map_err(Failure),
+        Err(_) => Err(Failure::new(
+            ErrorCode::Unavailable,
+            format!("broker {broker} does not answer; start it, or finish its upgrade"),
+        )),
+    }
 }
 
 /// Repeats the question while the coordinator is not available. It must be safe to repeat.
@@ -111,19 +107,8 @@ where
     T: DeserializeOwned,
     F: Future<Output = Result<BrokerId, Unavailable>>,
 {
-    let until = Instant::now() + COORDINATOR_TIMEOUT;
-    loop {
-        let answer = match find().await {
-            Ok(coordinator) => ask(api, coordinator, question).await,
-            Err(why) => Err(unavailable(why)),
-        };
-        match answer {
-            Err(failure) if failure.0.code == ErrorCode::Unavailable && Instant::now() < until => {
-                sleep(RETRY_PAUSE).await
-            }
-            answer => return answer,
-        }
-    }
+    let attempt = || async { ask(api, find().await.map_err(unavailable)?, question).await };
+    retry_while_unavailable(attempt, |failure| failure.0.code == ErrorCode::Unavailable).await
 }
 
 /// The answers in the order of the brokers, and the registered brokers without an answer.
@@ -131,18 +116,14 @@ pub(super) async fn ask_all<T: DeserializeOwned>(
     api: &Api,
     question: &Question,
 ) -> (Vec<T>, Vec<i32>) {
-    let replies = api
-        .parts
-        .kafka
-        .mesh
-        .ask_all(Service::Admin, encode(question), SURVEY_TIMEOUT)
-        .await;
+    let mesh = &api.parts.kafka.mesh;
+    let replies = mesh.ask_all(question, SURVEY_TIMEOUT).await;
+    let mut replies: BTreeMap<BrokerId, Result<T, ErrorBody>> = replies.into_iter().collect();
     let (mut answers, mut unanswered) = (Vec::new(), Vec::new());
     for broker in api.image().brokers.keys() {
-        let reply = replies.iter().find(|(from, _)| from == broker);
-        match reply.and_then(|(_, bytes)| decode(*broker, bytes).ok()) {
-            Some(answer) => answers.push(answer),
-            None => unanswered.push(broker.0),
+        match replies.remove(broker) {
+            Some(Ok(answer)) => answers.push(answer),
+            Some(Err(_)) | None => unanswered.push(broker.0),
         }
     }
     (answers, unanswered)
@@ -153,19 +134,5 @@ pub(super) fn unavailable(why: Unavailable) -> Failure {
 }
 
 fn reply(answer: Result<impl Serialize, Failure>) -> Bytes {
-    encode(&answer.map_err(|failure| failure.0))
-}
-
-fn encode(value: &impl Serialize) -> Bytes {
-    serde_json::to_vec(value).unwrap_or_default().into()
-}
-
-fn decode<T: DeserializeOwned>(broker: BrokerId, bytes: &[u8]) -> Result<T, Failure> {
-    match serde_json::from_slice::<Result<T, ErrorBody>>(bytes) {
-        Ok(answer) => answer.map_err(Failure),
-        Err(_) => Err(Failure::new(
-            ErrorCode::Unavailable,
-            format!("broker {broker} does not answer; start it, or finish its upgrade"),
-        )),
-    }
+    Json::encode(&answer.map_err(|failure| failure.0))
 }
