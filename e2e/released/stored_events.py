@@ -3,6 +3,7 @@
 import functools
 import json
 import time
+import urllib.error
 from typing import Any
 
 import stored_kafka
@@ -178,11 +179,8 @@ def read_ledgers() -> Contents:
         found[f"{KEPT} receipts of {ledger}"] = {key: shown.pop(key) for key in ("receipts", "complete_since_ms")}
         found[f"ledger {ledger}"] = shown
         for name in (f"{generation}-{name}" for generation in GENERATIONS for name in EVENTS[ledger]):
-            path = f"ledgers/{ledger}/receipt?source=shop&id={name}"
-            if name.endswith("-released"):
-                found[f"receipt {ledger} {name}"] = refusal(functools.partial(admin, path))[:3]
-            else:
-                found[f"{KEPT + ' ' if name.endswith(('-done', '-resolved')) else ''}receipt {ledger} {name}"] = admin(path)
+            is_kept = name.endswith(("-done", "-resolved"))
+            found[f"{KEPT} receipt {ledger} {name}" if is_kept else f"receipt {ledger} {name}"] = receipt(ledger, name)
     found |= read_journals()
     with amqp(1, "events") as connection:
         for queue in ("projection", "projection@1.refused"):
@@ -193,6 +191,14 @@ def read_ledgers() -> Contents:
             for copy in (event(f"{generation}-done"), event(f"{generation}-renamed", order=f"{generation}-done")):
                 publish(channel, "", json.dumps(copy), "shop")
     return found | {f"{KEPT} outcomes after copies": admin("ledgers/projection@1")["outcomes"]}
+
+
+def receipt(ledger: str, name: str) -> Any:
+    """The status instead, if the ledger does not know the event."""
+    try:
+        return admin(f"ledgers/{ledger}/receipt?source=shop&id={name}")
+    except urllib.error.HTTPError as error:
+        return str(error.code)
 
 
 def read_journals() -> Contents:
