@@ -76,9 +76,9 @@ def test_another_user_gets_the_same_bytes_without_root(archive: Path, unpacked: 
         shutil.copytree(ROOT / "charts/image", home / "charts/image")
         shutil.copy(ROOT / "LICENSE", home)
         shutil.copy(MILLRACE, home / "binary")
-        shutil.copy(unpacked / "sbom.cdx.json", home)
+        sbom = os.environ.get("SBOM") or Path(shutil.copy(unpacked / "sbom.cdx.json", home)).name
         run("chown", "-R", f"{USER}:{USER}", home)
-        environment = {"HOME": name, "PATH": "/usr/bin:/bin", "TZ": "Asia/Tokyo", "SBOM": "sbom.cdx.json"}
+        environment = {"HOME": name, "PATH": "/usr/bin:/bin", "TZ": "Asia/Tokyo", "SBOM": sbom}
         if "SOURCE_DATE_EPOCH" in os.environ:
             environment["SOURCE_DATE_EPOCH"] = os.environ["SOURCE_DATE_EPOCH"]
         command = ["charts/image/build", "binary", IMAGE, "new/image.tar"]

@@ -364,8 +364,8 @@ impl Mesh {
         self.link(to)?.call(service, request).await
     }
 
-    /// Asks this broker and every peer that answers, all at once. Who says nothing `within` that time is left
-    /// out, as is who does not know the service.
+    /// Calls this broker and all live peers at once. A broker is left out if it does not answer `within` that time,
+    /// or does not know the service.
     pub fn call_all(
         &self,
         service: Service,

@@ -59,7 +59,7 @@ impl<T: DeserializeOwned> Decode<T> for Json {
 pub enum Unanswered {
     #[error(transparent)]
     Call(#[from] Error),
-    /// The answer is empty, or not of the expected type.
+    /// The codec cannot read the answer. Most codecs refuse an empty one.
     #[error("broker {0} cannot answer the request")]
     Unreadable(BrokerId),
 }
@@ -141,17 +141,21 @@ where
         let bytes_max = (from != self.this).then_some(self.answer_bytes_max);
         Box::pin(async move {
             let Some(question) = Q::Codec::decode(request) else {
-                tracing::debug!(peer = %from, service = ?Q::SERVICE, "request is unreadable");
+                tracing::warn!(
+                    peer = %from,
+                    service = ?Q::SERVICE,
+                    "request is unreadable; the peer may run a later release"
+                );
                 return Bytes::new();
             };
             let answer = answer(question).await.unwrap_or_default();
-            fitting(answer, Q::SERVICE, bytes_max)
+            withhold_oversized(answer, Q::SERVICE, bytes_max)
         })
     }
 }
 
 /// Withholds an answer that is longer than a frame. It would close the connection, which also carries replication.
-fn fitting(answer: Bytes, service: Service, bytes_max: Option<usize>) -> Bytes {
+fn withhold_oversized(answer: Bytes, service: Service, bytes_max: Option<usize>) -> Bytes {
     if bytes_max.is_some_and(|max| answer.len() > max) {
         tracing::warn!(
             ?service,

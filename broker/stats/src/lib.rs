@@ -96,8 +96,8 @@ impl Survey {
             shared: Mutex::default(),
         }));
         let parts = &survey.0.parts;
-        let served = survey.clone();
-        (parts.mesh).serve_questions(move |question| served.clone().answer(question));
+        let (mesh, served) = (&parts.mesh, survey.clone());
+        mesh.serve_questions(move |question| served.clone().answer(question));
         if parts.is_sampling {
             parts.publishes.enable();
             let sampling = sampler::run(Arc::clone(&survey.0));

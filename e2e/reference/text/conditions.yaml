@@ -39,7 +39,7 @@ BrokerCluster:
     ErrImageNeverPull, ErrImagePull, ExternalDNS, ExternalIP, "False", FileSystemResizePending, ImagePullBackOff, In,
     InternalDNS, InternalIP, InvalidImageName, Issuer, Lost, Platform, PodReadyToStartContainers, PodScheduled, ResizeError,
     Secret, StatefulSet, "True", Unschedulable, Ki, Mi, Gi, Ti, Pi, Ei]
-  introduction: See also [Running a cluster](../cluster.md).
+  introduction: See also [Operating a cluster](../cluster.md).
   Ready:
     meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
     "True":

@@ -107,7 +107,7 @@ descriptions:
   leader.imbalance.check.interval.seconds: Interval between checks for partitions that are not led by their preferred replica.
   leader.replication.throttled.rate: Bytes per second that this broker sends for throttled replicas.
   listener.security.protocol.map: Gives a listener `PLAINTEXT`, `SSL`, `SASL_PLAINTEXT` or `SASL_SSL`, as `NAME:PROTOCOL` with commas between.
-  listeners: Addresses to listen on, each as `NAME://host:port`. [TLS and listeners](../tls.md#listeners) lists the names. `PEER` is required.
+  listeners: Addresses to listen on, each as `NAME://host:port`. [TLS](../tls.md#listeners) lists the names. `PEER` is required.
   log.cleaner.backoff.ms: Interval between checks for logs to compact.
   log.cleaner.dedupe.buffer.size: Memory for the keys of all running compactions.
   log.cleaner.enable: Whether the broker compacts logs.
