@@ -9,8 +9,8 @@ use std::{
 
 use simulation::{Mutation, Outcome, run};
 
-/// Run by default.
-const SEEDS: u64 = 2000;
+/// Run by default. `e2e/test all` runs more on an optimised build.
+const SEEDS: u64 = 400;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 

@@ -8,8 +8,8 @@ use parking_lot::Mutex;
 
 use super::{Mutation, Outcome, run};
 
-/// Run by default: a minute and a half of two processors.
-const SEEDS: u64 = 2_000;
+/// Run by default. `e2e/test all` runs more on an optimised build.
+const SEEDS: u64 = 400;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 
