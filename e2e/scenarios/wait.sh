@@ -44,6 +44,7 @@ spec:
         args: [${args%,}]
         env:
         - {name: PYTHONPATH, value: /site-packages}
+        - {name: FLIGHTS, value: "${FLIGHTS:-}"}
         - {name: PYTHONUNBUFFERED, value: "1"}
         - {name: PYTHONFAULTHANDLER, value: "1"}
         - {name: KAFKA, value: "$(brokers 'flights-%d.flights-brokers:9092')"}
