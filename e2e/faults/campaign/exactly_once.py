@@ -28,6 +28,7 @@ FAULTS = ("kill_copier", "pause_copier", "cut_off_copier", "twin_copier", "kill_
           "kill_broker", "kill_all", "pause_broker", "isolate_broker", "cut_off_broker")
 # A fault that lasts ends after one of these times: within all timeouts, after the session's, or after the transaction's.
 LASTS_S = (1.5, 5, 8)
+OVERTIME_S = 180
 KEYS = ("offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "group.initial.rebalance.delay.ms=0",
         "group.min.session.timeout.ms=4000",
         "group.consumer.min.session.timeout.ms=4000", "group.consumer.session.timeout.ms=4000",
@@ -149,6 +150,9 @@ def campaign(brokers: Brokers, clients: Clients, options: argparse.Namespace) ->
         faults.inject(name)
     while time.monotonic() < until:
         faults.inject(dice.choice(options.faults))
+    # The proxy draws its late requests, so a short run on slow brokers can lack a kind. The checker requires each.
+    while time.monotonic() < until + OVERTIME_S and answer(clients, "unexercised"):
+        faults.inject(dice.choice(options.faults))
     clients.end_feeding()
     wait_for("the input is acknowledged", options.heal, lambda: clients.feeder.poll() is not None)
     wait_for("the copiers reach the end of the input", 2 * options.heal, lambda: int(answer(clients, "lag")) == 0)
@@ -174,7 +178,7 @@ def compare_replicas(brokers: Brokers, heal_s: float) -> None:
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="exactly-once", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=120, help="no fault starts after this time, once each has occurred")
+    parser.add_argument("--seconds", type=float, default=120, help="no fault starts after this time, once each fault and each kind of late request has occurred")
     parser.add_argument("--seed", type=int, default=int(time.time()))
     parser.add_argument("--faults", default=list(FAULTS), type=lambda names: names.split(","), help="of " + ", ".join(FAULTS))
     parser.add_argument("--rate", type=int, default=200, help="input records each second")

@@ -143,12 +143,15 @@ func (f *Facts) judge() Verdict {
 			v.add("not exercised", "no event %s", event)
 		}
 	}
-	for _, request := range lateRequests {
-		if f.late[request] == 0 {
-			v.add("not exercised", "no late %s", request)
-		}
+	for _, request := range f.unexercised() {
+		v.add("not exercised", "no late %s", request)
 	}
 	return v
+}
+
+// unexercised lists the kinds of request that the proxy has not delivered late.
+func (f *Facts) unexercised() []string {
+	return slices.DeleteFunc(slices.Clone(lateRequests), func(request string) bool { return f.late[request] > 0 })
 }
 
 // copies counts how often each number is in a topic.
@@ -238,13 +241,25 @@ func (f *Facts) judgeReaders(v Verdict) {
 	}
 }
 
-func checkFile(context.Context) error {
+func readHistory() (*Facts, error) {
 	file, err := os.Open(*historyPath)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
-	facts, err := readFacts(file)
+	return readFacts(file)
+}
+
+func printUnexercised(context.Context) error {
+	facts, err := readHistory()
+	if err == nil {
+		fmt.Print(strings.Join(facts.unexercised(), ", "))
+	}
+	return err
+}
+
+func checkFile(context.Context) error {
+	facts, err := readHistory()
 	if err != nil {
 		return err
 	}

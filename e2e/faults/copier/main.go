@@ -7,6 +7,7 @@
 //	copier proxy             stands between these clients and the brokers, and delivers requests late or twice
 //	copier coordinator       prints the broker that coordinates the transactional id -name, or the group of -protocol
 //	copier lag               prints how many input records the two groups have not committed
+//	copier unexercised       prints the kinds of request that the proxy has not yet delivered late
 //	copier survey            waits until no transaction is open, and writes down what the cluster holds
 //	copier check             judges the history
 package main
@@ -47,10 +48,10 @@ var (
 func main() {
 	modes := map[string]func(context.Context) error{
 		"prepare": bounded(prepare), "coordinator": bounded(printCoordinator), "lag": bounded(printLag), "survey": survey,
-		"feed": feed, "copy": copyInput, "read": follow, "proxy": runProxy, "check": checkFile,
+		"feed": feed, "copy": copyInput, "read": follow, "proxy": runProxy, "unexercised": printUnexercised, "check": checkFile,
 	}
 	if len(os.Args) < 2 || modes[os.Args[1]] == nil {
-		fmt.Fprintln(os.Stderr, "usage: copier prepare|feed|copy|read|proxy|coordinator|lag|survey|check [flags]")
+		fmt.Fprintln(os.Stderr, "usage: copier prepare|feed|copy|read|proxy|coordinator|lag|unexercised|survey|check [flags]")
 		os.Exit(2)
 	}
 	flags.Parse(os.Args[2:])
