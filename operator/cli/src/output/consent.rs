@@ -1,9 +1,11 @@
 //! `--dry-run`, `--yes` and the question of a verb that destroys something.
 
-use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
+use std::{
+    fs,
+    io::{self, BufRead as _, IsTerminal as _, Read as _},
+};
 
 use anyhow::{Result, ensure};
-use rustix::process::{getpid, getppid, getsid, test_kill_process_group};
 use serde_json::json;
 
 use super::{Format, done, note};
@@ -89,10 +91,40 @@ impl Consent {
 /// An interactive shell makes each command the leader of a process group. A script does not, although it passes its terminal
 /// on. `ssh -t` and `docker run -t` make their command the leader of a session.
 fn is_job_of_a_shell() -> bool {
-    // `getpgrp` has no answer in a container whose group leader is outside its PID namespace.
-    test_kill_process_group(getpid()).is_ok() && getppid().is_some() && getsid(None) != Ok(getpid())
+    // A leader outside the PID namespace of a container has the id 0, which rustix's `getpgrp` and `getsid` cannot return.
+    fs::read_to_string("/proc/self/stat").is_ok_and(|stat| is_job(&stat))
+}
+
+/// `stat` begins with `pid (name) state parent group session`. The name may contain spaces and brackets.
+fn is_job(stat: &str) -> bool {
+    let (Some((pid, _)), Some((_, rest))) = (stat.split_once(' '), stat.rsplit_once(") ")) else {
+        return false;
+    };
+    let fields: Vec<&str> = rest.split(' ').collect();
+    matches!(fields[..], [_, parent, group, session, ..] if parent != "0" && group == pid && session != pid)
 }
 
 fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_job;
+
+    #[test]
+    fn only_a_group_leader_in_the_session_of_its_shell_is_a_job() {
+        for (case, stat, expected) in [
+            ("typed", "40 (millrace) R 30 40 30 0", true),
+            ("odd name", "40 (a) 1 2) R 30 40 30 0", true),
+            ("session outside", "40 (millrace) R 30 40 0 0", true),
+            ("script", "40 (millrace) R 35 35 30 0", false),
+            ("group outside", "40 (millrace) R 35 0 0 0", false),
+            ("ssh -t", "40 (millrace) R 30 40 40 0", false),
+            ("parent outside", "40 (millrace) R 0 40 0 0", false),
+            ("empty", "", false),
+        ] {
+            assert_eq!(is_job(stat), expected, "{case}");
+        }
+    }
 }
