@@ -94,8 +94,10 @@ fn is_alone(segment: &Segment, upto: u64, now: Instant) -> bool {
 
 /// Whether the page at `position` is in the cache, or nobody can tell.
 fn is_cached(file: &File, position: u64) -> bool {
-    // `cachestat` sees no pages of a file system that caches elsewhere, such as overlayfs or ZFS.
-    kernel::is_resident(file, position, 1) == Some(true) || is_read_at_once(file, position)
+    let is_resident = || kernel::is_resident(file, position, 1) == Some(true);
+    // `cachestat` sees no pages of a file system that caches elsewhere, such as overlayfs or ZFS. A fast disk can deliver
+    // a missing page before the probe returns. If `cachestat` sees the page only after the probe, the probe has read it.
+    is_resident() || (is_read_at_once(file, position) && !is_resident())
 }
 
 /// As [`is_cached`], without `cachestat`. This brings a missing page into the cache.

@@ -229,21 +229,14 @@ async fn other_clients_are_served_after_one_disconnects_during_a_response() {
 
 #[tokio::test]
 async fn consumer_that_catches_up_gets_batches_that_were_read_ahead() {
-    // Eviction is only advice, and the broker's probe of the page cache can take a fast disk for the cache.
-    // The kernel then does the read-ahead, so the test needs a new file that the broker sees as evicted.
-    for _ in 0..30 {
-        let (cluster, mut client, file) = filled(&[], 100).await;
-        let stored = content(&file);
-        file.sync_all().unwrap();
-        if rustix::fs::fstatfs(&file).unwrap().f_type == 0x0102_1994 {
-            return eprintln!("skipped: the temporary folder is a tmpfs");
-        }
-        file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
-        rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
-        assert!(consume(&mut client, 12).await == (stored.clone(), 0));
-        if counter(&cluster, READ_AHEAD) > stored.len() / 2 {
-            return;
-        }
+    let (cluster, mut client, file) = filled(&[], 100).await;
+    let stored = content(&file);
+    file.sync_all().unwrap();
+    if rustix::fs::fstatfs(&file).unwrap().f_type == 0x0102_1994 {
+        return eprintln!("skipped: the temporary folder is a tmpfs");
     }
-    panic!("no evicted file was read ahead");
+    file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+    rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
+    assert!(consume(&mut client, 12).await == (stored.clone(), 0));
+    assert!(counter(&cluster, READ_AHEAD) > stored.len() / 2);
 }
