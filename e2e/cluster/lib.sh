@@ -3,7 +3,7 @@
 set -euo pipefail
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # What `build` made, binaries and image tarballs, lies outside the checkout and is keyed by what it is made from.
-inputs=$(cd "$HERE" && cat build ../lib/kubernetes-clients mkimage go/go.mod go/go.sum coredns/go.mod coredns/go.sum coredns/main.go go/cmd/*/main.go | sha256sum | cut -c1-16)
+inputs=$(cd "$HERE" && cat build ../lib/kubernetes-clients mkimage go/go.mod go/go.sum addons/go.mod addons/go.sum addons/*/main.go go/cmd/*/main.go | sha256sum | cut -c1-16)
 BIN=${E2E_BIN:-${XDG_CACHE_HOME:-$HOME/.cache}/millrace/kube-$inputs}
 CPU_WEIGHT=${E2E_CPU_WEIGHT:-8}  # all nodes together, where one other process of the machine weighs 1
 PREFIX=${E2E_PREFIX:-e2e}        # names of network namespaces and cgroups start with it
