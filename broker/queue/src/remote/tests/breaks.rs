@@ -63,8 +63,10 @@ impl Holding {
         let home = self.home.mesh.this_broker();
         let mut alive = self.other.mesh.alive();
         drop(alive.wait_for(|alive| alive.is_alive(home)).await.unwrap());
-        // The second answer also follows the requests that the link adds after a frame.
-        self.far.session.stats(&self.queue).await.unwrap();
+        // The link adds a leave after the first frame, possibly behind the second question. The third follows that leave.
+        for _ in 0..2 {
+            self.far.session.stats(&self.queue).await.unwrap();
+        }
         let stats = self.far.session.stats(&self.queue).await.unwrap();
         (stats.unacked, stats.consumers)
     }
