@@ -191,11 +191,15 @@ impl Keeper {
             let mut carried_out = true;
             if due.leading {
                 let image = images.borrow_and_update().clone();
-                if due.level < image.level.0 && image.level.0 >= LEVEL_4 {
-                    let level = image.level.0;
-                    carried_out &= self.propose(&Command::Adopt { level }).await;
+                if let Some(adopt) = adoption(due.level, &image) {
+                    carried_out &= self.propose(&adopt).await;
                 }
-                let ids = to_compare(self.shard, &self.outlook, compared.as_deref(), &image);
+                // No queue is declared at an old level. The next round compares all queues.
+                let ids = if carried_out {
+                    to_compare(self.shard, &self.outlook, compared.as_deref(), &image)
+                } else {
+                    BTreeSet::new()
+                };
                 for command in changes(
                     self.shard,
                     &self.outlook,
@@ -373,7 +377,27 @@ fn has_terms(command: &Command) -> bool {
     matches!(command, Command::Declare { arguments, .. } | Command::Configure { arguments, .. } if arguments.contains_key(machine::ledger::Terms::ARGUMENT))
 }
 
-pub(crate) fn declare(queue: &Queue, image: &Image, policies: &Policies) -> Command {
+/// The command that raises a shard from `level` to the level of the image.
+fn adoption(level: i16, image: &Image) -> Option<Command> {
+    let wanted = image.level.0;
+    (level < wanted && wanted >= LEVEL_4).then_some(Command::Adopt { level: wanted })
+}
+
+/// The commands that declare these queues ahead of the keeper. The level comes first: at a lower one the shard would
+/// ignore newer arguments, such as `x-group-key`, for the first messages.
+pub(crate) fn declarations<'a>(
+    outlook: &Outlook,
+    queues: impl Iterator<Item = &'a Arc<Queue>>,
+    image: &Image,
+    policies: &Policies,
+) -> Vec<Command> {
+    let adopt = adoption(outlook.known.lock().level, image);
+    let missing = queues.filter(|queue| !outlook.declares([queue.id]));
+    let declares = missing.map(|queue| declare(queue, image, policies));
+    adopt.into_iter().chain(declares).collect()
+}
+
+fn declare(queue: &Queue, image: &Image, policies: &Policies) -> Command {
     Command::Declare {
         queue: queue.id,
         vhost: queue.vhost.to_string(),

@@ -163,11 +163,9 @@ impl Shards {
         };
         let indexes = image.indexes();
         let named = queues.iter().filter_map(|id| indexes.queues.get(*id));
-        let missing = named.filter(|queue| !carried.outlook.declares([queue.id]));
-        for queue in missing {
-            let declare = keeper::declare(queue, &image, self.0.links.policies());
-            let declare = declare.encode();
-            if carried.group.propose(declare).await.is_err() {
+        let policies = self.0.links.policies();
+        for command in keeper::declarations(&carried.outlook, named, &image, policies) {
+            if carried.group.propose(command.encode()).await.is_err() {
                 return false;
             }
         }

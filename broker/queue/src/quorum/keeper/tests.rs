@@ -5,9 +5,12 @@ use std::path::PathBuf;
 use broker_raft::simulated::{Consensus, Member};
 use broker_raft::{self as raft, GroupId, Groups, Members};
 use broker_runtime::process;
+use machine::metadata::feature::Level;
+use machine::value::Table;
 
 use super::*;
 use crate::quorum::Shard;
+use crate::testing::queue_of;
 use crate::{Config, Metrics};
 
 const THIS: BrokerId = BrokerId(1);
@@ -90,4 +93,27 @@ fn who_does_not_lead_any_more_waits_for_no_silent_broker() {
         sleep(GONE_AFTER).await;
     };
     process::simulate(|_| 0, main);
+}
+
+#[test]
+fn a_shard_adopts_the_level_before_a_batch_declares_its_queue() {
+    let image = Image {
+        level: Level(9),
+        ..Image::default()
+    };
+    let (outlook, policies) = (Outlook::default(), Policies::default());
+    let queues = [queue_of(ShardId(0), 1, Table::new())];
+    let commands = || declarations(&outlook, queues.iter(), &image, &policies);
+    assert!(matches!(
+        commands()[..],
+        [
+            Command::Adopt { level: 9 },
+            Command::Declare { queue: 1, .. }
+        ]
+    ));
+    outlook.set_level(9);
+    assert!(matches!(
+        commands()[..],
+        [Command::Declare { queue: 1, .. }]
+    ));
 }

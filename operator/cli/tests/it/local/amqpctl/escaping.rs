@@ -40,8 +40,8 @@ async fn tables_show_control_characters_as_text() {
     let parked = (0..1_000)
         .map(|_| broker.printed(&["queue", "parked", "orders"]))
         .find(|table| table.lines().count() > 1);
-    is_escaped(&parked.unwrap());
     is_escaped(&browsed);
+    is_escaped(&parked.unwrap());
     let json = broker.printed(&["queue", "parked", "orders", "-o", "json"]);
     is_escaped(&json);
     let json: Value = serde_json::from_str(&json).unwrap();
