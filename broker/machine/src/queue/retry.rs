@@ -98,6 +98,7 @@ impl Retry {
         let spread = message.position ^ (u64::from(message.acquired_count) << 48);
         let spread = spread.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32;
         let longest = delay / 100 * self.jitter_percent;
-        Some(delay.saturating_add((longest * spread) >> 32))
+        // Wraps past about 50 days of jitter, which only shortens the jitter. Members of earlier releases wrap too.
+        Some(delay.saturating_add(longest.wrapping_mul(spread) >> 32))
     }
 }

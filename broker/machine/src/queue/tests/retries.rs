@@ -47,6 +47,17 @@ fn jitter_only_makes_delays_longer_and_differs_between_messages() {
 }
 
 #[test]
+fn jitter_of_a_year_does_not_overflow() {
+    const YEAR_MS: i64 = 31_536_000_000;
+    let jittered = delays(&[("min", YEAR_MS), ("multiplier", 1), ("jitter", 100)]);
+    assert!(
+        jittered
+            .iter()
+            .all(|delay| (YEAR_MS..=2 * YEAR_MS).contains(delay))
+    );
+}
+
+#[test]
 fn what_is_only_given_back_is_delayed_where_the_type_says_so() {
     for (kind, returned, failed) in [("returned", "", "1<1r1"), ("failed", "1<1r", "")] {
         let config = Config::from_arguments(Kind::Quorum, &arguments(&[("min", 10)], kind));
