@@ -7,7 +7,7 @@ import time
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
-from harness import DEADLINE_S
+from harness import DEADLINE_S, MILLRACE
 
 
 @pytest.fixture
@@ -56,6 +56,14 @@ def test_delete_asks_only_on_a_terminal(cluster, topic):
     assert cluster.run("topic", "delete", topic).stdout == f"topic '{topic}' is deleted\n"
     for verb in ("consume", "produce", "delete"):
         assert f"no topic '{topic}'" in cluster.fails("topic", verb, topic)
+
+
+def test_delete_asks_when_the_kernel_cuts_the_name_of_the_program_inside_a_character(cluster, topic, tmp_path, monkeypatch):
+    link = tmp_path / ("a" * 14 + "ü")
+    link.symlink_to(MILLRACE)
+    monkeypatch.setattr("harness.MILLRACE", str(link))
+    code, screen = cluster.terminal("topic", "delete", topic, answer="n")
+    assert code == 1 and "nothing was changed" in screen
 
 
 def test_keys_go_to_the_partitions_of_a_kafka_client(cluster, topic):

@@ -6,6 +6,7 @@ use std::{
 };
 
 use anyhow::{Result, ensure};
+use rustix::process::{getpid, getppid, test_kill_process_group};
 use serde_json::json;
 
 use super::{Format, done, note};
@@ -92,7 +93,11 @@ impl Consent {
 /// on. `ssh -t` and `docker run -t` make their command the leader of a session.
 fn is_job_of_a_shell() -> bool {
     // A leader outside the PID namespace of a container has the id 0, which rustix's `getpgrp` and `getsid` cannot return.
-    fs::read_to_string("/proc/self/stat").is_ok_and(|stat| is_job(&stat))
+    match fs::read("/proc/self/stat") {
+        // The kernel may cut the name in the middle of a character.
+        Ok(stat) => is_job(&String::from_utf8_lossy(&stat)),
+        Err(_) => test_kill_process_group(getpid()).is_ok() && getppid().is_some(),
+    }
 }
 
 /// `stat` begins with `pid (name) state parent group session`. The name may contain spaces and brackets.
