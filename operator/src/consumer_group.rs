@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use api::admin::{self, OwnedKind};
+use api::admin::{self, ErrorCode, OwnedKind};
 use api::client::Admin;
 use crds::cluster_ref::ClusterRef;
 use crds::condition::{Finding, Summary};
@@ -88,13 +88,18 @@ impl Declared for ConsumerGroup {
                 .as_ref()
                 .is_some_and(|reset| reset.request_id == status.request_id)
         };
+        let group = match brokers.group(self.id()).await {
+            // The coordinator is moving. The report asks again soon for a group that has vanished.
+            Err(error) if error.code() == Some(ErrorCode::Unavailable) => None,
+            answer => found(answer).doing("describe the group")?,
+        };
         Ok(Observation {
             reset: self
                 .status
                 .as_ref()
                 .and_then(|status| status.reset.clone())
                 .filter(is_asked),
-            group: found(brokers.group(self.id()).await).doing("describe the group")?,
+            group,
             offsets: found(brokers.topic(OFFSETS_TOPIC).await).doing("describe a topic")?,
             failures: found(brokers.failures(self.id()).await)
                 .doing("read the group's failure policy")?,

@@ -91,7 +91,7 @@ descriptions:
   POST /v1/topics/{name}/trim: Deletes the oldest records of one partition or of all. The body can ask for a dry run.
 
   GET /v1/groups: All groups, with their state and lag.
-  GET /v1/groups/{id}: One group, with its members and the lag of each partition.
+  GET /v1/groups/{id}: One group, with its members and the lag of each partition. Answers 503 while its coordinator is unavailable.
   DELETE /v1/groups/{id}: Deletes a group. Answers 409 while it has members.
   GET /v1/groups/{id}/failures: The group's policy for retries and dead letters, with the counts of failed records.
   PUT /v1/groups/{id}/failures: Sets that policy, and creates the topics that it needs.

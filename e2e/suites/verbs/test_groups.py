@@ -1,5 +1,7 @@
 """`group`, `lag` and `txn`."""
 
+import os
+import signal
 import urllib.error
 
 import pytest
@@ -114,3 +116,32 @@ def test_an_aborted_transaction_cannot_commit_and_frees_its_readers(cluster, nam
     until("the markers", lambda: (name, "CompleteAbort") in [(row["TRANSACTIONAL ID"], row["STATE"]) for row in cluster.table("txn", "list")])
     assert name not in cluster.run("txn", "list", "--open").stdout
     assert "no open transaction" in cluster.fails("txn", "abort", name, "--yes")
+
+
+def test_a_new_group_is_shown_at_once(cluster, topic):
+    cluster.run("group", "seek", topic, "--topic", topic, "--to", "earliest", "--create", "--execute")
+    assert cluster.http("GET", f"v1/groups/{topic}")["partitions"]
+
+
+def test_a_group_of_a_silent_coordinator_is_unavailable_and_not_missing(private_cluster):
+    cluster = private_cluster(3)
+    cluster.http("PUT", "v1/topics/read", {"partitions": 1})
+    # The first group creates the topic of the coordinators.
+    cluster.run("group", "seek", "first", "--topic", "read", "--to", "earliest", "--create", "--execute")
+
+    def status(group):
+        with pytest.raises(urllib.error.HTTPError) as refused:
+            cluster.http("GET", f"v1/groups/{group}")
+        return refused.value.code
+
+    groups = [f"group-{number}" for number in range(30)]
+    until("all coordinators", lambda: {status(group) for group in groups} == {404})
+    # Without a quorum no other broker takes over.
+    silent = [cluster.pid(1), cluster.pid(2)]
+    try:
+        for pid in silent:
+            os.kill(pid, signal.SIGSTOP)
+        assert any(status(group) == 503 for group in groups)
+    finally:
+        for pid in silent:
+            os.kill(pid, signal.SIGCONT)

@@ -28,7 +28,11 @@ pub(super) async fn show(
     Path(id): Path<String>,
 ) -> Result<Json<Group>, Failure> {
     let groups = api.parts.coordinators.groups().await;
-    let group = groups.into_iter().find(|group| group.summary.id == id);
+    let group = match groups.into_iter().find(|group| group.summary.id == id) {
+        Some(group) => Some(group),
+        // The list lacks new groups and those of a silent coordinator. Only the coordinator can say that a group is missing.
+        None => api.parts.survey.group(&id).await.map_err(Failure)?,
+    };
     group
         .map(Json)
         .ok_or_else(|| Failure::not_found("group", &id))
