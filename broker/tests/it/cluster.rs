@@ -291,17 +291,23 @@ impl Cluster {
         }
     }
 
-    /// Waits until broker `id` has an image that satisfies `expected`.
+    /// Waits until broker `id` has an image that satisfies `expected`. A rebalance takes many steps, and each gets [`LONG`].
     pub(crate) async fn sees(&self, id: usize, expected: impl Fn(&Image) -> bool) -> Arc<Image> {
-        let mut image = self.metadata(id).watch();
-        let seen = timeout(LONG, image.wait_for(|image| expected(image))).await;
-        match seen {
-            Ok(image) => Arc::clone(&image.unwrap()),
-            Err(_) => panic!(
-                "broker {id} never saw it; it has {:?}",
-                self.metadata(id).image()
-            ),
-        }
+        let mut images = self.metadata(id).watch();
+        let seen = async {
+            loop {
+                let image = Arc::clone(&images.borrow_and_update());
+                if expected(&image) {
+                    return Some(image);
+                }
+                timeout(LONG, images.changed()).await.ok()?.unwrap();
+            }
+        };
+        let seen = timeout(LONG * 5, seen).await.ok().flatten();
+        seen.unwrap_or_else(|| {
+            let image = self.metadata(id).image();
+            panic!("broker {id} never saw it; it has {image:?}")
+        })
     }
 
     /// The running broker that leads the metadata group, once all running ones agree.
