@@ -147,7 +147,9 @@ mod vhost;
 pub use acl::{ACL_CHANGES_MAX, AclBinding, AclFilter, AclPattern};
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
-pub use cluster::{Broker, Cluster, ConfigChanges, Configs, Endpoint, Listener, PartitionCounts};
+pub use cluster::{
+    Broker, Cluster, ConfigChanges, Configs, CutOff, Endpoint, Listener, PartitionCounts,
+};
 pub use commit::{GroupOffset, GroupOffsets, OffsetDeletion, ShareSeek};
 pub use connection::{KafkaConnection, KafkaConnections};
 pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};

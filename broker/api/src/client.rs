@@ -42,6 +42,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(86_400);
 /// A salvage reads the whole log of a queue several times.
 const SALVAGE_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// For each other broker, after one has said that it is cut off. The others are likely to be down.
+const SECOND_OPINION_TIMEOUT: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// A long poll may take this much longer than it was told to.
 const POLL_GRACE: Duration = Duration::from_secs(5);
@@ -185,8 +187,26 @@ impl Admin {
         })
     }
 
+    /// Prefers a broker that is not cut off, also for the following requests.
     pub async fn cluster(&self) -> Result<Cluster, Error> {
-        self.get(&["v1", "cluster"]).await
+        let (path, inner) = (["v1", "cluster"], &*self.inner);
+        let mut cluster: Cluster = self.get(&path).await?;
+        let first = cluster.answered_by;
+        for _ in 1..inner.brokers.len() {
+            if cluster.cut_off.is_none() {
+                break;
+            }
+            inner.preferred.fetch_add(1, Ordering::Relaxed);
+            let sent = self.send(Method::GET, &path, &[], &(), SECOND_OPINION_TIMEOUT);
+            let Ok((url, response)) = sent.await else {
+                break;
+            };
+            cluster = decode(&url, response).await.unwrap_or(cluster);
+            if cluster.answered_by == first {
+                break;
+            }
+        }
+        Ok(cluster)
     }
 
     pub async fn configs(&self) -> Result<Configs, Error> {

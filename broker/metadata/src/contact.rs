@@ -5,7 +5,9 @@ use std::time::Duration;
 use broker_peer::Alive;
 use model::BrokerId;
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::lease::{Freshness, Lease};
 
 /// How long a broker follows a metadata leader that it does not hear before it counts as uninformed. Longer
 /// than an election takes.
@@ -23,6 +25,7 @@ pub struct Contact {
     alive: watch::Receiver<Alive>,
     /// See [`watch_leader`].
     uninformed: watch::Receiver<bool>,
+    lease: watch::Receiver<Lease>,
 }
 
 impl Contact {
@@ -31,12 +34,14 @@ impl Contact {
         voters: watch::Receiver<Vec<BrokerId>>,
         alive: watch::Receiver<Alive>,
         uninformed: watch::Receiver<bool>,
+        lease: watch::Receiver<Lease>,
     ) -> Self {
         Self {
             this,
             voters,
             alive,
             uninformed,
+            lease,
         }
     }
 
@@ -44,7 +49,8 @@ impl Contact {
     pub(super) fn alone(this: BrokerId) -> Self {
         let (_, alive) = watch::channel(Alive::default());
         let (_, uninformed) = watch::channel(false);
-        Self::new(this, watch::channel(vec![this]).1, alive, uninformed)
+        let (_, lease) = watch::channel(Lease::default());
+        Self::new(this, watch::channel(vec![this]).1, alive, uninformed, lease)
     }
 
     /// Ends when this broker has not been [`Self::is_informed`] for [`SUCCEEDED_WITHIN`], and not heard all of
@@ -80,6 +86,17 @@ impl Contact {
                 None => change.await,
             }
         }
+    }
+
+    /// Whether this broker has no lease and [`Self::is_lost`], so that a write could not be committed. A true
+    /// answer comes after [`SUCCEEDED_WITHIN`], and a false one at once.
+    pub async fn refuses_writes(&self, in_sync: impl FnOnce() -> Vec<BrokerId>) -> bool {
+        let has_lease = self.lease.borrow().freshness(Instant::now()) == Freshness::Current;
+        let refuses = !has_lease && self.is_lost(&in_sync());
+        if refuses {
+            sleep(SUCCEEDED_WITHIN).await;
+        }
+        refuses
     }
 
     /// As [`Self::lost`], now.
@@ -217,7 +234,13 @@ mod tests {
         let (sender, alive) = watch::channel(hearing(&[1]));
         let (_voters, voters) = watch::channel(brokers(&[0, 1]));
         let (_informed, uninformed) = watch::channel(false);
-        let contact = Contact::new(THIS, voters, alive, uninformed);
+        let contact = Contact::new(
+            THIS,
+            voters,
+            alive,
+            uninformed,
+            watch::channel(Lease::default()).1,
+        );
         let in_sync = brokers(&[0, 1]);
         let lost = contact.lost(&in_sync);
         tokio::pin!(lost);

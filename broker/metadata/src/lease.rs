@@ -44,7 +44,15 @@ pub(super) struct Lease {
 }
 
 impl Lease {
-    fn freshness(&self, at: Instant) -> Freshness {
+    pub(super) fn is_cut_off(&self) -> bool {
+        self.is_cut_off
+    }
+
+    pub(super) fn was_ever_held(&self) -> bool {
+        self.expiry.is_some()
+    }
+
+    pub(super) fn freshness(&self, at: Instant) -> Freshness {
         if self.expiry.is_some_and(|expiry| at < expiry) {
             Freshness::Current
         } else if self.is_cut_off {

@@ -44,6 +44,7 @@ mod leadership;
 mod lease;
 mod liveness;
 mod neighbours;
+mod outage;
 mod producer_ids;
 mod quorum;
 mod registration;
@@ -57,6 +58,7 @@ pub use contact::Contact;
 pub use growth::Growth;
 pub use leadership::Leadership;
 pub use lease::Freshness;
+pub use outage::Outage;
 pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
@@ -399,12 +401,14 @@ impl Handle {
                 group,
                 mesh,
                 uninformed,
+                lease,
                 ..
             } => Contact::new(
                 self.0.this,
                 group.voters(),
                 mesh.alive(),
                 uninformed.clone(),
+                lease.clone(),
             ),
         }
     }

@@ -148,7 +148,7 @@ pub enum AppendError {
     Unverified,
     #[error("the marker has coordinator epoch {given}, {current} is current")]
     CoordinatorFenced { given: i32, current: i32 },
-    /// Written, and may yet be committed: this broker hears neither the metadata quorum nor all in-sync
+    /// It may be written, and may yet be committed: this broker hears neither the metadata quorum nor all in-sync
     /// replicas, and would not learn that another one leads.
     #[error("this broker is cut off from the others, and may not lead the partition any more")]
     CutOff,

@@ -246,8 +246,14 @@ impl Handle {
         let elsewhere = AppendError::NotLeader { leader, epoch };
         // The driver has to hear of a producer's batch before it refuses the ones behind it, however it
         // comes to lead meanwhile.
-        if !leads && !Header::parse(&append.batches).is_ok_and(|h| h.is_idempotent()) {
+        let is_idempotent = Header::parse(&append.batches).is_ok_and(|h| h.is_idempotent());
+        if !leads && !is_idempotent {
             return Err(elsewhere);
+        }
+        // Each retry of such a batch would be stored again, for as long as the outage lasts.
+        let in_sync = || self.0.snapshot.read().isr.clone();
+        if !is_idempotent && self.0.contact.refuses_writes(in_sync).await {
+            return Err(AppendError::CutOff);
         }
         // Appends reach the driver in the order they came, however long each takes to check.
         let turn = self.0.turn.lock().await;

@@ -36,7 +36,7 @@ impl fmt::Debug for Moves {
 
 impl Collector for Moves {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        if self.metadata.controller() != Some(self.metadata.this_broker()) {
+        if self.metadata.active_controller() != Some(self.metadata.this_broker()) {
             return Ok(());
         }
         let progress = self.progress.lock().clone();

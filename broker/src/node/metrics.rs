@@ -28,7 +28,7 @@ impl std::fmt::Debug for Place {
 
 impl Collector for Place {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
-        let leads = self.0.controller() == Some(self.0.this_broker());
+        let leads = self.0.active_controller() == Some(self.0.this_broker());
         let active = ConstGauge::new(i64::from(leads));
         let help = "1 on the broker that leads the metadata group";
         let descriptor =

@@ -9,6 +9,7 @@ mod joining;
 mod kafka;
 mod management;
 mod metadata;
+mod outage;
 mod parked;
 mod qos;
 mod queue_moves;

@@ -43,7 +43,7 @@ groups:
           unless on (namespace, cluster) (
             last_over_time(millrace_cluster_roll_healthy[2m]) == 1 and last_over_time(millrace_cluster_brokers_wanted[2m]) < 3
           )
-        for: 1m
+        for: 30s
         labels: { severity: critical }
         annotations:
           runbook: docs/runbooks/no-controller.md

@@ -120,6 +120,7 @@ def test_outages_and_the_removal_of_a_broker(private_cluster):
     with contextlib.ExitStack() as outage:
         with frozen(cluster, follower):
             assert "would go offline t-0" in " ".join(cluster.run("cluster", "verdict", 3).stdout.split())
+            assert "may not stop" in cluster.fails("cluster", "verdict", 3, "--exit-code")
             outage.enter_context(frozen(cluster, 3))
             assert "1 partition could not" in cluster.fails("partition", "elect", "--all", "--unclean")
         check_an_offline_partition(cluster, follower)

@@ -97,6 +97,7 @@ mod tests {
                 index: 0,
                 answered_by: 0,
                 controller: Some(0),
+                cut_off: None,
                 voters: voters.to_vec(),
                 growing: Vec::new(),
                 brokers: Vec::new(),

@@ -99,6 +99,12 @@ fn observe(pass: &Pass<'_>, view: &View, losses: &Losses, id: i32) -> Broker {
         Some("spec.rebuild.policy is Never".to_owned())
     } else if lost_ms < settings.after.as_millis() {
         Some(format!("it is rebuilt after {}", settings.after))
+    } else if view
+        .seen
+        .as_ref()
+        .is_some_and(|seen| seen.cut_off.is_some())
+    {
+        Some("it is not rebuilt, because no majority of the voters answers".to_owned())
     } else {
         None
     };

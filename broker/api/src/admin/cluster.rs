@@ -11,8 +11,11 @@ pub struct Cluster {
     pub index: u64,
     /// Broker that answered.
     pub answered_by: i32,
-    /// Leader of the metadata group; absent during an election.
+    /// Leader of the metadata group; absent during an election, and while the broker that answered is cut off.
     pub controller: Option<i32>,
+    /// Present while the broker that answered reaches no majority of the voters. `brokers` is then the last state it knew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cut_off: Option<CutOff>,
     /// Voters of the metadata group; other brokers are learners.
     pub voters: Vec<i32>,
     /// What the controller still has to replicate since the cluster has grown, one phrase each.
@@ -20,6 +23,12 @@ pub struct Cluster {
     pub growing: Vec<String>,
     pub brokers: Vec<Broker>,
     pub partitions: PartitionCounts,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CutOff {
+    /// The brokers that it does not hear.
+    pub silent: Vec<i32>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use api::admin::{
-    Broker, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs, Endpoint, ErrorCode,
-    Listener, PartitionCounts,
+    Broker, CHANGES_TIMEOUT_MS_MAX, Changes, Cluster, ConfigChanges, Configs, CutOff, Endpoint,
+    ErrorCode, Listener, PartitionCounts,
 };
 use api::config::{Scope, UpdateMode, catalogue};
 use axum::Json;
@@ -30,11 +30,14 @@ pub(super) async fn overview(State(api): State<Api>) -> Json<Cluster> {
         cluster_id: api.parts.config.cluster_id.clone(),
         index: image.index,
         answered_by: metadata.this_broker().0,
-        controller: metadata.controller().map(|id| id.0),
+        controller: metadata.active_controller().map(|id| id.0),
+        cut_off: metadata.outage().map(|outage| CutOff {
+            silent: outage.silent.iter().map(|id| id.0).collect(),
+        }),
         growing: growth.pending(&image, voters.len()),
         voters,
         brokers: brokers(&image),
-        partitions: partitions(&api.parts.config, &image),
+        partitions: partitions(&api.parts.config, &metadata.observed()),
     })
 }
 

@@ -20,7 +20,7 @@ use super::topic::min_insync;
 use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
-    Json(health(&api.parts.config, &api.image()))
+    Json(health(&api.parts.config, &api.parts.metadata.observed()))
 }
 
 fn health(config: &Config, image: &Image) -> Health {
@@ -106,7 +106,7 @@ impl fmt::Debug for Counts {
 
 impl Collector for Counts {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        if self.metadata.controller() != Some(self.metadata.this_broker()) {
+        if self.metadata.active_controller() != Some(self.metadata.this_broker()) {
             return Ok(());
         }
         let health = health(&self.config, &self.metadata.image());

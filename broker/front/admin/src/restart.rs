@@ -1,7 +1,7 @@
 //! Verdict, drain and the restart permit.
 
 use api::admin::{
-    Drain, ErrorCode, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, Verdict,
+    Drain, ErrorCode, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -99,15 +99,22 @@ pub(super) async fn release(
 }
 
 pub(super) fn judge(api: &Api, broker: BrokerId) -> Result<Verdict, Failure> {
-    let image = api.image();
+    let metadata = &api.parts.metadata;
+    let image = metadata.observed();
     known(&image, broker)?;
     let config = &api.parts.config;
-    Ok(verdict::judge(&Question {
+    let mut verdict = verdict::judge(&Question {
         image: &image,
-        voters: &api.parts.metadata.voters(),
+        voters: &metadata.voters(),
         min_insync: &|topic| min_insync(config, &image, topic),
         broker,
-    }))
+    });
+    // The image of a broker that is cut off may lack any other stop.
+    if verdict.may_stop && metadata.outage().is_some() {
+        verdict.may_stop = false;
+        verdict.quorum_critical.push(QuorumGroup::Metadata);
+    }
+    Ok(verdict)
 }
 
 /// The epoch of a registered broker.

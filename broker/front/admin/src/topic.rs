@@ -20,7 +20,7 @@ use super::Api;
 use super::error::{Body, Failure, Params};
 
 pub(super) async fn list(State(api): State<Api>) -> Json<Vec<Topic>> {
-    let image = api.image();
+    let image = api.parts.metadata.observed();
     let ids = image.topic_names.values();
     let topics = ids.filter_map(|id| image.topics.get(id));
     Json(
@@ -207,7 +207,7 @@ fn find<'a>(image: &'a Image, name: &str) -> Option<&'a image::Topic> {
 }
 
 fn get(api: &Api, name: &str) -> Result<Topic, Failure> {
-    let image = api.image();
+    let image = api.parts.metadata.observed();
     let topic = find(&image, name).ok_or_else(|| Failure::not_found("topic", name))?;
     let own = QueueKind::Stream {
         topic: topic.id,

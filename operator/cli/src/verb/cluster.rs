@@ -28,7 +28,12 @@ enum Verb {
     /// The brokers and what they carry (the default)
     Show,
     /// Ask whether a broker may stop now, and what that would do
-    Verdict { broker: i32 },
+    Verdict {
+        broker: i32,
+        /// Exit with 1 if the broker may not stop
+        #[arg(long)]
+        exit_code: bool,
+    },
     /// Move partition leaderships away from a broker
     Drain {
         broker: i32,
@@ -83,8 +88,25 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let admin = args.target.admin()?;
     let format = args.target.output;
     match args.verb.unwrap_or(Verb::Show) {
-        Verb::Show => show(format, &admin.cluster().await?, brokers),
-        Verb::Verdict { broker } => show(format, &admin.verdict(broker).await?, verdict),
+        Verb::Show => {
+            let cluster = admin.cluster().await?;
+            if cluster.cut_off.is_some() {
+                let broker = cluster.answered_by;
+                note(&format!(
+                    "broker {broker} reaches no majority of the voters, so this is the last state that it knew"
+                ));
+            }
+            show(format, &cluster, brokers)
+        }
+        Verb::Verdict { broker, exit_code } => {
+            let answer = admin.verdict(broker).await?;
+            show(format, &answer, verdict)?;
+            ensure!(
+                answer.may_stop || !exit_code,
+                "broker {broker} may not stop now"
+            );
+            Ok(())
+        }
         Verb::Health { exit_zero } => health::run(&admin, format, exit_zero).await,
         Verb::Config(args) => config::run(&admin, format, args).await,
         Verb::Logdirs(args) => log_dirs::run(&admin, format, args).await,
@@ -194,8 +216,10 @@ fn brokers(cluster: &Cluster) -> Table<7> {
         "BROKER", "RACK", "STATE", "ROLE", "KAFKA", "LEADS", "REPLICAS",
     ]);
     for broker in &cluster.brokers {
+        let mut silent = cluster.cut_off.iter().flat_map(|cut_off| &cut_off.silent);
         let state = match (broker.fenced, broker.draining) {
             (true, _) => "fenced",
+            _ if silent.any(|id| *id == broker.id) => "unreachable",
             (_, true) => "draining",
             _ => "serving",
         };

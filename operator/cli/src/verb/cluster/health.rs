@@ -20,7 +20,8 @@ struct Report {
 }
 
 pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Result<()> {
-    let (cluster, health) = tokio::try_join!(admin.cluster(), admin.health())?;
+    let cluster = admin.cluster().await?;
+    let health = admin.health().await?;
     let unanswered = super::unanswered(admin).await;
     let mut brokers_down = Named::default();
     for broker in cluster

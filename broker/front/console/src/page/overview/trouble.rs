@@ -93,7 +93,7 @@ fn availability(visit: &Visit) -> Vec<Notice> {
         .count();
     // A controller that is cut off from the other voters may still count itself as the controller.
     let has_no_controller =
-        metadata.controller().is_none() || (silent > 0 && 2 * silent >= voters.len());
+        metadata.active_controller().is_none() || (silent > 0 && 2 * silent >= voters.len());
     let troubles = [
         has_no_controller.then(|| Notice::new(Tone::Bad, "This broker reaches no metadata quorum. Without one, no leader is elected and nothing can be declared. The states shown may be stale.")),
         partitions(Tone::Bad, &health.offline, "offline"),
