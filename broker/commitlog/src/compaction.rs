@@ -16,6 +16,7 @@
 pub(crate) mod install;
 mod markers;
 mod newest;
+pub(crate) mod output;
 mod rewrite;
 #[cfg(test)]
 mod tests;
@@ -122,7 +123,7 @@ pub struct Compacted {
     pub(crate) clean_to: Offset,
     /// Of the log that was read.
     pub(crate) generation: u64,
-    removed_aborts: Vec<Offset>,
+    pub(crate) removed_aborts: Vec<Offset>,
 }
 
 impl Compacted {
@@ -295,7 +296,7 @@ fn note(
 }
 
 /// A segment that was walked to its end or until the walker wanted no more.
-fn whole(segment: &Arc<Segment>, walked: &scan::End) -> Result<(), Error> {
+pub(crate) fn whole(segment: &Arc<Segment>, walked: &scan::End) -> Result<(), Error> {
     match &walked.fault {
         None => Ok(()),
         Some(source) => Err(Error::Corrupt {

@@ -32,6 +32,22 @@ pub trait Disk: Send + Sync + Debug {
     /// Any of them may be lost.
     fn sync_directory(&self, path: &Path) -> io::Result<()>;
 
+    /// On return the name of a new log's directory is durable, and that of its parent, which may be as new.
+    ///
+    /// # Errors
+    /// The whole log may be lost.
+    fn sync_parents(&self, directory: &Path) -> io::Result<()> {
+        let parents = directory.ancestors().skip(1).take(2);
+        for parent in parents.filter(|parent| !parent.as_os_str().is_empty()) {
+            match System.sync_directory(parent) {
+                // This process did not make a directory that it cannot read.
+                Err(e) if e.kind() == io::ErrorKind::PermissionDenied => {}
+                synced => synced?,
+            }
+        }
+        Ok(())
+    }
+
     /// Removes a file that counts as deleted, if it is there. It may go later, and by another thread: a disk that
     /// is told of what becomes free can take hundreds of milliseconds for a large one.
     ///

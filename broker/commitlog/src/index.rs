@@ -58,6 +58,8 @@ pub(crate) struct Index<E> {
     last: Option<E>,
     /// Set while the index is sealed.
     mapped: Option<Arc<Mapped<E>>>,
+    /// A truncation has not reached the file yet.
+    has_stale_entries: bool,
 }
 
 // === impl Place ===
@@ -125,6 +127,7 @@ impl<E: Entry> Index<E> {
             unwritten: Vec::new(),
             last: None,
             mapped: None,
+            has_stale_entries: false,
         }
     }
 
@@ -234,9 +237,11 @@ impl<E: Entry> Index<E> {
         let (count, last) = self.prefix(keep)?;
         self.last = last;
         self.unwritten.truncate(count.saturating_sub(self.written));
-        if count < self.written {
-            self.written = count;
+        self.has_stale_entries |= count < self.written;
+        self.written = self.written.min(count);
+        if self.has_stale_entries {
             self.write()?;
+            self.has_stale_entries = false;
         }
         Ok(())
     }
@@ -331,6 +336,30 @@ mod tests {
             relative: i * 10,
             position: i * 4096,
         })
+    }
+
+    #[test]
+    fn a_truncation_that_failed_reaches_the_file_at_the_next_try() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, aside) = (dir.path().join("a.index"), dir.path().join("aside"));
+        let mut index = Index::empty(path.clone());
+        for place in places(10) {
+            index.push(place).unwrap();
+        }
+        index.write().unwrap();
+        // The search has read the entries. Then a directory takes the place of the file, so the write fails.
+        let keep = |place: &Place| {
+            if !aside.exists() {
+                fs::rename(&path, &aside).unwrap();
+                fs::create_dir(&path).unwrap();
+            }
+            place.relative < 30
+        };
+        assert!(index.truncate(keep).is_err());
+        fs::remove_dir(&path).unwrap();
+        fs::rename(&aside, &path).unwrap();
+        index.truncate(|place| place.relative < 30).unwrap();
+        assert_eq!(fs::read(&path).unwrap().len(), 3 * Place::BYTES);
     }
 
     #[test]

@@ -19,6 +19,7 @@
 
 mod buffers;
 mod checkpoint;
+mod cleaning;
 mod compaction;
 mod config;
 mod data_dir;
@@ -41,6 +42,7 @@ mod tail;
 
 pub use buffers::Buffers;
 pub use checkpoint::seal_of;
+pub use cleaning::{Cleaned, Cleaning, Needed};
 pub use compaction::{Codec, Compacted, Compaction, Means, Policy};
 pub use config::{Config, Resources, Shutdown};
 pub use data_dir::{DataDir, LockError};

@@ -6,6 +6,7 @@ pub(crate) mod deleted;
 pub(crate) mod files;
 mod mend;
 mod patch;
+mod reclaim;
 mod retention;
 mod roll;
 #[cfg(test)]
@@ -110,6 +111,11 @@ impl Log {
 
     pub fn end_offset(&self) -> Offset {
         self.reader.end_offset()
+    }
+
+    /// Bytes of all batches on disk.
+    pub fn size_bytes(&self) -> u64 {
+        self.reader.size_bytes()
     }
 
     /// As [`Reader::read`].

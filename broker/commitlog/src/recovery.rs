@@ -290,7 +290,7 @@ impl Walk<'_> {
     fn give_up(&mut self, behind: Vec<Arc<Segment>>) -> Result<(), Error> {
         for segment in &behind {
             self.recovered.cut_bytes += segment.size();
-            segment.retire()?;
+            segment.retire(drop)?;
         }
         self.recovered.changed_directory = true;
         Ok(())

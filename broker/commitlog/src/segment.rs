@@ -311,17 +311,18 @@ impl Segment {
     }
 
     /// Gives the files other names, so that they are gone for [`Self::found`] but not for readers that
-    /// hold them open. Answers the new names.
-    pub(crate) fn retire(&self) -> Result<Vec<PathBuf>, Error> {
+    /// hold them open. Gives `retired` each new name, also when a later file fails.
+    pub(crate) fn retire(&self, mut retired: impl FnMut(PathBuf)) -> Result<(), Error> {
         // Who still reads it begins at its first batch: under these names there may soon be others.
         *self.indexes.write().unwrap_or_else(PoisonError::into_inner) = Some(Indexes::empty(self));
-        let mut retired = Vec::with_capacity(3);
         for extension in files::SEGMENT_EXTENSIONS {
             let path = self.named(extension);
             let aside = deleted::set_aside(&path, &self.dir);
-            retired.extend(aside.map_err(Error::io("delete", path))?);
+            if let Some(aside) = aside.map_err(Error::io("delete", path))? {
+                retired(aside);
+            }
         }
-        Ok(retired)
+        Ok(())
     }
 
     /// Leaves its names to other files. Who still reads it has the open file, which stays open, and no

@@ -144,6 +144,10 @@ impl SyncTask {
         }
         if self.directory {
             disk.sync_directory(dir).map_err(Error::io("sync", dir))?;
+            if self.shared.lock_synced().upto == Offset(0) {
+                disk.sync_parents(dir)
+                    .map_err(Error::io("sync the parents of", dir))?;
+            }
         }
         self.move_recovery_point(0)
     }

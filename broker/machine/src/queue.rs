@@ -24,6 +24,7 @@ mod retry;
 mod snapshot;
 mod timeout;
 mod varint;
+mod volume;
 
 #[cfg(test)]
 mod model;
@@ -45,6 +46,7 @@ use ready::Ready;
 pub use ready::{Message, NEVER};
 pub use retry::Retry;
 pub use snapshot::{Corrupt, Version};
+pub use volume::Volume;
 
 /// One attachment of a consumer. A consumer that attaches again is another one: its number differs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]

@@ -4,6 +4,8 @@
 
 pub mod cache;
 pub mod codec;
+pub mod garbage;
+pub mod live;
 pub mod message;
 pub mod pack;
 pub mod shared_store;

@@ -7,8 +7,8 @@
 //! `store/recovery.rs` opens the log anew.
 
 pub mod copy;
-mod live;
 pub mod read_ahead;
+pub mod reclaim;
 pub mod record;
 mod recovery;
 mod salvage;
@@ -24,11 +24,12 @@ use model::Offset;
 use model::batch;
 
 use self::copy::Outbound;
-use self::live::Live;
 use self::read_ahead::{Extent, ReadAhead};
+use self::reclaim::Reclaim;
 use self::record::{Batches, Unwritten};
 use super::cache::Cache;
 use super::codec;
+use super::live::Live;
 use super::pack::Packed;
 use super::shared_store::{self, HardLinks, Reference, Stored};
 
@@ -96,6 +97,7 @@ pub struct Store {
     links: Option<Box<HardLinks>>,
     /// Bytes appended since the head was last looked at.
     untrimmed: u64,
+    reclaim: Reclaim,
     /// While it is being copied to another broker.
     outbound: Option<Box<Outbound>>,
 }
@@ -120,6 +122,7 @@ impl Store {
             live: Live::default(),
             links: None,
             untrimmed: 0,
+            reclaim: Reclaim::default(),
             outbound: None,
         }
     }
@@ -202,14 +205,14 @@ impl Store {
             // Before there is a directory, which it would take for that of an earlier life.
             self.log = Some(self.open_log()?);
         }
-        let (dir, last) = (
+        let (dir, positions) = (
             &self.config.dir,
-            self.next + stored.references.len() as u64 - 1,
+            self.next..self.next + stored.references.len() as u64,
         );
         let linked = self
             .links
             .get_or_insert_default()
-            .refer(dir, &stored.file, last);
+            .refer(dir, &stored.file, positions);
         Ok(linked.map_err(commitlog::Error::io("link shared bodies into", dir))?)
     }
 
@@ -305,6 +308,7 @@ impl Store {
                 // A restart forgets it by itself.
                 self.ahead.remove(at);
                 self.live.remove(at);
+                self.reclaim.is_checked = false;
                 return;
             }
             self.ahead.remove(position);
@@ -365,7 +369,9 @@ impl Store {
         }
         self.unwritten.clear();
         self.settled.clear();
-        self.untrimmed += batches.iter().map(|batch| batch.len() as u64).sum::<u64>();
+        let bytes = batches.iter().map(|batch| batch.len() as u64).sum::<u64>();
+        self.reclaim.written_bytes += bytes;
+        self.untrimmed += bytes;
         if self.untrimmed > SEGMENT_BYTES {
             self.untrimmed = 0;
             if let Err(error) = self.trim() {

@@ -4,6 +4,7 @@
 //! per session. Confirms of persistent messages in durable queues leave by `sync`, after the disk has
 //! them; all else is answered by the driver itself. A queue begins and ends with the metadata image.
 
+mod cleaner;
 mod hosted;
 pub(crate) mod moving;
 mod outage;
@@ -25,6 +26,7 @@ use model::BrokerId;
 use roaring::RoaringTreemap;
 use tokio::sync::oneshot;
 
+use self::cleaner::Cleaner;
 use self::hosted::arriving::Arriving;
 pub(crate) use self::hosted::salvage::causes;
 use self::hosted::{Hosted, leaving};
@@ -77,6 +79,8 @@ pub(crate) enum Input {
     Move(moving::Step),
     /// Memory is tight: the caches give way.
     Shrink,
+    /// A step of the [`Cleaner`] has run.
+    Cleaned,
     /// Write, close, end.
     Stop,
 }
@@ -119,6 +123,8 @@ pub(crate) fn start(
     let thread = thread::Builder::new().name(name).spawn(move || {
         let mut driver = Driver::new(context);
         driver.follow(&image);
+        // A queue that gets no request must still have its timers.
+        driver.write(host::now_ms());
         driver.run(&inbox)
     })?;
     Ok((sender, thread))
@@ -140,6 +146,7 @@ struct Driver {
     busy: VecDeque<QueueId>,
     /// Whose caches have still to give way.
     shrinking: Vec<QueueId>,
+    cleaner: Cleaner,
     outbox: Outbox,
     letters: Publisher,
 }
@@ -165,6 +172,7 @@ impl Driver {
             touched: BTreeSet::new(),
             busy: VecDeque::new(),
             shrinking: Vec::new(),
+            cleaner: Cleaner::default(),
             outbox: Outbox::default(),
             context,
         }
@@ -174,7 +182,9 @@ impl Driver {
     fn run(&mut self, inbox: &Receiver<Input>) -> bool {
         loop {
             let first = match self.timers.first() {
-                _ if !self.shrinking.is_empty() => inbox.recv_timeout(Duration::ZERO),
+                _ if !self.shrinking.is_empty() || !self.cleaner.checks.is_empty() => {
+                    inbox.recv_timeout(Duration::ZERO)
+                }
                 None => inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),
                 Some((due, _)) => {
                     let wait = due.saturating_sub(host::now_ms());
@@ -214,6 +224,7 @@ impl Driver {
                     }
                     Input::Move(step) => steps.push(step),
                     Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
+                    Input::Cleaned => self.cleaned(now_ms),
                     Input::Stop => stop = true,
                 }
                 if bytes >= TURN_BYTES_MAX {
@@ -222,6 +233,7 @@ impl Driver {
             }
             self.tick(now_ms);
             self.shrink();
+            self.reclaim();
             if self.outbox.has_only_deliveries() {
                 // They promise nothing of the disk.
                 self.context.links.answer(&mut self.outbox);
@@ -236,6 +248,7 @@ impl Driver {
             if stop {
                 return self.close();
             }
+            self.clean();
         }
     }
 
@@ -390,6 +403,7 @@ impl Driver {
 
     fn take_out(&mut self, id: QueueId) -> Option<Box<Hosted>> {
         let hosted = self.queues.remove(&id)?;
+        self.cleaner.stop(id);
         self.timers.remove(&(hosted.timer, id));
         self.touched.remove(&id);
         Some(hosted)
@@ -430,6 +444,7 @@ impl Driver {
 
     fn salvage(&mut self, id: QueueId, now_ms: i64) -> Result<Salvaged, SalvageError> {
         let queue = self.queues.get_mut(&id).ok_or(SalvageError::Deleted)?;
+        self.cleaner.stop(id);
         let salvaged = queue.salvage(now_ms);
         queue.settle_effects(now_ms, &self.context, &mut self.outbox);
         self.touched.insert(id);
@@ -494,6 +509,9 @@ impl Driver {
             if let Some(queue) = self.queues.get_mut(&id) {
                 queue.tick(now_ms);
                 queue.settle_effects(now_ms, &self.context, &mut self.outbox);
+                if queue.take_due_reclaim(now_ms) {
+                    self.cleaner.checks.push_back(id);
+                }
                 self.touched.insert(id);
             }
         }
@@ -542,6 +560,7 @@ impl Driver {
     }
 
     fn close(&mut self) -> bool {
+        self.cleaner.stop_any();
         // Every one is closed, also after one that failed.
         let mut cleanly = true;
         for queue in std::mem::take(&mut self.queues).into_values() {

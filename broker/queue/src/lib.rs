@@ -64,7 +64,7 @@ use std::time::Duration;
 use broker_metadata as metadata;
 use broker_partition::leaders::Leaders;
 use broker_peer::Mesh;
-use broker_queue_store::{cache, codec, pack, shared_store, store};
+use broker_queue_store::{cache, codec, garbage, live, pack, shared_store, store};
 use broker_raft::Groups;
 use commitlog::Shutdown;
 use machine::metadata::image::{Image, Queue, QueueKind};

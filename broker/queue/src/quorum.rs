@@ -26,6 +26,7 @@ mod letters;
 pub(crate) mod membership;
 pub(crate) mod parking;
 mod queues;
+pub(crate) mod reclaimer;
 pub(crate) mod relief;
 mod resends;
 mod retainer;
@@ -330,6 +331,12 @@ impl Shard {
     }
 }
 
+impl Drop for Shard {
+    fn drop(&mut self) {
+        self.log.close();
+    }
+}
+
 impl StateMachine for Shard {
     fn apply(&mut self, entry: &Entry) -> Result<Vec<Bytes>, Stuck> {
         self.leading = entry.leading;
@@ -376,6 +383,13 @@ impl StateMachine for Shard {
     fn snapshot(&self) -> Snapshot {
         let captured = snapshot::Captured::of(&self.state, &self.log, &self.stores);
         Box::new(move |out: &mut dyn Write| captured.write(out))
+    }
+
+    fn snapshot_ended(&mut self, is_durable: bool) {
+        self.log.snapshot_ended(is_durable);
+        if !is_durable {
+            self.stores.discard_snapshot();
+        }
     }
 
     fn completion(&self) -> Option<Completion> {

@@ -1,6 +1,7 @@
 //! A group's machine as openraft sees it: applies committed entries, answers proposers, takes and
 //! installs snapshots, and tells the machine when it begins and ceases to lead.
 
+use std::any::Any;
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -71,6 +72,8 @@ struct State {
     leading: Leading,
     /// Where the machine had its state from elsewhere: what was captured before is too old to be kept.
     restored: Option<LogId>,
+    /// An entry or a restore has failed half way, so the machine must not be captured.
+    is_torn: bool,
 }
 
 impl Applier {
@@ -84,6 +87,7 @@ impl Applier {
             clock_ms: 0,
             leading: Leading::default(),
             restored: None,
+            is_torn: false,
         };
         if let Some(stored) = parts.shelf.get(parts.group)? {
             let (preamble, mut reader) = stored.read()?;
@@ -178,6 +182,7 @@ impl Applier {
                     is_recovered: Some(entry.log_id) <= self.0.last_recovered,
                 };
                 let applied = state.machine.apply(&entry);
+                state.is_torn |= applied.is_err();
                 let replies = applied.map_err(|stuck| self.halt(entry.index, &stuck))?;
                 debug_assert_eq!(replies.len(), entry.commands.len(), "one reply per command");
                 Replies(replies)
@@ -195,29 +200,36 @@ impl Applier {
         io::Error::other(why)
     }
 
-    fn capture(&self) -> Builder {
-        let state = self.0.state.lock();
-        Builder {
-            applier: self.clone(),
-            captured: Mutex::new(Some((
-                Preamble {
-                    meta: SnapshotMeta {
-                        last_log_id: state.applied,
-                        last_membership: state.membership.clone(),
-                    },
-                    clock_ms: state.clock_ms,
-                },
-                state.machine.snapshot(),
-            ))),
+    /// Reads the machine. Does nothing while it applies an entry or installs a snapshot.
+    pub(super) fn inspect(&self, read: &mut dyn FnMut(&dyn Any)) {
+        if let Some(state) = self.0.state.try_lock() {
+            read(state.machine.as_ref());
         }
+    }
+
+    pub(super) fn log(&self) -> &Mutex<Log> {
+        &self.0.parts.log
     }
 }
 
 impl State {
+    fn capture(&self) -> (Preamble, super::Snapshot) {
+        let preamble = Preamble {
+            meta: SnapshotMeta {
+                last_log_id: self.applied,
+                last_membership: self.membership.clone(),
+            },
+            clock_ms: self.clock_ms,
+        };
+        (preamble, self.machine.snapshot())
+    }
+
     fn restore(&mut self, preamble: Preamble, from: &mut dyn Read) -> io::Result<()> {
         // First of all: what is captured already must not replace that snapshot, even if the machine cannot read it.
         self.restored = preamble.meta.last_log_id;
-        self.machine.restore(from)?;
+        self.machine
+            .restore(from)
+            .inspect_err(|_| self.is_torn = true)?;
         self.applied = preamble.meta.last_log_id;
         self.membership = preamble.meta.last_membership;
         self.clock_ms = preamble.clock_ms;
@@ -251,7 +263,10 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        self.capture()
+        Builder {
+            applier: self.clone(),
+            captured: Mutex::new(Some(self.0.state.lock().capture())),
+        }
     }
 
     async fn install_snapshot(
@@ -319,7 +334,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             .take()
             .ok_or_else(|| io::Error::other("this snapshot was built already"))?;
         let shared = Arc::clone(&self.applier.0);
-        blocking(move || shared.write(&captured)).await
+        blocking(move || shared.write(captured)).await
     }
 }
 
@@ -330,16 +345,26 @@ impl Shared {
     }
 
     /// Writes a snapshot; while the disk is full, again and again. To give up would stop the group for
-    /// good, and it can do without: only its log grows.
+    /// good, and it can do without: only its log grows. Each try takes the newest state, which may be small
+    /// enough, and which lets the machine free space.
     fn write(
         &self,
-        (preamble, state): &(Preamble, super::Snapshot),
+        mut captured: (Preamble, super::Snapshot),
     ) -> io::Result<SnapshotOf<TypeConfig, Stored>> {
+        let shelf = &self.parts.shelf;
         loop {
-            match self.write_once(preamble, state) {
+            let (preamble, state) = captured;
+            let mut written = self.write_once(&preamble, &state);
+            if written.as_ref().is_err_and(is_out_of_space) && shelf.release_reserve() {
+                written = self.write_once(&preamble, &state);
+            }
+            shelf.reserve();
+            drop(state);
+            self.state.lock().machine.snapshot_ended(written.is_ok());
+            match written {
                 Ok(snapshot) => {
                     return Ok(Snapshot {
-                        meta: preamble.meta.clone(),
+                        meta: preamble.meta,
                         snapshot,
                     });
                 }
@@ -350,6 +375,11 @@ impl Shared {
                     let group = self.parts.group.0;
                     tracing::error!(group, %error, "no room for a snapshot, and the log grows meanwhile; free space on the disk");
                     std::thread::sleep(ROOM_AGAIN);
+                    let state = self.state.lock();
+                    if state.is_torn {
+                        return Err(error);
+                    }
+                    captured = state.capture();
                 }
             }
         }

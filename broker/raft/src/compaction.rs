@@ -3,11 +3,13 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
+use openraft::rt::WatchReceiver;
 use parking_lot::Mutex;
 
-use super::Raft;
 use super::applier::Applier;
 use super::wal::log::Log;
+use super::{Group, ProposeError, Raft, StateMachine};
 
 /// Entries applied between two checks of the log's size. Large entries cause an earlier check.
 const LOOK_EVERY: u64 = 64;
@@ -17,6 +19,59 @@ const LARGE_BYTES_MIN: u64 = 1 << 20;
 
 /// How much longer the log of a group with a large state may become.
 const RARELY: u64 = 4;
+
+/// What a group takes on this broker's disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Footprint {
+    /// Of the entries that are not purged.
+    pub log_bytes: u64,
+    /// Of all entries since the broker started.
+    pub added_bytes: u64,
+    /// Of the last snapshot that this broker took.
+    pub snapshot_bytes: u64,
+    /// Entries were applied after the last snapshot.
+    pub is_snapshot_old: bool,
+}
+
+impl Group {
+    /// Nothing for a group in memory.
+    pub fn footprint(&self) -> Footprint {
+        let Some(replicated) = &self.replicated else {
+            return Footprint::default();
+        };
+        let snapshot = replicated.raft.metrics().borrow_watched().snapshot;
+        let applied = *replicated.applier.applied().borrow();
+        let log = replicated.applier.log().lock();
+        Footprint {
+            is_snapshot_old: snapshot.is_none_or(|snapshot| snapshot.index < applied),
+            log_bytes: log.bytes(),
+            added_bytes: log.added_bytes(),
+            snapshot_bytes: replicated.applier.snapshot_bytes(),
+        }
+    }
+
+    /// Reads the group's machine between two entries. `None` if it is busy, and for a group in memory.
+    pub fn inspect<M: StateMachine, T>(&self, read: impl Fn(&M) -> T) -> Option<T> {
+        let mut found = None;
+        let applier = &self.replicated.as_ref()?.applier;
+        applier.inspect(&mut |machine| found = machine.downcast_ref().map(&read));
+        found
+    }
+
+    /// Purges the oldest entries until `kept_bytes` are left, as far as the snapshot has them. Does not wait for that.
+    pub fn purge(&self, kept_bytes: u64) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(async move {
+            let Some(replicated) = &self.replicated else {
+                return Ok(());
+            };
+            let Some(upto) = replicated.applier.log().lock().excess(kept_bytes) else {
+                return Ok(());
+            };
+            let purged = replicated.raft.trigger().purge_log(upto).await;
+            purged.map_err(|_fatal| ProposeError::Stopped)
+        })
+    }
+}
 
 /// Triggers snapshots of one group for as long as it runs.
 pub(super) async fn supervise(

@@ -120,6 +120,7 @@ impl Groups {
             file_bytes: config.wal_file_bytes,
             files_max: config.wal_files_max,
             waiting_bytes_max: config.wal_waiting_bytes_max,
+            shrink_interval: Duration::from_secs(1),
         };
         std::fs::create_dir_all(dir)?;
         let (wal, writer) = Wal::open(&dir.join("wal"), wal_config, keep)?;

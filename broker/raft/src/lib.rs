@@ -5,6 +5,7 @@
 //! waits meanwhile, so cost follows rounds of fsync and not commands.
 #![deny(unsafe_code)]
 
+use std::any::Any;
 use std::fmt;
 use std::io::{self, Read, Write};
 use std::sync::Arc;
@@ -43,6 +44,7 @@ mod tests;
 mod types;
 mod wal;
 
+pub use compaction::Footprint;
 pub use config::Config;
 pub use group::{Group, ProposeError, Status};
 pub use groups::{Bootstrap, Groups, Remains};
@@ -102,7 +104,7 @@ pub struct Entry {
     pub is_recovered: bool,
 }
 
-/// Writes one snapshot; captured at an index, run later and elsewhere, again after a failure.
+/// Writes one snapshot; captured at an index, run later and elsewhere.
 pub type Snapshot = Box<dyn Fn(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// Makes of a snapshot that leaves things to files of this broker one that others can restore: from, to.
@@ -132,7 +134,7 @@ pub enum Stuck {
 }
 
 /// What a group replicates. `apply` must be deterministic in the entry (but for `leading` and `is_recovered`).
-pub trait StateMachine: Send + 'static {
+pub trait StateMachine: Any + Send {
     /// Applies one entry; one reply per command, in order.
     ///
     /// # Errors
@@ -144,6 +146,9 @@ pub trait StateMachine: Send + 'static {
 
     /// Captures the state, cheaply; the result is written by a thread for slow work.
     fn snapshot(&self) -> Snapshot;
+
+    /// The last captured snapshot has replaced the one before on the disk, or never will.
+    fn snapshot_ended(&mut self, _is_durable: bool) {}
 
     /// Replaces the state by a snapshot that another broker, or an earlier life, wrote.
     fn restore(&mut self, snapshot: &mut dyn Read) -> io::Result<()>;

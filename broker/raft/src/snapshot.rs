@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use bytes::{BufMut, Bytes, BytesMut};
 use crc_fast::{CrcAlgorithm, Digest};
 use parking_lot::Mutex;
+use rustix::fs::{FallocateFlags, fallocate};
 use uuid::Uuid;
 
 use super::codec;
@@ -24,6 +25,9 @@ const MAGIC: u32 = 0x4d4c_534e;
 const VERSION: u16 = 1;
 const CRC_BYTES: u64 = 4;
 const META_BYTES_MAX: usize = 1 << 20;
+/// A file that holds space for a snapshot on a full disk. A shard frees its bodies only behind a snapshot.
+const RESERVE: &str = "reserve";
+const RESERVE_BYTES: u64 = 1 << 20;
 
 /// The directory of all groups' snapshots.
 #[derive(Debug)]
@@ -73,9 +77,26 @@ impl Shelf {
                 std::fs::remove_file(path)?;
             }
         }
-        Ok(Self {
+        let shelf = Self {
             dir: dir.to_owned(),
-        })
+        };
+        shelf.reserve();
+        Ok(shelf)
+    }
+
+    /// Allocates the reserve, if it is missing and the disk has room.
+    pub(super) fn reserve(&self) {
+        let path = self.dir.join(RESERVE);
+        if let Ok(file) = File::create_new(&path)
+            && fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES).is_err()
+        {
+            self.release_reserve();
+        }
+    }
+
+    /// Returns whether there was a reserve.
+    pub(super) fn release_reserve(&self) -> bool {
+        std::fs::remove_file(self.dir.join(RESERVE)).is_ok()
     }
 
     fn path(&self, group: GroupId) -> PathBuf {

@@ -6,7 +6,7 @@
 //! ```
 //! Files are allocated at once, filled, and used again when no group needs an entry in them. The
 //! groups' indexes ([`log::Log`]) say what is live; a file that only a few old entries hold is freed
-//! by writing those again.
+//! by writing those again. A quiet log shrinks to the files that its live entries need, and one spare.
 //!
 //! The next file is made before it is needed. While the disk has no room for it, the log still takes
 //! what fits into the present one, and says so ([`room::Room`]): the groups keep away what can wait.
@@ -21,6 +21,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
@@ -48,6 +49,8 @@ pub(super) struct Config {
     pub(super) files_max: usize,
     /// While more bytes than this wait to be written, proposals wait.
     pub(super) waiting_bytes_max: usize,
+    /// Between two checks whether the log is quiet and has files to give back.
+    pub(super) shrink_interval: Duration,
 }
 
 /// Called by the writer thread once the records are durable, or will never be.
@@ -163,7 +166,7 @@ impl Wal {
             // Before the look at the backlog: what drains after it is not missed.
             drained.as_mut().enable();
             match *room.borrow_and_update() {
-                Room::Ample => {}
+                Room::Ample | Room::Low => {}
                 Room::Last if group == GroupId::METADATA => {}
                 Room::Last | Room::Nothing => return false,
             }

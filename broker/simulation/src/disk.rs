@@ -253,6 +253,11 @@ impl commitlog::Disk for Disk {
         Ok(())
     }
 
+    /// A simulated power loss keeps every directory.
+    fn sync_parents(&self, _directory: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
         let mut state = self.lock();
         state.before_sync(path);

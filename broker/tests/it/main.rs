@@ -14,6 +14,7 @@ mod parked;
 mod qos;
 mod queue_moves;
 mod rebalance;
+mod reclaiming;
 mod registry;
 mod security;
 mod shards;

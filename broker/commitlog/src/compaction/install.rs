@@ -26,14 +26,14 @@ pub(super) fn unfinished(dir: &Path) -> PathBuf {
 }
 
 /// Makes the directory for new segments.
-pub(super) fn begin(dir: &Path) -> Result<(), Error> {
+pub(crate) fn begin(dir: &Path) -> Result<(), Error> {
     abandon(dir)?;
     let path = unfinished(dir);
     fs::create_dir(&path).map_err(Error::io("create", path))
 }
 
 /// Throws away what was written.
-pub(super) fn abandon(dir: &Path) -> Result<(), Error> {
+pub(crate) fn abandon(dir: &Path) -> Result<(), Error> {
     remove_all(&unfinished(dir))
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn discard(dir: &Path) -> Result<Vec<PathBuf>, Error> {
 }
 
 /// All new segments are written and synced.
-pub(super) fn complete(dir: &Path, groups: &[Group]) -> Result<(), Error> {
+pub(crate) fn complete(dir: &Path, groups: &[Group]) -> Result<(), Error> {
     let path = unfinished(dir);
     let mut gone = String::new();
     for old in groups.iter().flat_map(|group| group.old.iter().skip(1)) {

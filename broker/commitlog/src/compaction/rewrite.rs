@@ -1,11 +1,8 @@
 //! Some segments written anew as one, without what newer records made void.
 
 use std::{
-    fs::File,
-    io::{BufWriter, Write},
     ops::ControlFlow,
     sync::{Arc, atomic::Ordering},
-    time::{Duration, UNIX_EPOCH},
 };
 
 use bytes::Bytes;
@@ -13,14 +10,11 @@ use model::batch::txn::{Committed, Marker};
 use model::batch::{Batch, Candidate, Header, Kept};
 
 use super::markers::{Action, Markers};
-use super::{Compaction, Means, install, newest::Newest, whole};
+use super::{Compaction, Means, newest::Newest, output::Output, whole};
 use crate::{
     Error,
     segment::{Segment, scan},
 };
-
-/// Bytes written at a time.
-const BUFFER_BYTES: usize = 1 << 20;
 
 pub(super) struct Rewrite<'a> {
     pub task: &'a Compaction,
@@ -35,43 +29,23 @@ impl Rewrite<'_> {
         let Some(first) = old.first() else {
             return Ok(Some(0));
         };
-        let new = Segment::create(
-            install::unfinished(&self.task.dir).into(),
+        let task = self.task;
+        let mut out = Output::create(
+            &task.dir,
             first.base,
-            self.task.descriptors.clone(),
+            &task.descriptors,
+            task.index_interval_bytes,
         )?;
-        let file = new.file()?;
-        let mut out = Out {
-            segment: new.clone(),
-            writer: BufWriter::with_capacity(BUFFER_BYTES, &*file),
-            position: 0,
-            index_interval_bytes: self.task.index_interval_bytes,
-        };
         for segment in old {
             if !self.copy(segment, &mut out)? {
                 return Ok(None);
             }
         }
-        out.writer.flush().map_err(Error::io("write", new.path()))?;
-        let size = out.position;
-        drop(out);
-        if let Some(last) = old.last() {
-            // What has no timestamps ages by when it was written.
-            let written_ms = last.modified_ms()?.max(0).cast_unsigned();
-            file.set_modified(UNIX_EPOCH + Duration::from_millis(written_ms))
-                .map_err(Error::io("write", new.path()))?;
-        }
-        new.publish(size);
-        new.write_indexes()?;
-        for (path, file) in new.index_files()? {
-            file.sync_all().map_err(Error::io("sync", path))?;
-        }
-        file.sync_all().map_err(Error::io("sync", new.path()))?;
-        Ok(Some(size))
+        out.finish(old.last().unwrap_or(first)).map(Some)
     }
 
     /// False when stopped.
-    fn copy(&mut self, segment: &Arc<Segment>, out: &mut Out<'_>) -> Result<bool, Error> {
+    fn copy(&mut self, segment: &Arc<Segment>, out: &mut Output) -> Result<bool, Error> {
         let committed = self.task.committed(segment, self.means)?;
         let mut failed = Ok(());
         let walked = scan::batches(segment, 0, |batch, _| {
@@ -184,25 +158,5 @@ impl Rewrite<'_> {
         let last = self.means.producers.get(&header.producer_id);
         header.next_offset() == self.task.upto
             || (header.is_idempotent() && last == Some(&header.last_offset()))
-    }
-}
-
-/// The segment that is written.
-struct Out<'a> {
-    segment: Arc<Segment>,
-    writer: BufWriter<&'a File>,
-    position: u64,
-    index_interval_bytes: u64,
-}
-
-impl Out<'_> {
-    fn push(&mut self, header: &Header, bytes: &[u8]) -> Result<(), Error> {
-        self.writer
-            .write_all(bytes)
-            .map_err(Error::io("write", self.segment.path()))?;
-        self.segment
-            .note(header, self.position, self.index_interval_bytes)?;
-        self.position += bytes.len() as u64;
-        Ok(())
     }
 }

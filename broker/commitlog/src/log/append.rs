@@ -6,6 +6,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use model::Offset;
 use model::batch::{Header, Invalid};
 
 use super::Log;
@@ -44,7 +45,7 @@ impl Log {
             if count == 0 {
                 let base = headers
                     .get(first)
-                    .map_or_else(|| self.end_offset(), |h| h.base_offset);
+                    .map_or_else(|| self.end_offset(), |h| self.base_for(h));
                 self.roll(base)?;
                 continue;
             }
@@ -56,6 +57,18 @@ impl Log {
             first += count;
         }
         Ok(())
+    }
+
+    /// The base of a new segment for this batch. A gap before the batch belongs inside that segment: after a power
+    /// loss, recovery takes a gap between two segments for a lost tail, and drops the later segment.
+    fn base_for(&self, header: &Header) -> Offset {
+        let end = self.end_offset();
+        let fits_index = header.last_offset().0.saturating_sub(end.0) <= i64::from(i32::MAX);
+        if fits_index && end > self.active.base {
+            end
+        } else {
+            header.base_offset
+        }
     }
 
     /// Parses the headers and makes sure that each batch is whole and comes after the one before.

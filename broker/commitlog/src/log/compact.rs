@@ -146,7 +146,7 @@ impl Log {
 
     /// Writes the recovery point for good: the holes that compaction is to leave lie below it, and a start
     /// after a crash must not take them for the crash's.
-    fn say_what_is_synced(&self) -> Result<(), Error> {
+    pub(super) fn say_what_is_synced(&self) -> Result<(), Error> {
         let shared = self.shared();
         let mut synced = shared.lock_synced();
         let path = shared.dir.join(files::RECOVERY_POINT);

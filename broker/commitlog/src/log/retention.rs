@@ -53,7 +53,8 @@ impl Log {
             return self.remove_retired(now_ms).map(|()| None);
         }
         self.delete_oldest(count)?;
-        self.remove_retired(now_ms)?;
+        // The caller has to learn the new start. The next call reports a file that remains.
+        drop(self.remove_retired(now_ms));
         let start = self
             .shared()
             .snapshot()
@@ -98,9 +99,9 @@ impl Log {
     /// # Errors
     /// [`Error::Io`] when a file cannot be removed; it is tried again next time.
     pub fn remove_retired(&mut self, now_ms: i64) -> Result<(), Error> {
+        let mut failed = self.set_aside_waiting().pop().map(|(_, error)| error);
         let delay = self.config.delete_delay_ms;
         let disk = &*self.reader.shared.disk;
-        let mut failed = None;
         self.retired.retain_mut(|(path, due)| {
             let due = *due.get_or_insert(now_ms.saturating_add(delay));
             if due > now_ms {
@@ -127,7 +128,7 @@ impl Log {
     }
 
     /// Closes the active segment, which is deleted next: it can do without indexes that find no room.
-    fn roll_to_delete(&mut self, end: Offset) -> Result<(), Error> {
+    pub(super) fn roll_to_delete(&mut self, end: Offset) -> Result<(), Error> {
         match self.roll(end) {
             Err(error) if error.is_out_of_space() => self.begin_segment(end),
             rolled => rolled,
@@ -168,12 +169,25 @@ impl Log {
             self.forget_unsynced(|s| Arc::ptr_eq(s, &segment));
             self.to_retire.push_back(segment);
         }
-        while let Some(segment) = self.to_retire.front() {
-            self.dirty_directory = true;
-            let names = segment.retire()?;
-            self.to_retire.pop_front();
-            self.retired.extend(names.into_iter().map(|n| (n, None)));
-        }
-        Ok(())
+        // A segment before the first one only takes space. Any other would be part of the log again after a restart.
+        let first = self.shared().snapshot().first().map(|first| first.base);
+        let failed = self.set_aside_waiting();
+        let mut harmful = failed
+            .into_iter()
+            .filter(|(base, _)| first.is_none_or(|first| *base >= first));
+        harmful.next().map_or(Ok(()), |(_, error)| Err(error))
+    }
+
+    /// Renames the files of all segments that have left the log. Returns the failures, which are tried again.
+    fn set_aside_waiting(&mut self) -> Vec<(Offset, Error)> {
+        let mut failed = Vec::new();
+        self.dirty_directory |= !self.to_retire.is_empty();
+        self.to_retire.retain(|segment| {
+            let retired = segment.retire(|name| self.retired.push((name, None)));
+            retired
+                .map_err(|error| failed.push((segment.base, error)))
+                .is_err()
+        });
+        failed
     }
 }

@@ -156,6 +156,14 @@ impl Consumers {
         consumers.flat_map(|consumer| consumer.taken.numbers())
     }
 
+    pub(super) fn messages(&self) -> impl Iterator<Item = &Message> {
+        let taken = self
+            .by_key
+            .values()
+            .flat_map(|consumer| consumer.taken.values());
+        taken.map(|taken| &taken.message)
+    }
+
     /// When the oldest message that is held came in. Positions ascend with time.
     pub(super) fn oldest_ms(&self) -> Option<i64> {
         if self.taken == 0 {

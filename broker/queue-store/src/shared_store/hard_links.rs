@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
@@ -11,11 +12,11 @@ use super::reference::{file_id, file_name};
 
 #[derive(Default)]
 pub struct HardLinks {
-    /// The last position that refers to each file, by its id.
-    last: BTreeMap<u64, u64>,
+    /// The positions among which each file is referred to, by its id.
+    positions: BTreeMap<u64, Range<u64>>,
     /// Those of them that more may be written to, as far as [`Self::trim`] has seen.
     open: Vec<(u64, Weak<BodyFile>)>,
-    /// The least of `last` among the others: a backlog has many, which are not looked at before that is settled.
+    /// The least last position among the others: a backlog has many, which are not looked at before that is settled.
     needed_to: u64,
     unsynced: SyncTask,
 }
@@ -29,23 +30,23 @@ pub struct SyncTask {
 }
 
 impl HardLinks {
-    /// Those in `dir` that are needed up to these positions, by id. The others go.
-    pub fn restore(dir: &Path, last: BTreeMap<u64, u64>) -> io::Result<Self> {
+    /// Those in `dir` that are needed for these positions, by id. The others go.
+    pub fn restore(dir: &Path, positions: BTreeMap<u64, Range<u64>>) -> io::Result<Self> {
         for entry in std::fs::read_dir(dir)? {
             let entry = entry?;
             let id = entry.file_name().to_str().and_then(file_id);
-            if id.is_some_and(|id| !last.contains_key(&id)) {
+            if id.is_some_and(|id| !positions.contains_key(&id)) {
                 std::fs::remove_file(entry.path())?;
             }
         }
         Ok(Self {
-            last,
+            positions,
             ..Self::default()
         })
     }
 
     pub fn is_empty(&self) -> bool {
-        self.last.is_empty()
+        self.positions.is_empty()
     }
 
     /// Ids of those that stay, needed or not.
@@ -53,16 +54,22 @@ impl HardLinks {
         self.open.iter().map(|(id, _)| *id)
     }
 
-    /// Positions up to `last` will refer to that file.
-    pub(crate) fn refer(&mut self, dir: &Path, file: &Arc<BodyFile>, last: u64) -> io::Result<()> {
-        if !self.last.contains_key(&file.id) {
+    /// These positions will refer to that file.
+    pub(crate) fn refer(
+        &mut self,
+        dir: &Path,
+        file: &Arc<BodyFile>,
+        positions: Range<u64>,
+    ) -> io::Result<()> {
+        if !self.positions.contains_key(&file.id) {
             // A log has none before its first record.
             std::fs::create_dir_all(dir)?;
             file.link_into(dir)?;
             self.open.push((file.id, Arc::downgrade(file)));
             self.unsynced.dir = Some(dir.to_owned());
         }
-        self.last.insert(file.id, last);
+        let end = positions.end;
+        self.positions.entry(file.id).or_insert(positions).end = end;
         self.unsynced.add(file);
         Ok(())
     }
@@ -79,14 +86,19 @@ impl HardLinks {
         if self.open.len() == before && needed_from <= self.needed_to {
             return;
         }
+        self.retain(dir, |positions| positions.end > needed_from);
+    }
+
+    /// Removes the closed files whose positions are not needed.
+    pub fn retain(&mut self, dir: &Path, is_needed: impl Fn(Range<u64>) -> bool) {
         let open: Vec<u64> = self.open().collect();
         self.needed_to = u64::MAX;
-        self.last.retain(|id, last| {
+        self.positions.retain(|id, positions| {
             if open.contains(id) {
                 return true;
             }
-            if *last >= needed_from {
-                self.needed_to = self.needed_to.min(*last);
+            if is_needed(positions.clone()) {
+                self.needed_to = self.needed_to.min(positions.end - 1);
                 return true;
             }
             if let Err(error) = std::fs::remove_file(dir.join(file_name(*id))) {

@@ -12,7 +12,7 @@ fn after_a_failed_sync_nothing_is_confirmed_by_that_file_and_the_route_gets_anot
         let copies = Copies::among([1, 2].into_iter()).unwrap();
         let pack = Pack::from(&message(&"1".repeat(ROUTE_BYTES_MIN)));
         let file = shared.store(&copies, &pack, 0).unwrap().file.clone();
-        links.refer(dir.path(), &file, 0).unwrap();
+        links.refer(dir.path(), &file, 0..1).unwrap();
         (file, links.begin_sync())
     };
     let ((first, _), (second, late)) = (write(), write());

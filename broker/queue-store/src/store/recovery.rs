@@ -66,7 +66,9 @@ impl Store {
                 if let Entry::Message(message, reference) = entry
                     && positions.contains(at)
                 {
-                    shared.extend(reference.map(|reference| (reference.file, at)));
+                    if let Some(reference) = reference {
+                        shared.entry(reference.file).or_insert(at..at).end = at + 1;
+                    }
                     restore(restored(
                         record,
                         &message,
@@ -97,6 +99,7 @@ impl Store {
             self.synced_to = self.synced_to.max(log.reader().synced_offset());
         }
         self.closed = true;
+        self.end_pass();
         self.forget_ahead();
         self.config.opened_after = Shutdown::Unclean;
         if self.config.dir.exists() {

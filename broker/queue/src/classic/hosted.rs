@@ -8,6 +8,7 @@ pub(super) mod arriving;
 mod effects;
 pub(super) mod leaving;
 mod letters;
+mod reclaiming;
 mod recovery;
 pub(super) mod salvage;
 mod state;
@@ -73,6 +74,8 @@ pub(super) struct Hosted {
     leaving: Option<Box<Leaving>>,
     /// Consumers that their broker has not resumed yet, with the number of the suspicion.
     suspects: BTreeMap<ConsumerKey, u64>,
+    /// The next check for disk space to give back.
+    reclaim_at_ms: i64,
     /// What the driver has set a timer for.
     pub(super) timer: i64,
 }
@@ -126,6 +129,7 @@ impl Hosted {
             memory: Share::of(context.links.budget()),
             leaving: None,
             suspects: BTreeMap::new(),
+            reclaim_at_ms: NEVER,
             timer: NEVER,
         }
     }
@@ -346,6 +350,7 @@ impl Hosted {
         deadline
             .unwrap_or(NEVER)
             .min(retry)
+            .min(self.reclaim_timer())
             .min(look.unwrap_or(NEVER))
     }
 

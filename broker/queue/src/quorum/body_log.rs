@@ -1,23 +1,26 @@
 //! Bodies of a shard's messages on this broker's disk, from where they are read once they have left memory.
 //!
 //! The log of entries has every body, but only up to the next snapshot. So a snapshot first brings here what is
-//! still needed and not here yet, each body once, and holds no bodies itself. A position is an offset. Files go
-//! from the head when no message there is needed any more.
+//! still needed and not here yet, each body once, and holds no bodies itself. A position is an offset. A body goes
+//! once a durable snapshot does not need it ([`reclaim`]).
+
+pub(super) mod reclaim;
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use commitlog::{Log, Reader, Shutdown};
 use parking_lot::{Mutex, RwLock};
 
+use self::reclaim::Snapshots;
 use crate::cache::Cache;
 use crate::pack::Packed;
 use crate::store::read_ahead::Extent;
 use crate::store::record::{self, Batches, Unwritten};
 use crate::store::{offset, position};
 
-const SEGMENT_BYTES: u64 = 64 << 20;
+pub(super) const SEGMENT_BYTES: u64 = 64 << 20;
 /// Bytes of an offset index: one entry per 4 KiB of log.
 const INDEX_BYTES_MAX: usize = 256 << 10;
 /// Bytes of bodies that are written at once.
@@ -34,13 +37,17 @@ pub(super) struct BodyLog {
     generation: AtomicU64,
     /// Held while somebody reads all of it.
     whole: RwLock<()>,
+    /// Apart from `written`, which is held during syncs. Taken after it.
+    snapshots: Mutex<Snapshots>,
+    /// Held while a cleaning step writes into the directory. Taken before `written`.
+    cleaning: Mutex<()>,
+    /// Ends that step early.
+    stops_cleaning: AtomicBool,
 }
 
 #[derive(Default)]
 struct Written {
     log: Option<Log>,
-    /// First position that the last snapshot needs.
-    needed_from: u64,
 }
 
 /// What a snapshot brings here.
@@ -61,6 +68,9 @@ impl BodyLog {
             reach: AtomicU64::new(0),
             generation: AtomicU64::new(0),
             whole: RwLock::default(),
+            snapshots: Mutex::default(),
+            cleaning: Mutex::default(),
+            stops_cleaning: AtomicBool::new(false),
         }
     }
 
@@ -74,9 +84,10 @@ impl BodyLog {
 
     /// Takes over what an earlier life left, as its last snapshot knew it: up to `reach`.
     pub(super) fn open(&self, reach: u64) -> io::Result<()> {
+        let _cleaning = self.pause_cleaning();
         let mut written = self.written.lock();
         self.generation.fetch_add(1, Ordering::AcqRel);
-        written.needed_from = 0;
+        *self.snapshots.lock() = Snapshots::default();
         self.reach.store(reach, Ordering::Release);
         if self.dir.exists() {
             self.open_log(&mut written)?;
@@ -84,11 +95,13 @@ impl BodyLog {
         Ok(())
     }
 
-    /// Forgets everything.
+    /// Forgets everything, for a snapshot that holds its bodies itself.
     pub(super) fn reset(&self) -> io::Result<()> {
+        let _cleaning = self.pause_cleaning();
         let mut written = self.written.lock();
         *self.reader.write() = None;
         *written = Written::default();
+        *self.snapshots.lock() = Snapshots::whole();
         self.generation.fetch_add(1, Ordering::AcqRel);
         self.reach.store(0, Ordering::Release);
         match std::fs::remove_dir_all(&self.dir) {
@@ -99,11 +112,21 @@ impl BodyLog {
 
     /// Writes and syncs. What a try before this one has written is not written again.
     pub(super) fn append(&self, shelving: &Shelving) -> io::Result<()> {
+        let is_poisoned = self
+            .written
+            .lock()
+            .log
+            .as_ref()
+            .is_some_and(Log::is_poisoned);
+        let _cleaning = is_poisoned.then(|| self.pause_cleaning());
         let mut written = self.written.lock();
         if self.generation() != shelving.generation {
             return Ok(());
         }
-        self.trim(&mut written);
+        if let Err(error) = self.trim(&mut written) {
+            // Tried again at the next snapshot.
+            tracing::warn!(dir = %self.dir.display(), %error, "old bodies remain on the disk");
+        }
         if shelving.bodies.is_empty() {
             self.reach.store(shelving.reach, Ordering::Release);
             return Ok(());
@@ -137,14 +160,6 @@ impl BodyLog {
         log.sync().map_err(failed)?;
         self.reach.store(shelving.reach, Ordering::Release);
         Ok(())
-    }
-
-    /// The snapshot that needs nothing below `position` is written.
-    pub(super) fn needs_from(&self, generation: u64, position: u64) {
-        let mut written = self.written.lock();
-        if self.generation() == generation {
-            written.needed_from = position;
-        }
     }
 
     /// Messages from `from` on, as far as one read brings them.
@@ -196,22 +211,6 @@ impl BodyLog {
         *self.reader.write() = Some(log.reader());
         written.log = Some(log);
         Ok(())
-    }
-
-    /// Removes files that the snapshot before this one does not need.
-    fn trim(&self, written: &mut Written) {
-        let Some(_nobody_reads) = self.whole.try_write() else {
-            return;
-        };
-        let needed_from = offset(written.needed_from);
-        if let Some(log) = &mut written.log {
-            let upto = needed_from.min(log.end_offset());
-            let trimmed = log.delete_before(upto);
-            if let Err(error) = trimmed.and_then(|()| log.remove_retired(i64::MAX)) {
-                // Tried again at the next snapshot.
-                tracing::warn!(dir = %self.dir.display(), %error, "old bodies remain on the disk");
-            }
-        }
     }
 }
 

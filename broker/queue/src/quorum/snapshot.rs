@@ -22,11 +22,12 @@ use std::sync::Arc;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::retention;
-use machine::queue::{Machine, Version as Layout};
+use machine::queue::{Machine, Version as Layout, Volume};
 use model::{BrokerId, ShardId};
 use sha2::{Digest as _, Sha256};
 
 use self::input::Input;
+use super::body_log::reclaim::Needs;
 use super::body_log::{BodyLog, Shelving};
 use super::ledgers::{self, Stores};
 use super::letters::Letter;
@@ -94,17 +95,24 @@ impl Captured {
     /// As the shard's own snapshot.
     pub(super) fn write(&self, to: &mut dyn Write) -> io::Result<()> {
         if self.state.level < LEVEL_4 {
-            return write_2(&self.state, &self.shelving.bodies, to);
+            write_2(&self.state, &self.shelving.bodies, to)?;
+        } else {
+            self.log.append(&self.shelving)?;
+            write_state(&self.state, layout(&self.state), to)?;
+            let mut out = BytesMut::new();
+            codec::put_uint(&mut out, BODIES_BESIDE);
+            codec::put_uint(&mut out, self.shelving.reach);
+            to.write_all(&out)?;
+            self.receipts.write(to)?;
         }
-        self.log.append(&self.shelving)?;
-        write_state(&self.state, layout(&self.state), to)?;
-        let mut out = BytesMut::new();
-        codec::put_uint(&mut out, BODIES_BESIDE);
-        codec::put_uint(&mut out, self.shelving.reach);
-        to.write_all(&out)?;
-        self.receipts.write(to)?;
-        let needed_from = least_position(&self.state).unwrap_or(self.shelving.reach);
-        self.log.needs_from(self.shelving.generation, needed_from);
+        let state = &self.state;
+        let list = || (positions(state).collect(), volume(state));
+        let needs = Needs {
+            first: least_position(state),
+            next: state.next,
+            listed: self.log.wants_positions().then(list),
+        };
+        self.log.snapshot_written(self.shelving.generation, needs);
         Ok(())
     }
 }
@@ -180,10 +188,18 @@ fn positions(state: &State) -> impl Iterator<Item = u64> + '_ {
     queued.chain(outgoing(state))
 }
 
-fn least_position(state: &State) -> Option<u64> {
+/// The next position if the shard needs none.
+pub(super) fn least_position(state: &State) -> u64 {
     let queues = state.queues.values();
     let queued = queues.filter_map(|hosted| hosted.machine.least_position());
-    queued.chain(outgoing(state)).min()
+    queued.chain(outgoing(state)).min().unwrap_or(state.next)
+}
+
+/// The shard does not know the sizes of outgoing messages.
+pub(super) fn volume(state: &State) -> Volume {
+    let queued = state.queues.values().map(|hosted| hosted.machine.volume());
+    let messages = outgoing(state).count() as u64;
+    queued.chain([Volume { messages, bytes: 0 }]).sum()
 }
 
 /// What has left its queue and is not safe elsewhere yet.

@@ -5,6 +5,7 @@ mod abandoned;
 mod backlog;
 mod held;
 mod members;
+mod reclaiming;
 mod retained;
 
 use std::io::Cursor;
@@ -447,6 +448,7 @@ async fn after_a_restart_bodies_are_read_from_where_the_snapshot_has_left_them()
     assert_eq!(rest, expected);
     // What nobody needs goes, one snapshot later.
     own_snapshot(&after);
+    after.snapshot_ended(true);
     own_snapshot(&after);
     assert_eq!(bytes_of(&after), bytes_of(&after));
 }

@@ -34,6 +34,8 @@ struct Inner {
     here: RwLock<BTreeMap<ShardId, Carried>>,
     /// Changes when one more is here.
     started: watch::Sender<()>,
+    /// Held by the shard that frees its bodies.
+    reclaiming: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Clone)]
@@ -51,6 +53,7 @@ impl Shards {
             dir,
             here: RwLock::default(),
             started: watch::Sender::default(),
+            reclaiming: Arc::default(),
         }))
     }
 

@@ -400,8 +400,9 @@ impl Log {
             }
             sleep(run.ms(0, 5)).await;
             let mut state = self.0.state.lock();
-            let member = state.members.get(&this);
-            if member.is_some_and(|member| member.restored <= applied) {
+            let member = state.members.get_mut(&this);
+            if let Some(member) = member.filter(|member| member.restored <= applied) {
+                member.machine.snapshot_ended(true);
                 run.count("snapshots");
                 let bytes = bytes.into();
                 state.disks.insert(this, Snapshot { applied, bytes });

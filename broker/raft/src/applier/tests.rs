@@ -105,3 +105,44 @@ fn entries_past_the_log_end_at_startup_are_not_recovered() {
         assert_eq!(recovered, expected);
     }
 }
+
+/// Only its first state is too large for the disk.
+#[derive(Default)]
+struct Shrinks {
+    captures: AtomicU64,
+    ended: Vec<bool>,
+}
+
+impl StateMachine for Shrinks {
+    fn apply(&mut self, _entry: &Entry) -> Result<Vec<bytes::Bytes>, Stuck> {
+        Ok(Vec::new())
+    }
+
+    fn leadership(&mut self, _leading: bool, _term: u64) {}
+
+    fn snapshot(&self) -> crate::Snapshot {
+        let fits = self.captures.fetch_add(1, Ordering::Relaxed) > 0;
+        let full = || io::ErrorKind::StorageFull.into();
+        Box::new(move |_: &mut dyn io::Write| fits.then_some(()).ok_or_else(full))
+    }
+
+    fn snapshot_ended(&mut self, is_durable: bool) {
+        self.ended.push(is_durable);
+    }
+
+    fn restore(&mut self, _from: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn a_snapshot_that_finds_no_room_is_taken_again_of_the_newest_state() {
+    let dir = tempfile::tempdir().expect("directory");
+    let mut applier = opened_with(dir.path(), Log::default(), Shrinks::default());
+    let mut builder = applier.get_snapshot_builder().await;
+    builder.build_snapshot().await.expect("written");
+    let mut ended = None;
+    applier
+        .inspect(&mut |machine| ended = machine.downcast_ref().map(|m: &Shrinks| m.ended.clone()));
+    assert_eq!(ended, Some(vec![false, true]));
+}

@@ -47,6 +47,7 @@ impl StoreBuilder<TypeConfig, Store, Applier, TempDir> for Fresh {
             file_bytes: 1 << 20,
             files_max: 2,
             waiting_bytes_max: 1 << 20,
+            shrink_interval: std::time::Duration::from_secs(1),
         };
         let (wal, _thread) = Wal::open(&dir.path().join("wal"), config, ()).expect("opens");
         let store = Store::open(GroupId(3), wal);

@@ -77,7 +77,6 @@ impl Log {
     }
 
     /// Payload bytes of all live entries.
-    #[cfg(test)]
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }

@@ -9,6 +9,9 @@ use tokio::sync::Notify;
 pub(crate) enum Room {
     /// The next file is there before it is needed.
     Ample,
+    /// There is none for a next file, and over a quarter of the present one is free. Publishers are blocked by then, and
+    /// consumers need entries in order to free space.
+    Low,
     /// There is none for a next file. What is left of the present one is kept for votes and for the
     /// metadata, by which space is freed.
     Last,

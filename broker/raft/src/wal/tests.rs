@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
@@ -15,12 +16,7 @@ const WAITING_BYTES_MAX: usize = 4096;
 
 /// Opens the log, lets `act` write, and waits until the writer has ended.
 async fn with_wal<T>(dir: &Path, act: impl AsyncFnOnce(&Wal) -> T) -> T {
-    let config = Config {
-        file_bytes: FILE_BYTES,
-        files_max: 3,
-        waiting_bytes_max: WAITING_BYTES_MAX,
-    };
-    let (wal, thread) = Wal::open(dir, config, ()).expect("opens");
+    let (wal, thread) = Wal::open(dir, config(), ()).expect("opens");
     let outcome = act(&wal).await;
     wal.stop();
     thread.join().expect("writer");
@@ -229,12 +225,7 @@ async fn a_synced_record_that_is_unreadable_is_refused_and_not_cut() {
     let mut bytes = std::fs::read(&path).expect("file");
     bytes[45] ^= 1;
     std::fs::write(&path, &bytes).expect("damaged");
-    let config = Config {
-        file_bytes: FILE_BYTES,
-        files_max: 3,
-        waiting_bytes_max: WAITING_BYTES_MAX,
-    };
-    let refused = Wal::open(dir.path(), config, ()).err().expect("refused");
+    let refused = Wal::open(dir.path(), config(), ()).err().expect("refused");
     assert!(
         refused.to_string().contains("damaged at byte 0"),
         "{refused}"
@@ -329,8 +320,7 @@ async fn a_full_disk_is_known_while_there_is_room_for_votes_and_waited_for_after
     let dir = tempfile::tempdir().expect("directory");
     let config = Config {
         file_bytes: 4 << 20,
-        files_max: 3,
-        waiting_bytes_max: WAITING_BYTES_MAX,
+        ..config()
     };
     let (wal, thread) = Wal::open(&dir.path().join("wal"), config, ()).expect("opens");
     let ballast = dir.path().join("ballast");
@@ -339,6 +329,11 @@ async fn a_full_disk_is_known_while_there_is_room_for_votes_and_waited_for_after
     let mut room = wal.room();
     let mut next = 0;
     while *room.borrow() == Room::Ample {
+        append(&wal, next..next + 1, 1, 100_000).await;
+        next += 1;
+    }
+    assert_eq!(*room.borrow(), Room::Low);
+    while wal.admits(GROUP).await {
         append(&wal, next..next + 1, 1, 100_000).await;
         next += 1;
     }
@@ -378,6 +373,7 @@ fn config() -> Config {
         file_bytes: FILE_BYTES,
         files_max: 3,
         waiting_bytes_max: WAITING_BYTES_MAX,
+        shrink_interval: Duration::from_secs(3_600),
     }
 }
 
@@ -496,4 +492,38 @@ async fn entries_that_are_carried_along_leave_room_for_the_one_that_waits() {
     let len = FILE_BYTES * 2 / 5;
     with_wal(dir.path(), async |wal| append(wal, 0..12, 1, len).await).await;
     with_wal(dir.path(), async |wal| assert_eq!(terms(wal).len(), 12)).await;
+}
+
+#[tokio::test]
+async fn a_quiet_log_shrinks_to_one_file_and_one_spare_without_further_writes() {
+    // The last entries lie in the active file, in the one before, or in both.
+    for (entries, live) in [(100, 0), (100, 11), (93, 11), (114, 11)] {
+        let dir = tempfile::tempdir().expect("directory");
+        with_wal(dir.path(), async |wal| {
+            append(wal, 0..entries, 1, 300).await;
+            let upto = log_id(1, entries - live - 1);
+            wal.log(GROUP).lock().purge(upto);
+            let purge = Record::purge(GROUP, &upto);
+            wal.write_durably(vec![purge]).await.expect("durable");
+        })
+        .await;
+        let count = |extension| file::list(dir.path(), extension).expect("lists").len();
+        assert!(count("wal") > 3);
+        let eager = Config {
+            shrink_interval: Duration::from_millis(1),
+            ..config()
+        };
+        let (wal, thread) = Wal::open(dir.path(), eager, ()).expect("opens");
+        let shrunk = async {
+            while (count("wal"), count("spare")) != (1, 1) {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        let shrunk = tokio::time::timeout(Duration::from_secs(60), shrunk).await;
+        shrunk.expect("old files remain");
+        wal.stop();
+        thread.join().expect("writer");
+        let (found, _) = started(dir.path()).expect("starts");
+        assert!(found.into_keys().eq(entries - live..entries));
+    }
 }

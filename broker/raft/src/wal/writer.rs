@@ -1,5 +1,7 @@
 //! The one thread that writes the log: gathers what waits, writes it at once, syncs once.
 
+mod reclaim;
+
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IoSlice};
@@ -11,6 +13,7 @@ use std::time::{Duration, Instant};
 use broker_runtime::slow_sync;
 use tokio::sync::watch;
 
+use self::reclaim::Shrinking;
 use super::super::GroupId;
 use super::log::Position;
 use super::record::{HEADER_BYTES, Kind, Record};
@@ -19,11 +22,6 @@ use super::{Config, Done, Files, Logs, Request, bytes_of, file, is_out_of_space,
 
 /// Bytes gathered into one round.
 const ROUND_BYTES_MAX: usize = 8 << 20;
-/// Emptied files kept to be used again.
-const SPARES_MAX: usize = 2;
-/// A file of which at most one part in so many is live is freed at once. A sync of a file that was written before
-/// takes a third of the time of one whose blocks are new, and a start reads every file.
-const SPARSE: usize = 16;
 const PADDING: [u8; 8] = [0; 8];
 /// Between two looks whether a full disk has room again.
 const ROOM_AGAIN: Duration = Duration::from_millis(500);
@@ -41,6 +39,7 @@ pub(super) struct Writer {
     /// When the disk was last asked for room in vain.
     looked: Instant,
     backlog: Arc<Backlog>,
+    shrinking: Shrinking,
 }
 
 struct Active {
@@ -82,6 +81,7 @@ impl Writer {
             room,
             looked: Instant::now(),
             backlog,
+            shrinking: Shrinking::new(),
         };
         writer.provide()?;
         Ok(writer)
@@ -93,8 +93,11 @@ impl Writer {
         while going {
             let room = *self.room.borrow();
             let next = match room {
+                Room::Ample if self.may_shrink() => {
+                    waiting.recv_timeout(self.config.shrink_interval)
+                }
                 Room::Ample => waiting.recv().map_err(Into::into),
-                Room::Last | Room::Nothing => waiting.recv_timeout(ROOM_AGAIN),
+                Room::Low | Room::Last | Room::Nothing => waiting.recv_timeout(ROOM_AGAIN),
             };
             let (outcome, callbacks) = match next {
                 Ok(Request::Write { records, done }) => {
@@ -103,21 +106,23 @@ impl Writer {
                     let bytes = bytes_of(&round.records);
                     let outcome = self.round(round.records);
                     self.backlog.drain(bytes);
+                    self.shrinking.count(bytes);
                     (outcome, round.callbacks)
                 }
                 Err(mpsc::RecvTimeoutError::Timeout) => (Ok(()), Vec::new()),
                 Ok(Request::Stop) | Err(mpsc::RecvTimeoutError::Disconnected) => return,
             };
             let outcome = outcome.and_then(|()| self.look_for_room());
-            if let Err(error) = &outcome {
+            let fail = |error: &io::Error| {
                 tracing::error!(%error, "the write-ahead log failed; this broker stops");
                 failing.send_replace(true);
-            }
+            };
+            let outcome = outcome.inspect_err(fail);
             for done in callbacks {
                 let outcome = outcome.as_ref().copied();
                 done(outcome.map_err(|e| io::Error::new(e.kind(), e.to_string())));
             }
-            if outcome.is_err() {
+            if outcome.is_err() || self.shrink_if_quiet().inspect_err(fail).is_err() {
                 self.refuse(waiting);
                 return;
             }
@@ -245,11 +250,11 @@ impl Writer {
                 Ok(_) => self.spares.push(sequence),
                 Err(error) if is_out_of_space(&error) => {
                     self.looked = Instant::now();
-                    if self.room.send_replace(Room::Last) != Room::Last {
+                    if self.room.send_replace(self.room_without_spare()) == Room::Ample {
                         tracing::error!(
                             dir = %self.dir.display(),
                             bytes = self.config.file_bytes,
-                            "no room for the next file of the write-ahead log: others lead this broker's raft groups as far as they can, and what is published to quorum queues that it still leads is refused; free space on the disk"
+                            "no room for the next file of the write-ahead log: others lead this broker's raft groups as far as they can, and the shards that it still leads stop when the present file is nearly full; free space on the disk"
                         );
                     }
                     return Ok(());
@@ -263,9 +268,19 @@ impl Writer {
         Ok(())
     }
 
+    fn room_without_spare(&self) -> Room {
+        if self.has_room(self.config.file_bytes / 4) {
+            Room::Low
+        } else {
+            Room::Last
+        }
+    }
+
     fn look_for_room(&mut self) -> io::Result<()> {
-        let full = *self.room.borrow() != Room::Ample;
-        if full && self.looked.elapsed() >= ROOM_AGAIN {
+        let room = *self.room.borrow();
+        let has_changed =
+            || room != self.room_without_spare() || self.looked.elapsed() >= ROOM_AGAIN;
+        if room != Room::Ample && has_changed() {
             self.provide()?;
         }
         Ok(())
@@ -273,7 +288,7 @@ impl Writer {
 
     /// Makes a spare of that number. While the disk is full it waits for room: what is left of the round
     /// is not written yet, so nothing is lost, and the groups go on with the other members.
-    fn allocate(&self, sequence: u64) -> io::Result<u64> {
+    fn allocate(&mut self, sequence: u64) -> io::Result<u64> {
         let path = file::spare_path(&self.dir, sequence);
         let mut told = false;
         loop {
@@ -292,76 +307,15 @@ impl Writer {
                         told = true;
                     }
                     std::thread::sleep(ROOM_AGAIN);
+                    // A snapshot may have purged an old file's entries meanwhile.
+                    self.reclaim(0)?;
+                    if let Some(spare) = self.spares.pop() {
+                        return Ok(spare);
+                    }
                 }
                 made => return made.map(|_| sequence),
             }
         }
-    }
-
-    /// Frees old files; writes again what holds the oldest, if that is little or the files are too many.
-    ///
-    /// The indexes are ahead of the disk: the purge or truncation that frees a file may still wait to
-    /// be written. So what they say when they are asked is made durable before a file goes.
-    fn reclaim(&mut self, wanted_bytes: usize) -> io::Result<()> {
-        loop {
-            let Some(oldest) = self.files.read().keys().next().copied() else {
-                return Ok(());
-            };
-            if oldest == self.active.sequence {
-                return Ok(());
-            }
-            let logs = self.logs.read().clone();
-            let mut held_from = self.active.sequence;
-            let mut state = Vec::new();
-            for (group, log) in &logs {
-                let log = log.lock();
-                held_from = held_from.min(log.oldest_file().unwrap_or(held_from));
-                state.extend(log.state_records(*group));
-            }
-            if held_from <= oldest {
-                let live_bytes: usize = logs.values().map(|log| log.lock().bytes_in(oldest)).sum();
-                let is_sparse = live_bytes <= self.config.file_bytes / SPARSE;
-                if !is_sparse && self.files.read().len() <= self.config.files_max {
-                    return Ok(());
-                }
-                let mut live = Vec::new();
-                for (group, log) in &logs {
-                    let found = log.lock().find_in(oldest, &self.files)?;
-                    for found in found {
-                        live.push(found.record(*group)?);
-                    }
-                }
-                if !self.has_room(bytes_of(&live) + wanted_bytes) {
-                    // Nearly all of it is live: snapshots are late, let the log grow meanwhile.
-                    return Ok(());
-                }
-                self.write(&live)?;
-            } else {
-                if !self.has_room(bytes_of(&state) + wanted_bytes) {
-                    // Tried again in the next file.
-                    return Ok(());
-                }
-                self.write(&state)?;
-                let free: Vec<u64> = self.files.read().range(..held_from).map(|f| *f.0).collect();
-                for sequence in free {
-                    self.retire(sequence)?;
-                }
-            }
-        }
-    }
-
-    fn retire(&mut self, sequence: u64) -> io::Result<()> {
-        let retired = self.files.write().remove(&sequence);
-        // Whoever still reads it must not find what is written into it next. Nobody can begin to.
-        let read = retired.is_some_and(|file| Arc::strong_count(&file) > 1);
-        let path = file::path(&self.dir, sequence);
-        if self.spares.len() < SPARES_MAX && !read {
-            std::fs::rename(&path, file::spare_path(&self.dir, sequence))?;
-            self.spares.push(sequence);
-        } else {
-            std::fs::remove_file(&path)?;
-        }
-        file::sync_dir(&self.dir)
     }
 }
 

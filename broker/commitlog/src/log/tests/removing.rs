@@ -124,3 +124,25 @@ fn sync_of_an_abandoned_log_says_nothing_of_the_next_in_its_place() {
     assert_eq!(next.end_offset(), Offset(20));
     assert_eq!(next.reader().epoch_at(Offset(0)), Some(Epoch(3)));
 }
+
+#[test]
+fn an_old_segment_that_cannot_be_renamed_blocks_neither_deletions_nor_cuts_and_leaks_no_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = filled(dir.path(), small(), 30);
+    // A directory cannot be renamed onto a symbolic link.
+    let index = dir.path().join(files::segment(Offset(0), "index"));
+    let link = dir.path().join(files::segment(Offset(0), "index.deleted"));
+    std::fs::remove_file(&index).unwrap();
+    std::fs::create_dir(&index).unwrap();
+    std::os::unix::fs::symlink("missing", &link).unwrap();
+    log.delete_before(Offset(15)).unwrap();
+    log.truncate_to(Offset(17)).unwrap();
+    assert!(log.remove_retired(i64::MAX).is_err());
+    assert_eq!(deleted_files(dir.path()), std::slice::from_ref(&link));
+    assert_eq!(segment_files(dir.path()), 1);
+    std::fs::remove_dir(index).unwrap();
+    std::fs::remove_file(link).unwrap();
+    log.remove_retired(i64::MAX).unwrap();
+    assert!(log.to_retire.is_empty());
+    assert_eq!(offsets(log.read(Offset(15), 1 << 20).unwrap()), [15, 16]);
+}

@@ -61,3 +61,55 @@ fn a_sync_behind_a_failed_one_is_refused() {
     assert!(matches!(second.run(), Err(Error::Poisoned)));
     assert!(log.is_poisoned());
 }
+
+#[test]
+fn a_synced_segment_behind_a_gap_survives_a_recovery_point_that_lags() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), small());
+    let all: Vec<i64> = (0..20).map(|n| n * 3).collect();
+    for offset in &all {
+        log.append(&[one(*offset, 0, 0)]).unwrap();
+    }
+    log.sync().unwrap();
+    drop(log);
+    // That file is not synced, so a power loss can take it.
+    std::fs::remove_file(dir.path().join(files::RECOVERY_POINT)).unwrap();
+    let log = open(dir.path(), small());
+    assert_eq!(offsets(log.read(Offset(0), 1 << 20).unwrap()), all);
+}
+
+/// Counts the syncs of a log's parent directories.
+#[derive(Debug, Default)]
+struct Parents(std::sync::atomic::AtomicUsize);
+
+impl crate::Disk for Parents {
+    fn reserve(&self, _directory: &Path, _bytes: u64) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    fn sync_file(&self, _path: &Path, _file: &std::fs::File) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    fn sync_directory(&self, _path: &Path) -> std::io::Result<()> {
+        Ok(())
+    }
+
+    fn sync_parents(&self, _directory: &Path) -> std::io::Result<()> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+#[test]
+fn only_the_first_sync_of_a_new_log_covers_the_name_of_its_directory() {
+    let (dir, disk) = (tempfile::tempdir().unwrap(), Arc::new(Parents::default()));
+    let mut config = small();
+    config.resources.disk = disk.clone();
+    let mut log = open(&dir.path().join("log"), config);
+    for offset in 0..20 {
+        log.append(&[one(offset, 0, 0)]).unwrap();
+        log.sync().unwrap();
+        assert_eq!(disk.0.load(Ordering::Relaxed), 1);
+    }
+}

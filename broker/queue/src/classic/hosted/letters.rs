@@ -46,6 +46,10 @@ impl Letters {
         });
     }
 
+    pub(super) fn len(&self) -> u64 {
+        (self.waiting.len() + self.sent.len()) as u64
+    }
+
     /// Whose bodies are still needed.
     pub(super) fn positions(&self) -> impl Iterator<Item = u64> + '_ {
         self.all().map(|died| died.position)

@@ -25,6 +25,7 @@ impl Hosted {
         if self.outage.is_some() {
             let unsynced = std::mem::take(&mut self.unsynced);
             self.refuse(unsynced, outbox);
+            self.plan_reclaim(now_ms);
             self.count_memory();
             return None;
         }
@@ -57,6 +58,7 @@ impl Hosted {
             }
         };
         self.store.trim_shared();
+        self.plan_reclaim(now_ms);
         if self.outage.is_none() && self.machine.consumer_count() > 0 && !budget.is_tight() {
             self.store.read_on();
         }

@@ -39,8 +39,10 @@ pub(in crate::quorum) struct Stores {
     resources: Arc<Resources>,
     /// A deleted ledger stays until no snapshot on the disk has it.
     by_id: Mutex<BTreeMap<QueueId, Arc<Receipts>>>,
-    /// Of the last snapshot that was written whole. It is durable by the time the next one is captured.
+    /// Of the last snapshot that was written whole. It is durable or discarded by the time the next one is captured.
     written: Mutex<Generations>,
+    /// What `written` was at the last capture, unless the shard was restored since.
+    before_capture: Mutex<Option<Generations>>,
     /// Counts restores. Every other use of the files holds it for reading.
     restores: RwLock<u64>,
 }
@@ -61,6 +63,7 @@ impl Stores {
             resources,
             by_id: Mutex::default(),
             written: Mutex::default(),
+            before_capture: Mutex::default(),
             restores: RwLock::new(0),
         }
     }
@@ -81,6 +84,7 @@ impl Stores {
             .map(|(id, ledger)| (*id, self.of(*id).end_generation(ledger.horizon.first)))
             .collect();
         let durable = self.written.lock().clone();
+        *self.before_capture.lock() = Some(durable.clone());
         let deleted = self
             .by_id
             .lock()
@@ -97,11 +101,19 @@ impl Stores {
         }
     }
 
+    /// The snapshot of the last capture will not be durable, so the trees must not advance to it.
+    pub(in crate::quorum) fn discard_snapshot(&self) {
+        if let Some(durable) = self.before_capture.lock().take() {
+            *self.written.lock() = durable;
+        }
+    }
+
     /// Ends every use of the files, before the shard's directory is replaced.
     pub(in crate::quorum) fn close(&self) {
         *self.restores.write() += 1;
         self.by_id.lock().clear();
         self.written.lock().clear();
+        *self.before_capture.lock() = None;
     }
 
     /// Follows [`Self::close`]. The directory is empty if the snapshot brings the trees.

@@ -201,6 +201,9 @@ impl Group {
             0..4 => self.members[at].durable = Some((entries, self.members[at].write_snapshot())),
             4 => self.members[at].restart(&self.log),
             5 => {
+                // The disk has no room for the end of the first snapshot.
+                self.members[at].write_snapshot();
+                self.members[at].shard.snapshot_ended(false);
                 // The member dies before this snapshot replaces the one before it.
                 self.members[at].write_snapshot();
                 self.members[at].restart(&self.log);

@@ -19,6 +19,7 @@ use super::{Carried, Shards};
 use crate::links::Links;
 use crate::quorum::keeper::{Keeper, Outlook};
 use crate::quorum::membership::Membership;
+use crate::quorum::reclaimer::Reclaimer;
 use crate::quorum::{Shard, feeder, relief};
 use crate::remote::{Remote, pusher};
 
@@ -104,6 +105,7 @@ impl Carrier {
         let (links, outlook) = (&shards.links, Arc::new(Outlook::default()));
         let metrics = shards.metrics.clone();
         let machine = Shard::new(shard, links.clone(), metrics, outlook.clone(), self.dir());
+        let reclaimer = Reclaimer::of(&machine, shards.reclaiming.clone());
         let started = shards
             .groups
             .start_group(GroupId::shard(shard), members, machine);
@@ -130,6 +132,7 @@ impl Carrier {
             )
             .boxed(),
             relief::run(outlook.clone(), group.clone(), links.clone()).boxed(),
+            reclaimer.run(group.clone()).boxed(),
             membership.run(self.images.clone()).boxed(),
             announce(shard, group.leader(), links.clone(), self.mesh.clone()).boxed(),
         ] {
