@@ -21,7 +21,8 @@ fn chunk(term: u64, offset: u64, is_last: bool) -> Chunk {
 }
 
 fn files(dir: &TempDir) -> usize {
-    std::fs::read_dir(dir.path()).unwrap().count()
+    let files = std::fs::read_dir(dir.path()).unwrap().map(Result::unwrap);
+    files.filter(|file| file.file_name() != "reserve").count()
 }
 
 #[tokio::test]
