@@ -1,4 +1,4 @@
-//! What a broker may report while it is cut off from the metadata quorum.
+//! The status of a broker that is cut off from the metadata quorum.
 //!
 //! Its image stops changing then, so it still shows dead brokers as unfenced and their partitions as led. Status is
 //! computed from [`Handle::observed`] instead. No command may be.

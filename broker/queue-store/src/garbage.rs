@@ -5,7 +5,7 @@
 
 use machine::queue::Volume;
 
-/// What a record takes beside the counted size of its message, if the envelope is small.
+/// The bytes of a record beside the counted size of its message, if the envelope is small.
 const RECORD_BYTES: u64 = 64;
 /// A busy log is left alone until its garbage is this many times what it wrote since the last check.
 const BUSY_FACTOR: u64 = 16;
@@ -13,7 +13,7 @@ const BUSY_FACTOR: u64 = 16;
 /// The bytes that unsettled messages take in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Estimate {
-    /// What the last pass left beyond the estimate, such as large headers and dead letters.
+    /// The bytes that the last pass left beyond the estimate, such as large headers and dead letters.
     unexplained_bytes: u64,
     /// The messages at that time.
     messages: u64,

@@ -61,7 +61,7 @@ impl Output {
             .flush()
             .map_err(Error::io("write", new.path()))?;
         let file = self.writer.get_ref();
-        // What has no timestamps ages by when it was written.
+        // Retention uses the modification time of a segment whose records have no timestamps.
         let written_ms = newest.modified_ms()?.max(0).cast_unsigned();
         file.set_modified(UNIX_EPOCH + Duration::from_millis(written_ms))
             .map_err(Error::io("write", new.path()))?;

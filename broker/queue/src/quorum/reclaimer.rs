@@ -31,7 +31,7 @@ const QUIET_BYTES: u64 = 1 << 20;
 /// About what a ledger's receipt takes in a snapshot for another member.
 const RECEIPT_BYTES: u64 = 40;
 
-/// What a member holds.
+/// A member's messages and disk use at one check.
 #[derive(Clone, Copy, Debug, Default)]
 struct Holdings {
     volume: Volume,

@@ -38,7 +38,7 @@ pub(super) struct Snapshots {
     estimate: Estimate,
 }
 
-/// What the log takes on the disk.
+/// The body log's disk use, and the state of its snapshots.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::quorum) struct Usage {
     pub(in crate::quorum) stored_bytes: u64,

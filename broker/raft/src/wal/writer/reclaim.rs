@@ -159,7 +159,7 @@ impl Writer {
 
     fn retire(&mut self, sequence: u64) -> io::Result<()> {
         let retired = self.files.write().remove(&sequence);
-        // Whoever still reads it must not find what is written into it next. Nobody can begin to.
+        // A file that a reader still holds is removed, not reused. No new reader can find it.
         let read = retired.is_some_and(|file| Arc::strong_count(&file) > 1);
         let path = file::path(&self.dir, sequence);
         if self.spares.len() < SPARES_MAX && !read {
