@@ -160,14 +160,19 @@ def ledger(consumer: str) -> Any:
 
 
 def await_ledger(consumer: str, **wanted: int) -> Any:
-    def matching() -> Any:
-        status = ledger(consumer)
-        return status if all(status[key] == value for key, value in wanted.items()) else None
+    """Fails when the ledger stands still. The time for many receipts depends on the machine and the build."""
+    status = None
+
+    def changed() -> Any:
+        now = ledger(consumer)
+        return now if status is None or any(now[key] != status[key] for key in wanted) else None
 
     try:
-        return until(f"{consumer} to have {wanted}", matching)
+        while status is None or any(status[key] != value for key, value in wanted.items()):
+            status = until(f"{consumer} to have {wanted}", changed)
     except AssertionError as error:
         raise AssertionError(f"{error}: {ledger(consumer)}") from None
+    return status
 
 
 def process(broker: int) -> int:
