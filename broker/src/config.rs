@@ -75,6 +75,7 @@ impl Config {
                 calls_max: given.bytes("millrace.peer.calls", 8192)?,
                 // The node sets it once the certificates are loaded.
                 security: broker_peer::Security::default(),
+                vetting: None,
             },
             raft: broker_raft::Config {
                 wal_file_bytes: given.bytes("millrace.wal.file.bytes", 64 << 20)?,

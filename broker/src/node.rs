@@ -1,7 +1,7 @@
 //! Composition root: builds every part in dependency order, runs them, drains them.
 //!
 //! ```text
-//! sockets -> certificates -> admin probes -> data directory -> mesh -> raft groups -> metadata: registers
+//! sockets -> certificates -> admin probes -> data directory -> mesh: vets it -> raft groups -> metadata: registers
 //!         -> partitions -> coordinators -> queues -> fronts: is let in once it has caught up
 //! ```
 
@@ -14,23 +14,24 @@ use broker_auth::Listeners;
 use broker_metadata::{self as metadata, Registration};
 use broker_peer::{self as peer, Mesh};
 use broker_raft::Groups;
+use broker_recovery::{Coordinator, Witness};
 use broker_runtime::telemetry::Telemetry;
 use commitlog::{DataDir, Shutdown};
 use futures::future::BoxFuture;
 use machine::metadata::image::Listener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Mutex, watch};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::Config;
 use advertising::Advertising;
-use identity::Identity;
 use serving::Serving;
 pub use sockets::Sockets;
 
 mod advertising;
+mod directory;
 mod identity;
 mod life;
 mod metrics;
@@ -53,6 +54,8 @@ pub struct Node {
     telemetry: Telemetry,
     mesh: Mesh,
     groups: Groups,
+    witness: Arc<Witness>,
+    witnessing: JoinSet<()>,
     metadata: metadata::Handle,
     registration: watch::Receiver<Option<Registration>>,
     /// Registers, starts what serves clients and stays in; ends only with a failure.
@@ -92,18 +95,16 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
     })
 }
 
-/// Reads the write-ahead log on a thread for it.
-async fn open_groups(
-    config: &Config,
-    mesh: &Mesh,
-    data_dir: &Arc<DataDir>,
-) -> anyhow::Result<Groups> {
-    let (raft, mesh, data_dir) = (config.raft.clone(), mesh.clone(), Arc::clone(data_dir));
-    let open = move || {
-        let dir = data_dir.path().join("raft");
-        Groups::open(&dir, raft, mesh, data_dir)
-    };
-    Ok(tokio::task::spawn_blocking(open).await??)
+/// Writes down the life that has registered, before anything serves.
+async fn note_life(data_dir: &DataDir, witness: &Arc<Witness>, epoch: i64) {
+    let (dir, witness) = (data_dir.path().to_owned(), Arc::clone(witness));
+    let (_, begun) = tokio::join!(
+        spawn_blocking(move || life::note(&dir, epoch)),
+        spawn_blocking(move || witness.begin_life(epoch))
+    );
+    if let Ok(Err(error)) = begun {
+        tracing::warn!(%error, "this start is not stored, so the next one will count as one from a copy");
+    }
 }
 
 impl Node {
@@ -128,7 +129,15 @@ impl Node {
             stop_admin,
         ));
         let data_dir = Arc::new(DataDir::lock(&config.log_dir)?);
-        let identity = Identity::open(data_dir.path(), &config)?;
+        let open = {
+            let (config, data_dir) = (Arc::clone(&config), Arc::clone(&data_dir));
+            move || directory::open(&config, &data_dir)
+        };
+        let directory::Opened {
+            identity,
+            storage,
+            witness,
+        } = spawn_blocking(open).await??;
 
         let security = peer::Security::new(
             listeners.peer_tls().cloned(),
@@ -143,22 +152,33 @@ impl Node {
             },
             peer::Config {
                 security: security.clone(),
+                vetting: Some(Arc::clone(&witness) as _),
                 ..config.peer.clone()
             },
             peer_sockets.map(|(socket, _)| socket).collect(),
         );
         opening.connect(mesh.clone());
-        let groups = open_groups(&config, &mesh, &data_dir)
-            .await
-            .context("cannot open the write-ahead log")?;
-        let metadata = metadata::Handle::start(
-            &groups,
+        let groups = Groups::new(storage, config.raft.clone(), mesh.clone());
+        let recovery = Coordinator::start(
+            &config.cluster_id,
             mesh.clone(),
-            &config.voters,
-            metadata::Config::of(&config),
-        )
-        .await
-        .context("cannot start the metadata group")?;
+            groups.clone(),
+            Arc::clone(&witness),
+        );
+        opening.offer_recovery(recovery);
+        let mut witnessing = JoinSet::new();
+        witnessing.spawn(Arc::clone(&witness).watch(mesh.clone()));
+        let starting = async {
+            directory::await_vetting(&config, &mesh, &witness).await;
+            let own = metadata::Config::of(&config);
+            metadata::Handle::start(&groups, mesh.clone(), &config.voters, own).await
+        };
+        let metadata = tokio::select! {
+            biased;
+            stop = witness.stopped() => return Err(stop.into()),
+            started = starting => started.context("cannot start the metadata group")?,
+        };
+        witnessing.spawn(Arc::clone(&witness).follow(metadata.clone()));
         opening.join(metadata.clone(), mesh.alive());
 
         metrics::register(&telemetry, &metadata);
@@ -184,18 +204,18 @@ impl Node {
                 listeners,
                 stop: stop.clone(),
             };
-            let serving = Arc::clone(&serving);
+            let (serving, witness) = (Arc::clone(&serving), Arc::clone(&witness));
             let registering = Registration::register(
                 metadata.clone(),
                 identity.incarnation,
-                life::ended_in_order(&data_dir),
+                (life::ended_in_order(&data_dir), witness.left()),
                 config.rack.clone(),
                 sockets::registered(&endpoints),
             );
             tokio::spawn(async move {
                 let registration = registering.await;
                 tracing::info!(epoch = registration.epoch(), "broker registered");
-                life::note(parts.data_dir.path(), registration.epoch());
+                note_life(&parts.data_dir, &witness, registration.epoch()).await;
                 registration.await_first_level().await;
                 let advertising = Advertising {
                     config: parts.config.clone(),
@@ -222,6 +242,8 @@ impl Node {
             telemetry,
             mesh,
             groups,
+            witness,
+            witnessing,
             metadata,
             registration,
             joining,
@@ -269,6 +291,7 @@ impl Node {
             Ok(why) = halted.wait_for(Option::is_some) => {
                 anyhow::anyhow!(why.clone().unwrap_or_default())
             }
+            stop = self.witness.stopped() => stop.into(),
             ended = &mut self.joining => match ended {
                 Ok(failure) => failure,
                 Err(error) => error.into(),
@@ -339,6 +362,10 @@ impl Node {
             // No log was opened: all is as it was found.
             None => self.data_dir.left() == Shutdown::Clean,
         };
+        self.witnessing.shutdown().await;
+        if let Err(error) = self.witness.store().await {
+            tracing::warn!(%error, "the other brokers' histories are not stored");
+        }
         self.groups.close().await;
         self.mesh.close();
         self.stop_admin.cancel();

@@ -63,6 +63,7 @@
 //! | `GET /v1/rebalance` | | [`Rebalance`] |
 //! | `POST /v1/rebalance` | [`RebalanceRequest`] | [`RebalancePlan`] |
 //! | `DELETE /v1/rebalance` | | 204; idempotent |
+//! | `POST /v1/recovery` | [`RecoveryRequest`] | [`RecoveryReport`]; answers without a quorum; 409 while a majority answers |
 //! | `GET /v1/security` | | [`Security`] of the broker that answers |
 //! | `GET /v1/listeners` | | `[`[`Advertised`]`]` of brokers with TLS, SASL or several Kafka listeners |
 //! | `GET /v1/users` | | `[`[`User`]`]` |
@@ -131,6 +132,7 @@ mod owner;
 mod partition;
 mod quota;
 mod rebalance;
+mod recovery;
 mod restart;
 mod route;
 mod salvage;
@@ -187,6 +189,9 @@ pub use quota::{Quota, QuotaChange};
 pub use rebalance::{
     BrokerLoad, Cordon, Holdings, Load, Move, Moved, NAMES_MAX, Rebalance, RebalanceCause,
     RebalancePlan, RebalanceRequest, RebalanceRun, RebalanceState,
+};
+pub use recovery::{
+    RECOVERY_NAME_CHARS_MAX, RecoveredGroup, RecoveryReport, RecoveryRequest, RecoveryState,
 };
 pub use restart::{
     Drain, PERMIT_TTL_MS_MAX, Permit, PermitRelease, PermitRequest, QuorumGroup, Verdict,

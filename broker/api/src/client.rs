@@ -29,6 +29,7 @@ mod kafka;
 mod message;
 mod owner;
 mod rebalance;
+mod recovery;
 mod security;
 mod shard;
 #[cfg(test)]

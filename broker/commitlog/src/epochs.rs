@@ -32,6 +32,11 @@ impl Epochs {
         true
     }
 
+    /// Each epoch with its first offset, oldest first.
+    pub fn entries(&self) -> &[(Epoch, Offset)] {
+        &self.entries
+    }
+
     /// Epoch of the newest records.
     pub fn latest(&self) -> Option<Epoch> {
         self.entries.last().map(|(e, _)| *e)

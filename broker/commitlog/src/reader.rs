@@ -299,6 +299,11 @@ impl Reader {
         self.shared.epochs().end_of(asked, self.end_offset())
     }
 
+    /// Each leader epoch with its first offset, oldest first.
+    pub fn epochs(&self) -> Vec<(Epoch, Offset)> {
+        self.shared.epochs().entries().to_vec()
+    }
+
     /// Epoch of the newest record.
     pub fn latest_epoch(&self) -> Option<Epoch> {
         self.shared.epochs().latest()

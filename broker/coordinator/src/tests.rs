@@ -141,6 +141,7 @@ fn image() -> Image {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
+            left: None,
             levels: machine::metadata::feature::Levels::BUILD,
         },
         0,

@@ -25,6 +25,7 @@ pub mod growth;
 pub mod image;
 pub mod indexes;
 pub mod kafka_feature;
+pub mod longest;
 pub mod owner;
 pub mod parameter;
 mod partition;
@@ -34,8 +35,10 @@ mod queues;
 pub mod quota;
 mod reassignment;
 pub mod rebalance;
+pub mod recovery;
 pub mod registry;
 mod restart;
+pub mod restarted;
 pub mod security;
 pub mod shard;
 pub mod submission;
@@ -94,10 +97,11 @@ impl Image {
                 rack,
                 endpoints,
                 previous_epoch,
+                left,
                 levels,
             } => {
                 feature::check(self, id, levels)?;
-                let life = (incarnation, previous_epoch);
+                let life = (incarnation, previous_epoch, left);
                 let is_first = self.next_broker_epoch == 0;
                 let is_new = !self.brokers.contains_key(&id);
                 let reply = broker::register(self, id, life, rack, endpoints, levels)?;
@@ -240,6 +244,7 @@ impl Image {
             Command::SetFailurePolicy { group, policy } => {
                 failure::set(self, &group, policy.map(|policy| *policy))
             }
+            Command::Recovery(request) => Ok(recovery::carry_out(self, request)),
             Command::Rebalance(request) => rebalance::carry_out(self, request, now_ms),
             Command::SetApplied {
                 object,

@@ -88,6 +88,7 @@ mod tests {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
+            left: None,
             levels: Levels::BUILD,
         };
         let Reply::Registered { epoch } = metadata.submit(register).await.unwrap() else {

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use broker_config::Voter;
 use broker_peer::{Mesh, Service};
-use broker_raft::{Bootstrap, Group, Groups, Members, ProposeError};
+use broker_raft::{Bootstrap, Group, GroupId, Groups, Members, ProposeError, is_damage};
 use broker_runtime::clock::wall_ms;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -37,24 +37,28 @@ use unclean::UncleanElections;
 mod applied;
 mod config;
 mod contact;
+mod elections;
 mod followers;
 mod forwarding;
 mod growth;
 mod leadership;
 mod lease;
 mod liveness;
+mod lives;
 mod neighbours;
 mod outage;
 mod producer_ids;
 mod quorum;
 mod registration;
 mod replica;
+mod shards;
 mod submissions;
 mod unclean;
 mod voters;
 
 pub use config::Config;
 pub use contact::Contact;
+pub use elections::LogEnds;
 pub use growth::Growth;
 pub use leadership::Leadership;
 pub use lease::Freshness;
@@ -62,6 +66,7 @@ pub use outage::Outage;
 pub use producer_ids::ProducerIds;
 pub use quorum::{Member, QuorumStatus};
 pub use registration::{Registration, Superseded};
+pub use replica::{logged_image, stored_image};
 pub use voters::directory_text;
 pub use voters::{VoterChange, VoterKey, VoterRefusal};
 
@@ -112,6 +117,7 @@ enum Keeper {
         awaited: AtomicU64,
         applied: Arc<applied::Server>,
         lease: watch::Receiver<lease::Lease>,
+        life: lives::Life,
     },
 }
 
@@ -148,17 +154,29 @@ impl Handle {
             listen: config.discovery,
         };
         let members = Members {
-            voters: ids,
+            voters: ids.clone(),
             preferred,
             // Only the metadata could tell, and they are what would be lost.
             original: false,
             joining: false,
         };
         let unclean = UncleanElections::default();
-        let replica = Replica::new(image.clone(), unclean.clone());
-        let group = groups
-            .start_metadata_group(members, bootstrap, replica)
-            .await?;
+        let group = loop {
+            let replica = Replica::new(image.clone(), unclean.clone());
+            match groups
+                .start_metadata_group(members.clone(), bootstrap.clone(), replica)
+                .await
+            {
+                Err(error) if is_damage(&error) => {
+                    tracing::error!(%error, "the metadata snapshot is damaged; check the disk");
+                    groups
+                        .discard_damaged(GroupId::METADATA, &|| ids.clone(), None)
+                        .await?;
+                    image.send_replace(Arc::new(Image::genesis()));
+                }
+                started => break started?,
+            }
+        };
         let quorum = Quorum::new(group.clone(), mesh.clone(), image.subscribe());
         let (drifting, uninformed) = watch::channel(false);
         tokio::spawn(contact::watch_leader(
@@ -182,6 +200,7 @@ impl Handle {
                 awaited: AtomicU64::new(0),
                 applied: applied.clone(),
                 lease,
+                life: lives::Life::default(),
             },
             submissions: Submissions::new(mesh.this_broker()),
             asked: leadership::Asked::default(),
@@ -191,7 +210,10 @@ impl Handle {
         mesh.serve(Service::Metadata, Arc::new(forwarded));
         mesh.serve(Service::Quorum, Arc::new(quorum.clone()));
         mesh.serve(Service::Applied, applied);
+        lives::serve(&handle, &group, &mesh);
         tokio::spawn(quorum.watch());
+        tokio::spawn(elections::supervise(handle.clone(), mesh.clone()));
+        tokio::spawn(shards::supervise(handle.clone(), groups.clone()));
         tokio::spawn(neighbours::follow(
             handle.watch(),
             voters.to_vec(),

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use super::config::Defaults;
-use super::{Config, Handle};
+use super::{Config, Handle, lives};
 
 #[cfg(test)]
 mod tests;
@@ -68,6 +68,21 @@ pub(super) async fn supervise(metadata: Handle, group: Group, mesh: Mesh, config
             Vec::new()
         };
         let acted = !steps.is_empty();
+        let suspects = steps.iter().filter_map(|step| match step {
+            Step::Fence(id, epoch) => Some((*id, *epoch)),
+            _ => None,
+        });
+        let suspects: Vec<_> = suspects.collect();
+        if !suspects.is_empty()
+            && lives::fence_ended(&metadata, &group, &mesh, &suspects)
+                .await
+                .is_err()
+        {
+            tracing::warn!(
+                ?suspects,
+                "not fenced: this broker does not lead a quorum any more"
+            );
+        }
         for step in steps {
             act(&metadata, &group, step).await;
         }
@@ -154,16 +169,8 @@ fn has_imbalance(image: &Image) -> bool {
 
 async fn act(metadata: &Handle, group: &Group, step: Step) {
     match step {
-        Step::Fence(id, epoch) => {
-            tracing::info!(broker = %id, epoch, "broker is gone: fenced");
-            if metadata
-                .submit_as_leader(Command::FenceBroker { id, epoch })
-                .await
-                .is_err()
-            {
-                tracing::warn!(broker = %id, "not fenced: this broker does not lead a quorum any more");
-            }
-        }
+        // All at once, before the other steps.
+        Step::Fence(..) => {}
         Step::AdoptUncleanDefault(enabled) => {
             tracing::info!(enabled, "unclean elections as the configuration file says");
             let adopt = Command::AdoptUncleanDefault { enabled };

@@ -6,6 +6,7 @@ use std::time::Duration;
 use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::feature::Levels;
 use machine::metadata::image::{Broker, Endpoint};
+use machine::metadata::restarted::Left;
 use model::BrokerId;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
@@ -36,10 +37,11 @@ impl Registration {
     pub async fn register(
         metadata: Handle,
         incarnation: Uuid,
-        previous_epoch: Option<i64>,
+        (previous_epoch, left): (Option<i64>, Option<Left>),
         rack: Option<String>,
         endpoints: Vec<Endpoint>,
     ) -> Self {
+        metadata.await_fences().await;
         loop {
             let reply = metadata
                 .submit(Command::RegisterBroker {
@@ -48,6 +50,7 @@ impl Registration {
                     rack: rack.clone(),
                     endpoints: endpoints.clone(),
                     previous_epoch,
+                    left,
                     levels: Levels::BUILD,
                 })
                 .await;

@@ -4,7 +4,7 @@
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 
-use broker_raft::{Entry, Snapshot, StateMachine, Stuck};
+use broker_raft::{Entry, GroupId, Groups, Snapshot, StateMachine, Stopped, Stuck};
 use bytes::{BufMut, Bytes, BytesMut};
 use machine::metadata::command::Reply;
 use machine::metadata::image::Image;
@@ -34,6 +34,25 @@ impl Replica {
     fn publish(&self) {
         self.publish.send_replace(Arc::new(self.image.clone()));
     }
+}
+
+/// The image after every entry of a stopped broker's metadata log, committed or not. Blocks.
+pub fn stored_image(stopped: &Stopped) -> io::Result<Image> {
+    replayed(|replica| stopped.replay(GroupId::METADATA, replica))
+}
+
+/// As [`stored_image`], of this broker.
+pub fn logged_image(groups: &Groups) -> io::Result<Image> {
+    replayed(|replica| groups.replay(GroupId::METADATA, replica))
+}
+
+fn replayed(replay: impl FnOnce(&mut Replica) -> io::Result<()>) -> io::Result<Image> {
+    let mut replica = Replica::new(watch::Sender::default(), UncleanElections::default());
+    // Elections of the past are not logged again.
+    tracing::subscriber::with_default(tracing::subscriber::NoSubscriber::new(), || {
+        replay(&mut replica)
+    })?;
+    Ok(replica.image)
 }
 
 impl StateMachine for Replica {

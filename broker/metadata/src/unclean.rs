@@ -12,6 +12,7 @@ use imbl::OrdMap;
 use machine::metadata::changes::Change;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Partition, Topic};
+use machine::metadata::recovery::Request;
 use model::TopicId;
 
 /// Partitions that one log line names.
@@ -49,6 +50,9 @@ impl UncleanElections {
 /// False for commands that come by the thousand and never elect uncleanly. An ISR change must also be left out
 /// because it can complete a move: the added replica then joins the ISR and becomes the leader in one step.
 pub(super) fn may_elect(command: &Command) -> bool {
+    if let Command::Recovery(Request::Elect { choices }) = command {
+        return choices.iter().any(|choice| !choice.is_clean);
+    }
     !matches!(
         command,
         Command::AlterPartition { .. } | Command::CreateTopic { .. } | Command::DeleteTopic { .. }

@@ -216,6 +216,7 @@ mod tests {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
+                left: None,
                 levels: Levels::BUILD,
             };
             image.apply(register, 0, 1);

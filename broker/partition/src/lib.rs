@@ -27,6 +27,7 @@ mod inflate;
 mod inspect;
 mod key_versions;
 pub mod leaders;
+mod log_ends;
 mod metrics;
 mod nearby;
 mod peers;
@@ -143,6 +144,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         roster: roster.clone(),
     };
     mesh.serve(Service::Refetch, Arc::new(lender));
+    log_ends::serve(&mesh, roster.clone());
     let space = space::Space::watch(directory.clone(), config.disk_free_bytes_min, &telemetry);
     let logs = directory.join(PARTITIONS);
     std::fs::create_dir_all(&logs)?;

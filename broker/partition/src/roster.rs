@@ -234,7 +234,7 @@ impl Follower {
                 partition_epoch: agreed.partition_epoch,
                 replicas: agreed.replicas.clone(),
                 in_sync: agreed.isr.clone(),
-                eligible: agreed.elr.clone(),
+                eligible: agreed.reserves(),
             },
             settings: match agreed.moved_for {
                 Some(_) => Arc::new(settings.during_move(agreed)),

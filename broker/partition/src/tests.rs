@@ -111,6 +111,7 @@ impl Cluster {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
+            left: None,
             levels: machine::metadata::feature::Levels::BUILD,
         };
         let Reply::Registered { epoch } = self.metadata.submit(registered).await.unwrap() else {

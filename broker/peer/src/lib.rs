@@ -22,6 +22,7 @@ use link::Link;
 use locator::{Locator, Resolver};
 pub use security::Security;
 pub use typed::{Decode, Encode, Json, Question, Unanswered};
+pub use vetting::Vetting;
 
 mod connection;
 mod frame;
@@ -34,6 +35,7 @@ pub mod simulated;
 #[cfg(test)]
 mod tests;
 mod typed;
+mod vetting;
 
 /// Bounds and times of the mesh.
 #[derive(Clone, Debug)]
@@ -53,6 +55,7 @@ pub struct Config {
     /// `millrace.peer.calls`: calls of one peer that may be under way here; more wait unread.
     pub calls_max: usize,
     pub security: Security,
+    pub vetting: Option<Arc<dyn Vetting>>,
 }
 
 impl Config {
@@ -73,6 +76,7 @@ impl Default for Config {
             frame_bytes_max: 128 << 20,
             calls_max: 8192,
             security: Security::default(),
+            vetting: None,
         }
     }
 }
@@ -102,6 +106,16 @@ pub enum Service {
     Applied = 12,
     /// Tells a voter with an empty disk that the caller holds the metadata log.
     Bootstrap = 13,
+    /// The mesh's own: the first call of a connection. See [`Vetting`].
+    Vetting = 14,
+    /// The history of a broker's data directory, and forced recovery.
+    Recovery = 15,
+    /// The state of each Raft group that a broker has.
+    Groups = 16,
+    /// Whether a broker's process is still the one that has registered.
+    Lives = 17,
+    /// The ends of the logs of offline partitions.
+    LogEnds = 18,
     /// Sizes of a broker's replicas, and the controller's progress with its moves.
     Rebalancer = 20,
     /// Announces a client's connection that one broker forwards to another by SNI.
@@ -395,9 +409,25 @@ impl Mesh {
         self.link(to)?.send(service, message)
     }
 
+    /// Waits until each peer has been connected or tried once. A peer whose name does not resolve is never tried.
+    pub fn await_attempts(&self) -> BoxFuture<'static, ()> {
+        let peers = self.0.peers.read();
+        let attempts: Vec<_> = peers.values().map(|peer| peer.link.attempted()).collect();
+        Box::pin(async move {
+            for mut attempted in attempts {
+                let _removed = attempted.wait_for(|attempted| *attempted).await;
+            }
+        })
+    }
+
     /// The data directory of the process that answered last for `broker`; `None` before one did.
     pub fn incarnation(&self, broker: BrokerId) -> Option<Uuid> {
         self.link(broker).ok()?.incarnation()
+    }
+
+    /// Whether a connected peer runs a release without [`Vetting`].
+    pub fn is_unvetted(&self, peer: BrokerId) -> bool {
+        self.link(peer).is_ok_and(|link| link.is_unvetted())
     }
 
     /// The latest lost connection to a peer. It is set before [`Mesh::alive`] changes.

@@ -39,6 +39,8 @@ pub(super) struct Link {
     incarnation: Mutex<Option<Uuid>>,
     last_loss: Mutex<Option<Loss>>,
     next_correlation: AtomicU64,
+    /// See [`super::Mesh::await_attempts`].
+    attempted: watch::Sender<bool>,
 }
 
 /// Who waits for the reply to which correlation id; `None` when the connection has ended, so that
@@ -49,6 +51,7 @@ type Calls = Option<HashMap<u64, oneshot::Sender<Result<Bytes, Error>>>>;
 struct Connection {
     remote: SocketAddr,
     is_tls: bool,
+    is_unvetted: bool,
     outbox: Outbox,
     calls: Arc<Mutex<Calls>>,
 }
@@ -63,6 +66,7 @@ impl Link {
             incarnation: Mutex::new(None),
             last_loss: Mutex::new(None),
             next_correlation: AtomicU64::new(1),
+            attempted: watch::Sender::new(false),
         }
     }
 
@@ -109,6 +113,10 @@ impl Link {
         self.knocked.notify_one();
     }
 
+    pub(super) fn attempted(&self) -> watch::Receiver<bool> {
+        self.attempted.subscribe()
+    }
+
     pub(super) fn incarnation(&self) -> Option<Uuid> {
         *self.incarnation.lock()
     }
@@ -132,6 +140,11 @@ impl Link {
     /// Where the peer is connected now.
     pub(super) fn remote_ip(&self) -> Option<IpAddr> {
         Some(self.connection.lock().as_ref()?.remote.ip())
+    }
+
+    pub(super) fn is_unvetted(&self) -> bool {
+        self.current()
+            .is_ok_and(|connection| connection.is_unvetted)
     }
 
     pub(super) fn is_plain(&self) -> bool {
@@ -172,6 +185,7 @@ impl Link {
                         connection: &connection,
                     };
                     report(true);
+                    self.attempted.send_replace(true);
                     let moved = async {
                         // An address that no longer changes must not end the connection.
                         if address.changed().await.is_err() {
@@ -225,13 +239,19 @@ impl Link {
         let connect = timeout(self.config.suspect_after, select_ok(connects));
         let (stream, remote) = tokio::select! {
             biased;
-            connected = connect => connected??.0,
+            connected = connect => {
+                let connected = connected.map_err(io::Error::from).and_then(|connected| connected);
+                connected.inspect_err(|_| self.attempted.send_modify(|tried| *tried = true))?.0
+            }
             () = locator.search() => return Err(io::Error::other("a newer address is known")),
         };
         let greeted = self.greet(identity, stream, remote).await;
         match &greeted {
             Ok(_) => locator.succeeded(remote),
-            Err(_) => locator.failed(remote),
+            Err(_) => {
+                locator.failed(remote);
+                self.attempted.send_replace(true);
+            }
         }
         greeted
     }
@@ -261,17 +281,20 @@ impl Link {
                 theirs.from, theirs.cluster_id, self.to, identity.cluster_id
             )));
         }
-        *self.incarnation.lock() = Some(theirs.incarnation);
-        let connection = Connection {
+        let mut connection = Connection {
             remote,
+            is_unvetted: false,
             is_tls: stream.is_tls(),
             outbox: Outbox::start(stream.writer, self.config.queue_bytes_max),
             calls: Arc::new(Mutex::new(Some(HashMap::new()))),
         };
-        Ok((
-            Inbox::new(stream.reader, self.config.frame_bytes_max),
-            connection,
-        ))
+        let mut inbox = Inbox::new(stream.reader, self.config.frame_bytes_max);
+        if let Some(vetting) = &self.config.vetting {
+            connection.is_unvetted =
+                super::vetting::ask(&**vetting, self.to, &connection.outbox, &mut inbox).await?;
+        }
+        *self.incarnation.lock() = Some(theirs.incarnation);
+        Ok((inbox, connection))
     }
 
     /// Matches replies and beats until the connection ends or the peer is silent for too long.
@@ -368,6 +391,7 @@ mod tests {
         let connection = Connection {
             remote: listener.local_addr().unwrap(),
             is_tls: false,
+            is_unvetted: false,
             outbox: Outbox::start(
                 broker_net::Stream::plain(stream.unwrap()).unwrap().writer,
                 1024,

@@ -105,15 +105,24 @@ async fn serve(
             return Ok(());
         }
     };
-    knock(theirs.from, remote.ip().to_canonical());
     let forbidden = config.security.forbids(stream.is_tls());
     let replaced = position.replaced();
     tokio::pin!(forbidden, replaced);
     let outbox = Outbox::start(stream.writer, config.queue_bytes_max);
     let mut inbox = Inbox::new(stream.reader, config.frame_bytes_max);
+    let mut first = match &config.vetting {
+        Some(vetting) => {
+            super::vetting::answer(&**vetting, theirs.from, &outbox, &mut inbox).await?
+        }
+        None => None,
+    };
+    knock(theirs.from, remote.ip().to_canonical());
     let calls = Arc::new(Semaphore::new(config.calls_max));
     loop {
-        while let Some((header, payload)) = inbox.buffered()? {
+        while let Some((header, payload)) = first
+            .take()
+            .map_or_else(|| inbox.buffered(), |frame| Ok(Some(frame)))?
+        {
             if !position.admit_frame() {
                 return Ok(());
             }

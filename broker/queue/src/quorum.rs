@@ -347,7 +347,12 @@ impl StateMachine for Shard {
         self.send_acknowledged();
         self.resend();
         if let Some(error) = self.lost.take() {
-            return Err(Stuck::Disk(error.to_string()));
+            let stuck = if broker_raft::is_damage(&error) {
+                Stuck::Damaged
+            } else {
+                Stuck::Disk
+            };
+            return Err(stuck(error.to_string()));
         }
         self.publish_outlook(entry.now_ms);
         Ok(replies)

@@ -15,6 +15,7 @@ use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::damage::{Damage, Found};
 use super::halt::Halt;
 use super::leading::Leading;
 use super::snapshot::{Preamble, Shelf, Stored};
@@ -61,6 +62,7 @@ struct Shared {
     stopped: AtomicBool,
     /// What the last one took on the disk.
     snapshot_bytes: AtomicU64,
+    damage: Found,
 }
 
 struct State {
@@ -93,6 +95,10 @@ impl Applier {
             let (preamble, mut reader) = stored.read()?;
             state.restore(preamble, &mut reader)?;
         }
+        if parts.log.lock().purged() > state.applied {
+            let why = "the snapshot is missing, or is older than the log";
+            return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+        }
         let applied = state.applied.map_or(0, |id| id.index);
         let snapshot_bytes = parts.shelf.size_bytes(parts.group);
         let mut clock = Steady::new();
@@ -107,7 +113,12 @@ impl Applier {
             state: Mutex::new(state),
             applied: watch::channel(applied).0,
             stopped: AtomicBool::new(false),
+            damage: Found::default(),
         })))
+    }
+
+    pub(super) fn damage(&self) -> &Found {
+        &self.0.damage
     }
 
     /// The group stops on this broker.
@@ -196,7 +207,12 @@ impl Applier {
     fn halt(&self, index: u64, stuck: &Stuck) -> io::Error {
         let group = self.0.parts.group.0;
         let why = format!("entry {index} of raft group {group} {stuck}");
-        self.0.parts.halt.because(why.clone());
+        if let Stuck::Damaged(_) = stuck {
+            tracing::error!(group, "{why}");
+            self.0.damage.raise(Damage::Fatal);
+        } else {
+            self.0.parts.halt.because(why.clone());
+        }
         io::Error::other(why)
     }
 

@@ -196,6 +196,7 @@ pub(super) async fn supervise(
     // The vote by which this broker leads, and how often that leadership was offered.
     let mut offered: Option<(Vote, usize)> = None;
     let mut passed = 0;
+    let mut damage = applier.damage().watch();
     loop {
         let (view_leader, state, vote, voters) = {
             let seen = metrics.borrow_and_update();
@@ -237,7 +238,7 @@ pub(super) async fn supervise(
                     // Its own campaign of before a restart is over.
                     _ => standing_for(&vote).filter(|id| *id != this),
                 },
-                unfit: full || leaves,
+                unfit: full || leaves || *damage.borrow_and_update() != super::Damage::None,
                 passed,
                 offers,
                 group,
@@ -262,6 +263,7 @@ pub(super) async fn supervise(
                 // It ends with the writer of the log, and the group soon after.
                 Ok(()) = room.changed() => true,
                 Ok(()) = leaving.changed() => true,
+                Ok(()) = damage.changed() => true,
                 Ok(()) = members.changed() => true,
             }
         };

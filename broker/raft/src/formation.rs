@@ -11,13 +11,13 @@
 //!   metadata names the directories; nothing older than the metadata could name those of its own group.
 //!
 //! Otherwise it waits, for ever if need be. When the voter that is missing is gone for good, so is what
-//! only it had: whoever accepts that empties the data directories of all voters and starts them together.
+//! only it had: an administrator who accepts that forces a recovery ([`super::forced`]).
 
 use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use broker_peer::{Mesh, Service};
+use broker_peer::Mesh;
 use futures::future::join_all;
 use model::BrokerId;
 use openraft::EmptyNode;
@@ -25,9 +25,10 @@ use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::forced::Orders;
 use super::halt::Halt;
 use super::membership;
-use super::network::{self, LEADERLESS};
+use super::network;
 use super::rejoin::{Goal, Goals, Part, Standing};
 use super::store::Store;
 use super::types::node_id;
@@ -108,6 +109,9 @@ pub(super) struct Formation {
     pub(super) goals: Goals,
     pub(super) part: watch::Sender<Part>,
     pub(super) halt: Halt,
+    pub(super) orders: Orders,
+    /// The log is no evidence that the group is new, even if it is empty.
+    pub(super) is_distrusted: bool,
 }
 
 impl Formation {
@@ -142,8 +146,18 @@ impl Formation {
                 voters.push(this);
             }
             let part = *self.part.borrow();
+            if part != Part::Voter
+                && let Some(goal) = self.orders.goal(&self.mesh, self.group).await
+                && part != Part::Rejoining(goal)
+            {
+                self.begin_to_rejoin(goal).await?;
+                continue;
+            }
             if let Part::Rejoining(goal) = part {
-                return self.reach(goal).await;
+                if self.approach(goal).await? {
+                    return Ok(());
+                }
+                continue;
             }
             if part == Part::Voter && self.raft.is_initialized().await.unwrap_or(true) {
                 return Ok(());
@@ -152,7 +166,15 @@ impl Formation {
             let (others, memberships) = self.ask(&mut voters).await;
             match decide(this, &voters, own, &others, &memberships) {
                 Verdict::Begin { .. } if members.joining => {}
+                Verdict::Begin { .. }
+                    if self.is_distrusted && part == Part::Unknown && !self.begins_anew() =>
+                {
+                    self.tell_wait(&voters, &others, true, &mut told);
+                }
                 Verdict::Begin { form } => {
+                    if self.is_distrusted && part == Part::Unknown {
+                        self.forget_goal().await?;
+                    }
                     self.part.send_replace(Part::Voter);
                     if form {
                         self.form().await;
@@ -165,7 +187,8 @@ impl Formation {
                 // Begun by others meanwhile: its first entries are on their way.
                 Verdict::Rejoin(_) => {}
                 Verdict::Wait => {
-                    let has_begun = others.values().any(|other| !other.is_blank());
+                    let has_begun =
+                        !own.is_blank() || others.values().any(|other| !other.is_blank());
                     // Voters that start together find each other in a moment.
                     if has_begun || begun.elapsed() >= PATIENCE {
                         self.tell_wait(&voters, &others, has_begun, &mut told);
@@ -179,6 +202,12 @@ impl Formation {
             }
             sleep(AGAIN).await;
         }
+    }
+
+    fn begins_anew(&self) -> bool {
+        self.orders
+            .of(self.group)
+            .is_some_and(|order| order.source.is_none())
     }
 
     /// Says who is waited for, whenever that changes.
@@ -205,13 +234,13 @@ impl Formation {
         if has_begun && voters.is_empty() {
             tracing::error!(
                 group,
-                "this broker's log of the group is empty, and the other voters are no majority without it; restore its disk"
+                "this broker has lost its log of the group or a part of it, and the other voters are no majority without it; see `millrace cluster recover --dry-run`"
             );
         } else if has_begun {
             tracing::warn!(
                 group,
                 ?voters,
-                "the group has begun, but this broker's log of it is empty: it takes part once these voters have answered; start them"
+                "this broker has lost its log of the group or a part of it, and takes part once these voters have answered with theirs; start them, or see `millrace cluster recover --dry-run` if their logs are lost"
             );
         } else {
             tracing::warn!(
@@ -256,19 +285,6 @@ impl Formation {
         (standings, memberships)
     }
 
-    /// Tells the voters that this broker leads nothing.
-    async fn disclaim(&self) {
-        let this = self.mesh.this_broker();
-        let voters = self.members.borrow().voters.clone();
-        let voters = voters.iter().filter(|id| **id != this);
-        let telling = voters.map(|voter| {
-            let told = network::request(LEADERLESS, self.group).freeze();
-            self.mesh.call(*voter, Service::Raft, told)
-        });
-        // Told again as long as nobody leads.
-        drop(join_all(telling).await);
-    }
-
     async fn form(&self) {
         let voters = self.members.borrow().voters.clone();
         let nodes: BTreeMap<_, _> = voters
@@ -286,7 +302,7 @@ impl Formation {
             group = self.group.0,
             term = goal.term,
             last = ?goal.last,
-            "the group has begun, but this broker's log of it is empty: it follows without a vote until it has caught up"
+            "the group has begun, but this broker's log of it is empty or incomplete: it follows without a vote until it has caught up"
         );
         let (goals, group) = (self.goals.clone(), self.group);
         tokio::task::spawn_blocking(move || goals.put(group, goal)).await??;
@@ -294,22 +310,27 @@ impl Formation {
         Ok(())
     }
 
-    /// Waits until the log has come to the goal, durably, then votes.
-    async fn reach(&self, goal: Goal) -> io::Result<()> {
+    /// Votes if the log has come to the goal, durably. Otherwise waits a little. Returns whether nothing is left to do.
+    async fn approach(&self, goal: Goal) -> io::Result<bool> {
         let mut metrics = self.raft.metrics();
-        while self.store.last() < goal.last {
-            if metrics.borrow_and_update().current_leader.is_none() {
-                self.disclaim().await;
+        let is_leaderless = metrics.borrow_and_update().current_leader.is_none();
+        if self.store.last() < goal.last {
+            if is_leaderless {
+                let voters = self.members.borrow().voters.clone();
+                network::disclaim(&self.mesh, self.group, &voters).await;
             }
-            if let Ok(Err(_)) = timeout(DISCLAIM_AGAIN, metrics.changed()).await {
-                return Ok(());
-            }
+            let changed = timeout(DISCLAIM_AGAIN, metrics.changed()).await;
+            return Ok(matches!(changed, Ok(Err(_))));
         }
         self.store.sync().await?;
-        let (goals, group) = (self.goals.clone(), self.group);
-        tokio::task::spawn_blocking(move || goals.remove(group)).await??;
+        self.forget_goal().await?;
         self.part.send_replace(Part::Voter);
         tracing::info!(group = self.group.0, "caught up: this broker votes again");
-        Ok(())
+        Ok(true)
+    }
+
+    async fn forget_goal(&self) -> io::Result<()> {
+        let (goals, group) = (self.goals.clone(), self.group);
+        tokio::task::spawn_blocking(move || goals.remove(group)).await?
     }
 }

@@ -15,6 +15,7 @@ use tokio::task::JoinHandle;
 
 use super::applier::{self, Applier};
 use super::config::openraft_config;
+use super::forced::{Forced, Orders, Seeder};
 use super::formation::Formation;
 use super::group::{Queue, Replicated};
 use super::halt::{self, Halt};
@@ -23,17 +24,24 @@ use super::rejoin::{Goals, Part};
 use super::server::{Served, Server};
 use super::snapshot::Shelf;
 use super::store::Store;
-use super::wal::{self, Wal};
+#[cfg(test)]
+use super::wal;
+use super::wal::Wal;
 use super::{
     Config, Group, GroupId, Members, Raft, StateMachine, compaction, election, local, network,
     proposer, types,
 };
 
 mod bootstrap;
+mod discarding;
 mod erasure;
+mod reports;
+mod storage;
 
 pub use bootstrap::Bootstrap;
 pub use erasure::Remains;
+pub use reports::Report;
+pub use storage::Storage;
 
 /// How long a stopping broker waits for one group to be led by another.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -60,6 +68,9 @@ struct Durable {
     shelf: Arc<Shelf>,
     server: Arc<Server>,
     goals: Goals,
+    orders: Orders,
+    /// Groups that do not run because their files are damaged.
+    damaged: Mutex<std::collections::BTreeSet<GroupId>>,
     writer: Mutex<Option<std::thread::JoinHandle<()>>>,
 }
 
@@ -108,42 +119,63 @@ impl Groups {
         groups
     }
 
-    /// Opens the write-ahead log and the snapshots in `dir` and serves [`Service::Raft`]. `keep` (the
-    /// lock of the data directory) is held until the log's thread has ended.
+    /// [`Storage::open`] and [`Groups::new`] in one.
     pub fn open(
         dir: &Path,
         config: Config,
         mesh: Mesh,
         keep: impl Send + 'static,
     ) -> io::Result<Self> {
-        let wal_config = wal::Config {
-            file_bytes: config.wal_file_bytes,
-            files_max: config.wal_files_max,
-            waiting_bytes_max: config.wal_waiting_bytes_max,
-            shrink_interval: Duration::from_secs(1),
-        };
-        std::fs::create_dir_all(dir)?;
-        let (wal, writer) = Wal::open(&dir.join("wal"), wal_config, keep)?;
-        let shelf = Arc::new(Shelf::open(&dir.join("snapshots"))?);
+        Ok(Self::new(Storage::open(dir, &config, keep)?, config, mesh))
+    }
+
+    /// Serves [`Service::Raft`] and [`Service::Groups`].
+    pub fn new(storage: Storage, config: Config, mesh: Mesh) -> Self {
+        let Storage {
+            dir,
+            wal,
+            writer,
+            shelf,
+            goals,
+        } = storage;
         let server = Arc::new(Server::default());
         mesh.serve(Service::Raft, Arc::clone(&server) as _);
-        Ok(Self(Arc::new(Shared {
+        let groups = Self(Arc::new(Shared {
             this: mesh.this_broker(),
             config: Arc::new(config),
             durable: Some(Durable {
-                dir: dir.to_owned(),
+                dir,
                 mesh,
                 wal,
                 shelf,
                 server,
-                goals: Goals::new(dir),
+                goals,
+                orders: Orders::default(),
+                damaged: Mutex::default(),
                 writer: Mutex::new(Some(writer)),
             }),
             tasks: Mutex::default(),
             halt: Halt::default(),
             #[cfg(any(test, feature = "testing"))]
             consensus: std::sync::OnceLock::new(),
-        })))
+        }));
+        groups.serve_reports();
+        groups
+    }
+
+    /// As [`super::Stopped::replay`], also of a group that runs. Blocks, and may fail while the group purges its log.
+    pub fn replay(&self, id: GroupId, machine: &mut dyn StateMachine) -> io::Result<()> {
+        let Some(Durable { shelf, wal, .. }) = &self.0.durable else {
+            return Ok(());
+        };
+        super::replay::replay(shelf, &wal.log(id), wal.files(), id, machine)
+    }
+
+    /// Takes over the orders of the latest forced recovery.
+    pub fn force(&self, orders: &[Forced]) {
+        if let Some(durable) = &self.0.durable {
+            durable.orders.replace(orders);
+        }
     }
 
     /// Largest command that a group of this broker takes, in bytes.
@@ -157,7 +189,8 @@ impl Groups {
     /// know nothing begins as [`super::formation`] says; brokers that are no voters follow.
     ///
     /// # Errors
-    /// When what is on disk cannot be read. The broker must stop then ([`Groups::halted`]).
+    /// When what is on disk cannot be read. The broker must stop then ([`Groups::halted`]), unless the error
+    /// [`super::is_damage`]: then call [`Groups::discard_damaged`], and start the group again.
     pub fn start_group(
         &self,
         id: GroupId,
@@ -176,7 +209,9 @@ impl Groups {
     ) -> BoxFuture<'_, io::Result<Group>> {
         Box::pin(async move {
             let started = self.start(id, members, machine).await;
-            if let Err(error) = &started {
+            if let Err(error) = &started
+                && !super::is_damage(error)
+            {
                 let group = id.0;
                 let why = format!("raft group {group} cannot start on this broker: {error}");
                 self.0.halt.because(why);
@@ -216,24 +251,31 @@ impl Groups {
         let voter = members.may_count_on(self.0.this);
         let was_empty = store.is_empty();
         // Reads files.
-        let (applier, part) = tokio::task::spawn_blocking(move || {
-            let part = match goals.get(id)? {
-                Some(goal) => Part::Rejoining(goal),
-                None if voter && was_empty => Part::Unknown,
-                None => Part::Voter,
-            };
-            let applier = Applier::open(opening, machine)?;
-            Ok::<_, io::Error>((applier, part))
+        let (applier, noted) = tokio::task::spawn_blocking(move || {
+            let mut noted = goals.get(id)?;
+            if !voter && noted == Some(Part::Unknown) {
+                goals.remove(id)?;
+                noted = None;
+            }
+            Ok::<_, io::Error>((Applier::open(opening, machine)?, noted))
         })
         .await??;
+        let is_distrusted = noted == Some(Part::Unknown);
+        let part = noted.unwrap_or(if voter && was_empty {
+            Part::Unknown
+        } else {
+            Part::Voter
+        });
+        let clients = network::Factory {
+            group: id,
+            mesh: durable.mesh.clone(),
+            campaign: store.campaign().clone(),
+            damage: applier.damage().clone(),
+        };
         let raft = Raft::new(
             types::node_id(self.0.this),
             Arc::new(openraft_config(id)?),
-            network::Factory {
-                group: id,
-                mesh: durable.mesh.clone(),
-                campaign: store.campaign().clone(),
-            },
+            clients.clone(),
             store.clone(),
             applier.clone(),
         )
@@ -246,11 +288,13 @@ impl Groups {
             raft: raft.clone(),
             applier: applier.clone(),
             store: store.clone(),
-            original: members.original,
+            original: members.original && noted.is_none(),
             candidate: voter,
             mesh: durable.mesh.clone(),
             part: part_seen.clone(),
             incoming: incoming.clone(),
+            orders: durable.orders.clone(),
+            group: id,
         };
         durable.server.add(id, served);
         let (queue, waiting) = Queue::new(config, self.command_bytes_max());
@@ -261,6 +305,14 @@ impl Groups {
         let mesh = &durable.mesh;
         let mut tasks = self.0.tasks.lock();
         let mut run = |task: JoinHandle<()>| tasks.push((id, task));
+        let seeder = Seeder {
+            raft: raft.clone(),
+            store: store.clone(),
+            applier: applier.clone(),
+            clients,
+            orders: durable.orders.clone(),
+        };
+        run(tokio::spawn(seeder.run()));
         let formation = Formation {
             raft: raft.clone(),
             group: id,
@@ -270,6 +322,8 @@ impl Groups {
             goals: durable.goals.clone(),
             part,
             halt: self.0.halt.clone(),
+            orders: durable.orders.clone(),
+            is_distrusted,
         };
         run(tokio::spawn(formation.run()));
         run(tokio::spawn(incoming.expire()));
@@ -277,6 +331,7 @@ impl Groups {
             id,
             raft.clone(),
             self.0.halt.clone(),
+            applier.damage().clone(),
         )));
         run(tokio::spawn(election::supervise(
             election::Parts {

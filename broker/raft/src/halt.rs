@@ -1,12 +1,13 @@
 //! What stops a group against its will, and the broker with it: a member that has stopped neither votes
 //! nor applies, and the others cannot tell it from a slow one. A broker that starts again finds out from
 //! its disk what it has. That goes for a queue shard as for the metadata: the broker is the unit that
-//! fails, is seen to, and is restarted.
+//! fails, is seen to, and is restarted. The exception is [`super::damage`], which a restart would not mend.
 
 use openraft::errors::Fatal;
 use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
 
+use super::damage::{Damage, Found};
 use super::{GroupId, Raft};
 
 /// Why the broker must stop; the first reason stays.
@@ -34,13 +35,14 @@ impl Halt {
 }
 
 /// Watches one group for as long as it runs.
-pub(super) async fn watch(group: GroupId, raft: Raft, halt: Halt) {
+pub(super) async fn watch(group: GroupId, raft: Raft, halt: Halt, damage: Found) {
     // Changes rarely, and ends with the group.
     let mut running = raft.server_metrics();
     while running.changed().await.is_ok() {}
     let state = raft.metrics().borrow_watched().running_state.clone();
     let why = match state {
         Err(Fatal::Stopped) => return,
+        _ if damage.get() == Damage::Fatal => return,
         Err(fatal) => fatal.to_string(),
         Ok(()) => "it panicked".to_owned(),
     };

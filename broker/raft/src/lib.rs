@@ -21,7 +21,9 @@ mod campaign;
 mod codec;
 mod compaction;
 mod config;
+mod damage;
 mod election;
+mod forced;
 mod formation;
 mod group;
 mod groups;
@@ -33,6 +35,7 @@ mod membership;
 mod network;
 mod proposer;
 mod rejoin;
+mod replay;
 mod runtime;
 mod server;
 #[cfg(any(test, feature = "testing"))]
@@ -46,8 +49,13 @@ mod wal;
 
 pub use compaction::Footprint;
 pub use config::Config;
+pub use damage::{Damage, is_damage};
+pub use forced::Forced;
 pub use group::{Group, ProposeError, Status};
-pub use groups::{Bootstrap, Groups, Remains};
+pub use groups::{Bootstrap, Groups, Remains, Report, Storage};
+pub use replay::Stopped;
+pub use wal::Synced;
+pub use wal::log::Position;
 
 /// An entry of this size is worth its syncs and round trips.
 pub const WORTH_BYTES: usize = 16 << 10;
@@ -56,7 +64,9 @@ pub const WORTH_BYTES: usize = 16 << 10;
 type Raft = openraft::Raft<TypeConfig, Applier>;
 
 /// Number of a group, the same on every broker, part of the disk format.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 pub struct GroupId(pub u32);
 
 impl GroupId {
@@ -127,10 +137,11 @@ pub enum Stuck {
         "holds a command that this build does not know ({0}); start this broker with the newest build that the cluster runs"
     )]
     UnknownCommand(String),
-    #[error(
-        "needs what its disk does not give back ({0}); give this broker an empty data directory: it gets its part back from the others"
-    )]
+    #[error("needs a file that cannot be read ({0}); check the disk, then start the broker again")]
     Disk(String),
+    /// The group stops on this broker, and the broker goes on. See [`Damage`].
+    #[error("needs a file that is damaged ({0})")]
+    Damaged(String),
 }
 
 /// What a group replicates. `apply` must be deterministic in the entry (but for `leading` and `is_recovered`).

@@ -27,6 +27,7 @@ use super::GroupId;
 use super::campaign::{Campaign, Stage};
 use super::codec::{self, Malformed};
 use super::config::ELECTION_TIMEOUT;
+use super::damage::{Damage, Found, is_damage};
 use super::rejoin::Standing;
 use super::snapshot::Stored;
 use super::types::{TypeConfig, Vote, broker_id, log_id};
@@ -62,10 +63,12 @@ const REST_FACTOR: u32 = 4;
 const REST_MAX: Duration = Duration::from_secs(60);
 
 /// Makes a client of one group on one peer.
+#[derive(Clone)]
 pub(super) struct Factory {
     pub(super) group: GroupId,
     pub(super) mesh: Mesh,
     pub(super) campaign: Campaign,
+    pub(super) damage: Found,
 }
 
 #[derive(Clone)]
@@ -74,11 +77,12 @@ pub(super) struct Client {
     to: BrokerId,
     mesh: Mesh,
     campaign: Campaign,
+    damage: Found,
 }
 
 /// What went wrong with one request.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+pub(super) enum Failure {
     #[error(transparent)]
     Peer(#[from] peer::Error),
     #[error(transparent)]
@@ -105,6 +109,7 @@ impl RaftNetworkFactory<TypeConfig> for Factory {
             to: broker_id(target),
             mesh: self.mesh.clone(),
             campaign: self.campaign.clone(),
+            damage: self.damage.clone(),
         }
     }
 }
@@ -122,6 +127,14 @@ pub(super) async fn probe(mesh: &Mesh, group: GroupId, voter: BrokerId) -> Optio
     let request = request(PROBE, group).freeze();
     let mut reply = mesh.call(voter, Service::Raft, request).await.ok()?;
     codec::standing(&mut reply).ok()
+}
+
+/// Tells these voters that this broker leads nothing.
+pub(super) async fn disclaim(mesh: &Mesh, group: GroupId, voters: &[BrokerId]) {
+    let others = voters.iter().filter(|id| **id != mesh.this_broker());
+    let told = request(LEADERLESS, group).freeze();
+    let telling = others.map(|voter| mesh.call(*voter, Service::Raft, told.clone()));
+    drop(futures::future::join_all(telling).await);
 }
 
 /// Asks a voter how far its election has come; idle when there is no answer.
@@ -148,7 +161,7 @@ impl Client {
         Ok(reply)
     }
 
-    fn start_append(
+    pub(super) fn start_append(
         &self,
         append: &AppendEntriesRequest<TypeConfig>,
     ) -> impl Future<Output = Result<AppendEntriesResponse<TypeConfig>, Failure>> + Send + use<>
@@ -173,7 +186,7 @@ impl Client {
         Ok(codec::vote_response(&mut reply)?)
     }
 
-    async fn send_snapshot(
+    pub(super) async fn send_snapshot(
         &self,
         vote: Vote,
         snapshot: SnapshotOf<TypeConfig, Stored>,
@@ -187,7 +200,7 @@ impl Client {
         // Making it whole copies every body of a shard, and openraft tries ten times a second.
         self.call(request(PROBE, self.group)).await?;
         let began = Instant::now();
-        let file = completed(stored).await;
+        let file = completed(stored, &self.damage).await;
         let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
         let sent = async { self.send_file(vote, &meta, file?).await }.await;
         if sent.is_err() {
@@ -228,9 +241,12 @@ impl Client {
     }
 }
 
-async fn completed(stored: Stored) -> Result<std::fs::File, Failure> {
+async fn completed(stored: Stored, damage: &Found) -> Result<std::fs::File, Failure> {
     let whole = tokio::task::spawn_blocking(move || stored.whole()).await;
     let whole = whole.unwrap_or_else(|error| Err(io::Error::other(error)));
+    if whole.as_ref().is_err_and(is_damage) {
+        damage.raise(Damage::Latent);
+    }
     whole.map_err(|error| Failure::Incomplete(error.to_string()))
 }
 

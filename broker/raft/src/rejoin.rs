@@ -1,5 +1,5 @@
 //! What a voter does that may have forgotten: its log of a group is empty, though the group may have
-//! begun.
+//! begun, or it is *distrusted* because its files were damaged or are an older copy.
 //!
 //! A voter that lost its disk has lost two things that others count on: whom it promised its vote, and
 //! what it acknowledged. Were it to vote again at once, it could elect a leader that lacks what was
@@ -13,7 +13,7 @@
 //! 3. Once its log reaches as far as any did, it is a [`Part::Voter`] as before.
 //!
 //! With as many voters gone for good as a group survives, the rest goes on without it; with one more,
-//! nobody can tell what was committed, and it stays out.
+//! nobody can tell what was committed, and it stays out until a recovery is [`super::forced`].
 //!
 //! Why every other voter, and not a majority? A majority does know all that is committed. It need not know
 //! what is on its way from this voter's earlier life. Of five voters, let Z stand for term 8, have this
@@ -33,7 +33,7 @@ use super::types::{LogId, log_id, term};
 /// The part that this broker takes in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
-    /// Its log is empty, and it does not know yet whether that is as it should be.
+    /// Its log is empty or distrusted, and it does not know yet whether that is as it should be.
     Unknown,
     /// Follows, but does not vote until its log has come to the goal.
     Rejoining(Goal),
@@ -101,22 +101,28 @@ impl Goals {
         self.dir.join(format!("{}.rejoin", group.0))
     }
 
-    /// The goal that was set before the broker stopped; `None` = it is no matter of rejoining.
-    pub(super) fn get(&self, group: GroupId) -> io::Result<Option<Goal>> {
-        let path = self.path(group);
-        match std::fs::read_to_string(&path) {
-            Ok(text) => parse(&text).map(Some).ok_or_else(|| {
-                io::Error::new(
-                    io::ErrorKind::InvalidData,
-                    format!(
-                        "{} is damaged; empty the data directory and let the broker rejoin from nothing",
-                        path.display()
-                    ),
-                )
-            }),
+    /// The part that was set before the broker stopped; `None` = it is no matter of rejoining. A file without a valid goal
+    /// stands for [`Part::Unknown`], whatever the log holds.
+    pub(super) fn get(&self, group: GroupId) -> io::Result<Option<Part>> {
+        match std::fs::read(self.path(group)) {
+            Ok(bytes) => {
+                let goal = std::str::from_utf8(&bytes).ok().and_then(parse);
+                Ok(Some(goal.map_or(Part::Unknown, Part::Rejoining)))
+            }
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(error),
         }
+    }
+
+    /// Notes durably that these logs may lack entries or votes that this broker has promised.
+    pub(super) fn distrust(&self, groups: impl IntoIterator<Item = GroupId>) -> io::Result<()> {
+        let mut groups = groups.into_iter().peekable();
+        if groups.peek().is_none() {
+            return Ok(());
+        }
+        // An empty file needs no free block.
+        groups.try_for_each(|group| File::create(self.path(group))?.sync_all())?;
+        File::open(&self.dir)?.sync_all()
     }
 
     /// Sets the goal, durably.
@@ -178,7 +184,10 @@ mod tests {
             last: Some(log_id(11, 40)),
         };
         goals.put(GroupId(3), goal).expect("written");
-        assert_eq!(goals.get(GroupId(3)).expect("read"), Some(goal));
+        assert_eq!(
+            goals.get(GroupId(3)).expect("read"),
+            Some(Part::Rejoining(goal))
+        );
         let path = dir.path().join("3.rejoin");
         let whole = std::fs::read(&path).expect("there");
         for at in 0..whole.len() {
@@ -186,7 +195,11 @@ mod tests {
             bent[at] ^= 1;
             for image in [&bent[..], &whole[..at]] {
                 std::fs::write(&path, image).expect("damaged");
-                assert!(goals.get(GroupId(3)).is_err(), "byte {at}");
+                assert_eq!(
+                    goals.get(GroupId(3)).expect("read"),
+                    Some(Part::Unknown),
+                    "byte {at}"
+                );
             }
         }
     }

@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use super::applier::Applier;
 use super::campaign::Stage;
 use super::codec::{self, Malformed};
+use super::forced::Orders;
 use super::incoming::{Chunk, Incoming};
 use super::membership::{self, Told};
 use super::network::{
@@ -28,7 +29,7 @@ use super::network::{
 use super::rejoin::Part;
 use super::store::Store;
 use super::types::{Vote, node_id};
-use super::{GroupId, Raft};
+use super::{Damage, GroupId, Raft};
 
 /// How long a candidate's request waits for a voter that has just started; a candidate waits 90 ms.
 const PART_TIMEOUT: Duration = Duration::from_millis(80);
@@ -53,6 +54,8 @@ pub(super) struct Served {
     pub(super) mesh: Mesh,
     pub(super) part: watch::Receiver<Part>,
     pub(super) incoming: Incoming,
+    pub(super) orders: Orders,
+    pub(super) group: GroupId,
 }
 
 impl Server {
@@ -62,6 +65,10 @@ impl Server {
 
     pub(super) fn remove(&self, group: GroupId) -> Option<Served> {
         self.groups.write().remove(&group)
+    }
+
+    pub(super) fn get(&self, group: GroupId) -> Option<Served> {
+        self.groups.read().get(&group).cloned()
     }
 
     pub(super) fn rafts(&self) -> Vec<Raft> {
@@ -116,7 +123,10 @@ impl Served {
                 let response = self.raft.append_entries(append).await;
                 codec::put_appended(&mut reply, &response.map_err(io::Error::other)?);
             }
-            VOTE | PRE_VOTE | TRANSFER | LEADERLESS if !self.votes().await => return Ok(ABSENT),
+            VOTE | PRE_VOTE if !self.is_forced_to_vote(&request) && !self.votes().await => {
+                return Ok(ABSENT);
+            }
+            TRANSFER | LEADERLESS if !self.votes().await => return Ok(ABSENT),
             VOTE => {
                 let vote = codec::vote_request(&mut request)?;
                 let response = self.raft.vote(vote).await.map_err(io::Error::other)?;
@@ -159,7 +169,11 @@ impl Served {
             LEADERLESS => reply.put_u8(u8::from(self.unseat(from).await?)),
             PROBE if request.first() == Some(&STAGE) => reply.put_u8(self.stage() as u8),
             PROBE => {
-                let standing = self.store.standing(*self.part.borrow(), self.original);
+                let mut standing = self.store.standing(*self.part.borrow(), self.original);
+                let damage = self.applier.damage().get();
+                // A damaged member is offered no leadership.
+                standing.has_room &= damage == Damage::None;
+                standing.remembers &= damage != Damage::Fatal;
                 codec::put_standing(&mut reply, &standing);
             }
             MEMBERS => {
@@ -192,6 +206,17 @@ impl Served {
 
     fn follows(&self, leader: &Vote) -> bool {
         self.part.borrow().follows(leader.leader_id.term)
+    }
+
+    /// Whether a forced recovery lets this broker vote for that candidate before it has caught up.
+    fn is_forced_to_vote(&self, request: &Bytes) -> bool {
+        let Part::Rejoining(goal) = *self.part.borrow() else {
+            return false;
+        };
+        let candidate = codec::vote_request(&mut request.clone());
+        let order = self.orders.of(self.group);
+        order.is_some_and(|order| order.goal() == goal)
+            && candidate.is_ok_and(|candidate| candidate.last_log_id >= goal.last)
     }
 
     /// Whether this broker may vote. One that does not know yet finds out in a moment, at the start of

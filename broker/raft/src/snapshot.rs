@@ -84,6 +84,13 @@ impl Shelf {
         Ok(shelf)
     }
 
+    /// Neither makes nor removes a file.
+    pub(super) fn read_only(dir: &Path) -> Self {
+        Self {
+            dir: dir.to_owned(),
+        }
+    }
+
     /// Allocates the reserve, if it is missing and the disk has room.
     pub(super) fn reserve(&self) {
         let path = self.dir.join(RESERVE);

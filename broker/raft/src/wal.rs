@@ -14,7 +14,7 @@
 //! After a failed write or sync the log is poisoned: everything fails until the process starts anew
 //! and finds out by reading what is on disk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -27,14 +27,15 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
 use super::GroupId;
-use log::Log;
+use log::{Log, Position};
 pub(super) use record::{Kind, Record};
 use room::{Backlog, Room};
 
+mod damage;
 mod file;
 pub(super) mod log;
 mod record;
-mod recovery;
+pub(super) mod recovery;
 pub(super) mod room;
 #[cfg(test)]
 mod tests;
@@ -63,7 +64,7 @@ enum Request {
 
 type Logs = RwLock<BTreeMap<GroupId, Arc<Mutex<Log>>>>;
 /// Files that hold live entries or are being written, by sequence number.
-type Files = RwLock<BTreeMap<u64, Arc<File>>>;
+pub(super) type Files = RwLock<BTreeMap<u64, Arc<File>>>;
 
 /// Handle to the log. The writer ends when all are gone or with [`Wal::stop`].
 #[derive(Clone)]
@@ -78,16 +79,65 @@ pub(super) struct Wal {
     files: Arc<Files>,
     failed: watch::Receiver<bool>,
     stopping: Arc<AtomicBool>,
+    synced: Synced,
+}
+
+/// The synced end of the write-ahead log. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Synced(Arc<Mutex<Position>>);
+
+impl Synced {
+    pub fn get(&self) -> Position {
+        *self.0.lock()
+    }
+
+    fn set(&self, end: Position) {
+        *self.0.lock() = end;
+    }
 }
 
 impl Wal {
-    /// Recovers what is in `dir` and starts the writer. `keep` is released when it has ended.
+    #[cfg(test)]
     pub(super) fn open(
         dir: &Path,
         config: Config,
         keep: impl Send + 'static,
     ) -> io::Result<(Self, JoinHandle<()>)> {
-        let recovered = recovery::recover(dir, &config)?;
+        Self::repair_and_open(dir, config, keep, |_| Ok(()))
+    }
+
+    /// Recovers what is in `dir` and starts the writer. `keep` is released when it has ended. `note_hurt` must durably note
+    /// the groups that [`damage`] has hurt, because the repair removes the evidence.
+    pub(super) fn repair_and_open(
+        dir: &Path,
+        config: Config,
+        keep: impl Send + 'static,
+        note_hurt: impl FnOnce(&BTreeSet<GroupId>) -> io::Result<()>,
+    ) -> io::Result<(Self, JoinHandle<()>)> {
+        std::fs::create_dir_all(dir)?;
+        let recovered = recovery::read(dir, file::open)?;
+        note_hurt(&recovered.hurt)?;
+        for hole in &recovered.holes {
+            let path = file::path(dir, hole.at.file);
+            tracing::error!(path = %path.display(), byte = hole.at.offset, "the write-ahead log is damaged, and its other records are kept; check the disk");
+            hole.fill(&file::open(&path)?)?;
+        }
+        if let Some(last) = recovered.files.values().next_back() {
+            // A crash may have come while the file was being allocated, or before its last records were synced.
+            if last.metadata()?.len() < config.file_bytes as u64 {
+                last.set_len(config.file_bytes as u64)?;
+            }
+            last.sync_data()?;
+        }
+        let hurt = recovered
+            .logs
+            .iter()
+            .filter(|(group, _)| recovered.hurt.contains(group));
+        let cuts: Vec<_> = hurt
+            .flat_map(|(group, log)| log.state_records(*group))
+            .collect();
+        let synced = Synced::default();
+        synced.set(recovered.end.unwrap_or_default());
         let logs: Arc<Logs> = Arc::new(RwLock::new(
             recovered
                 .logs
@@ -109,7 +159,7 @@ impl Wal {
             Arc::clone(&files),
             recovered.end,
             Arc::clone(&stopping),
-            (room, Arc::clone(&backlog)),
+            (room, Arc::clone(&backlog), synced.clone()),
         )?;
         let thread = std::thread::Builder::new()
             .name("wal".to_owned())
@@ -126,8 +176,16 @@ impl Wal {
             files,
             failed,
             stopping,
+            synced,
         };
+        if !cuts.is_empty() {
+            wal.write(cuts, Box::new(drop));
+        }
         Ok((wal, thread))
+    }
+
+    pub(super) fn synced(&self) -> &Synced {
+        &self.synced
     }
 
     /// The index of a group, empty if nothing was ever written for it.
@@ -136,7 +194,6 @@ impl Wal {
     }
 
     /// Groups that the log has something of.
-    #[cfg(test)]
     pub(super) fn groups(&self) -> Vec<GroupId> {
         self.logs.read().keys().copied().collect()
     }

@@ -30,6 +30,7 @@ impl World {
         let now_us = self.now_us;
         let node = &mut self.nodes[n];
         node.registered = Some(epoch);
+        node.begin_life(epoch);
         node.place = Place::Serving;
         node.load_watermarks();
         node.sweep_at_ms = node.now_ms(now_us) + SWEEP_EVERY_MS;
@@ -559,7 +560,7 @@ fn membership(agreed: &Partition) -> Membership {
         partition_epoch: agreed.partition_epoch,
         replicas: agreed.replicas.clone(),
         in_sync: agreed.isr.clone(),
-        eligible: agreed.elr.clone(),
+        eligible: agreed.reserves(),
     }
 }
 

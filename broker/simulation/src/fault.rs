@@ -3,7 +3,8 @@
 //! Processes may die, hang and be cut off as they like. Power and disks are lost only so that the
 //! promise of the topic holds ([`Promise`]): without `flush.messages=1` one broker at a time, when
 //! nothing else has gone wrong for as long as it takes to have everything on disk, and nothing else
-//! does until the cluster knows. The same holds for a disk that is replaced.
+//! does until the cluster knows. The same holds for a disk that is replaced. At level 10 all other processes may
+//! die at the moment of such a loss.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -53,6 +54,11 @@ impl World {
                 match loss {
                     Loss::Power => self.cut_power_now(n),
                     Loss::Disk => self.replace_disk(n),
+                }
+                // The other brokers keep their page caches, and the controller knows it.
+                if self.plan.compares_logs && self.plan.dice.chance(500) {
+                    self.count("loss amid an outage");
+                    self.kill_all();
                 }
             } else if self.now_us > since_us + PLANNED_US {
                 self.planned = None;

@@ -21,6 +21,7 @@ mod client;
 mod dice;
 mod disk;
 mod drive;
+mod elections;
 mod event;
 mod fault;
 mod fetcher;

@@ -7,6 +7,7 @@ use std::{
 };
 
 use commitlog::Shutdown;
+use machine::metadata::restarted::Left;
 use machine::replica::{Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use replica::{Local, Watermarks};
@@ -49,6 +50,8 @@ pub(crate) struct Node {
     /// Entries of the metadata log that it has applied. The log is on its disk.
     pub applied: usize,
     pub registered: Option<i64>,
+    /// Its report on the last life that served.
+    pub last_life: Option<Left>,
     pub next_submission: u64,
     pub asked: BTreeMap<u64, Asked>,
     /// Versions that the driver was told.
@@ -104,6 +107,7 @@ impl Node {
             closing: false,
             applied: 0,
             registered: None,
+            last_life: None,
             next_submission: 0,
             asked: BTreeMap::new(),
             told: BTreeMap::new(),

@@ -36,6 +36,8 @@ pub(crate) struct Plan {
     pub(crate) skew_max_ms: u64,
     /// The seed of the transactional producers, if the run has any.
     pub(crate) transactions: Option<u64>,
+    /// The cluster is at level 10.
+    pub(crate) compares_logs: bool,
 }
 
 impl Plan {
@@ -65,6 +67,7 @@ impl Plan {
             rough_ms: dice.between(4_000, 12_000),
             skew_max_ms: dice.one_of(&[0, 50, 60_000]).unwrap_or(0),
             transactions: (seed % 3 == 2).then_some(!seed),
+            compares_logs: seed % 2 == 1,
             dice,
         }
     }

@@ -104,6 +104,10 @@ impl World {
     /// A broker has something for the quorum.
     pub(crate) fn submit(&mut self, n: NodeId, asked: Asked) {
         let life = self.nodes[n].life;
+        if matches!(asked, Asked::Registration) && !self.await_fences(n) {
+            self.later(AGAIN_MS * 1000, Event::Submit(n, life, asked));
+            return;
+        }
         let command = self.command_of(n, &asked);
         let Some(command) = command else { return };
         let node = &mut self.nodes[n];
@@ -168,6 +172,7 @@ impl World {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
+                left: node.last_life,
                 levels: machine::metadata::feature::Levels::BUILD,
             },
             Asked::Unfence => Command::UnfenceBroker {
@@ -321,6 +326,7 @@ impl World {
                 self.fence(n);
             }
         }
+        self.elect_longest();
         if self.plan.dice.chance(30) && self.has_imbalance() {
             self.command(Command::ElectPreferred { partitions: None });
         }
@@ -331,7 +337,11 @@ impl World {
         let id = self.nodes[n].broker();
         let known = self.quorum.image().brokers.get(&id);
         if let Some(epoch) = known.filter(|b| !b.fenced).map(|b| b.epoch) {
-            self.command(Command::FenceBroker { id, epoch });
+            if self.plan.compares_logs {
+                self.fence_ended(n);
+            } else {
+                self.command(Command::FenceBroker { id, epoch });
+            }
         }
     }
 

@@ -127,6 +127,7 @@ impl World {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
+                left: None,
                 levels: machine::metadata::feature::Levels::BUILD,
             });
             let Reply::Registered { epoch } = registered else {
@@ -134,6 +135,7 @@ impl World {
             };
             self.command(Command::UnfenceBroker { id, epoch });
         }
+        self.choose_level();
         let all: Vec<BrokerId> = self.nodes.iter().map(Node::broker).collect();
         let assignment = (0..self.plan.partitions).map(|_| {
             let first = self.plan.dice.index(all.len());
@@ -397,6 +399,7 @@ impl World {
         node.stop();
         node.left = commitlog::Shutdown::Unclean;
         node.disk.restore(remains);
+        node.lose_page_cache();
         node.disk.fill(false);
         self.hang_up(n);
         let after = self.plan.dice.between(50_000, 3_000_000);

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use crate::Config;
 
-const FILE: &str = "broker.properties";
+pub(super) const FILE: &str = "broker.properties";
 /// What Kafka's tools read of a directory: `kafka-metadata-quorum` looks up the directory id of a voter.
 /// Written for them only.
 const KAFKA_FILE: &str = "meta.properties";
@@ -29,7 +29,7 @@ pub(super) enum Mismatch {
     )]
     Unusable { path: PathBuf, source: io::Error },
     #[error(
-        "{0} is damaged; restore it from a copy, or empty this broker's data directory so that it copies everything from the others"
+        "{0} is damaged; restore it from a copy. If this is the right directory and there is no copy, remove only that file: the broker keeps its other files, and rejoins as one that has lost data"
     )]
     Damaged(PathBuf),
     #[error(
@@ -51,15 +51,43 @@ fn seal(text: &str) -> String {
 }
 
 impl Identity {
-    /// Reads the file, or makes it in a new directory.
-    pub(super) fn open(dir: &Path, config: &Config) -> Result<Self, Mismatch> {
+    /// Gives the directory a new id.
+    pub(super) fn renew(dir: &Path, config: &Config) -> io::Result<Self> {
+        let identity = Self {
+            incarnation: Uuid::new_v4(),
+        };
+        identity.write(dir, config)?;
+        identity.tell_tools(dir, config)?;
+        Ok(identity)
+    }
+
+    /// Reads the file, or makes it in a new directory. A damaged one is written again if [`KAFKA_FILE`] confirms the
+    /// configuration and the `recorded` id.
+    pub(super) fn open(
+        dir: &Path,
+        config: &Config,
+        recorded: Option<Uuid>,
+    ) -> Result<Self, Mismatch> {
         let path = dir.join(FILE);
         let unusable = |source| Mismatch::Unusable {
             path: path.clone(),
             source,
         };
-        let identity = match std::fs::read_to_string(&path) {
-            Ok(text) => Self::check(&path, &text, config),
+        let identity = match std::fs::read(&path) {
+            Ok(bytes) => match (
+                Self::check(&path, &String::from_utf8_lossy(&bytes), config),
+                recorded,
+            ) {
+                (Err(Mismatch::Damaged(_)), Some(incarnation))
+                    if (Self { incarnation }).is_told(dir, config) =>
+                {
+                    tracing::error!(path = %path.display(), "the file is damaged, and is written again; check the disk");
+                    let identity = Self { incarnation };
+                    identity.write(dir, config).map_err(unusable)?;
+                    Ok(identity)
+                }
+                (checked, _) => checked,
+            },
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let identity = Self {
                     incarnation: Uuid::new_v4(),
@@ -73,17 +101,25 @@ impl Identity {
         Ok(identity)
     }
 
-    fn tell_tools(&self, dir: &Path, config: &Config) -> io::Result<()> {
-        let path = dir.join(KAFKA_FILE);
-        let text = format!(
+    fn for_tools(&self, config: &Config) -> String {
+        format!(
             "version=1\ncluster.id={}\nnode.id={}\ndirectory.id={}\n",
             config.cluster_id,
             config.node_id,
             directory_text(self.incarnation)
-        );
-        if std::fs::read_to_string(&path).is_ok_and(|written| written == text) {
+        )
+    }
+
+    fn is_told(&self, dir: &Path, config: &Config) -> bool {
+        std::fs::read_to_string(dir.join(KAFKA_FILE))
+            .is_ok_and(|written| written == self.for_tools(config))
+    }
+
+    fn tell_tools(&self, dir: &Path, config: &Config) -> io::Result<()> {
+        if self.is_told(dir, config) {
             return Ok(());
         }
+        let (path, text) = (dir.join(KAFKA_FILE), self.for_tools(config));
         let temporary = dir.join(format!("{KAFKA_FILE}.temporary"));
         std::fs::write(&temporary, text)?;
         std::fs::rename(&temporary, path)

@@ -28,6 +28,8 @@ const CONFIG: &str = "MILLRACE_IT_CONFIG";
 /// Peer port of broker 0; the next ones follow. Below the range that systems hand out by themselves.
 const PEER_PORT: u16 = 17_644;
 
+/// That of the admin API, which a broker serves before it has registered.
+const ADMIN_PORT: u16 = 17_772;
 /// That of the management API, which brokers do not tell each other.
 const MANAGEMENT_PORT: u16 = 17_872;
 /// That of the schema registry, likewise.
@@ -155,10 +157,11 @@ impl Cluster {
         let settings = self.settings.join("\n");
         format!(
             "node.id={id}\ncluster.id=it\nbroker.rack={rack}\nlog.dirs={}\n\
-             listeners=KAFKA://{address}:0,AMQP://{address}:0,ADMIN://{address}:0,PEER://{address}:{port},\
+             listeners=KAFKA://{address}:0,AMQP://{address}:0,ADMIN://{},PEER://{address}:{port},\
              MANAGEMENT://{address}:{},REGISTRY://{}\n\
              controller.quorum.voters={}\nmillrace.wal.file.bytes=4194304\n{settings}\n",
             dir.display(),
+            self.admin(id),
             management_port(id),
             self.registry(id),
             self.voters
@@ -193,10 +196,15 @@ impl Cluster {
         let config = self.data.path().join(format!("{id}.properties"));
         std::fs::write(&config, self.properties(id)).unwrap();
         let process = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "cluster::broker_process", "--ignored"])
+            .args([
+                "--exact",
+                "cluster::broker_process",
+                "--ignored",
+                "--nocapture",
+            ])
             .env(CONFIG, config)
             .stdout(Stdio::null())
-            .stderr(Stdio::null())
+            .stderr(std::fs::File::create(self.errors(id)).unwrap())
             .spawn()
             .unwrap();
         self.brokers[id] = Some(Broker::Apart(process));
@@ -219,6 +227,22 @@ impl Cluster {
         tokio::task::spawn_blocking(move || runtime.shutdown_timeout(LONG))
             .await
             .unwrap();
+    }
+
+    /// The standard error of a broker that is a process of its own.
+    pub(crate) fn errors(&self, id: usize) -> std::path::PathBuf {
+        self.data.path().join(format!("{id}.errors"))
+    }
+
+    /// Waits until a broker that is a process of its own ends. Returns its standard error.
+    pub(crate) async fn exit(&mut self, id: usize) -> String {
+        let pid = rustix::process::Pid::from_raw(self.pid(id).try_into().unwrap()).unwrap();
+        let ended =
+            rustix::process::pidfd_open(pid, rustix::process::PidfdFlags::NONBLOCK).unwrap();
+        let ended = tokio::io::unix::AsyncFd::new(ended).unwrap();
+        drop(timeout(LONG, ended.readable()).await.unwrap().unwrap());
+        self.kill_broker(id);
+        std::fs::read_to_string(self.errors(id)).unwrap()
     }
 
     /// Kills a broker that is a process of its own.
@@ -247,6 +271,15 @@ impl Cluster {
 
     pub(crate) fn metadata(&self, id: usize) -> &Handle {
         self.node(id).metadata()
+    }
+
+    /// `host:port` of a broker's admin API.
+    pub(crate) fn admin(&self, id: usize) -> String {
+        format!(
+            "{}:{}",
+            self.address,
+            ADMIN_PORT + u16::try_from(id).unwrap()
+        )
     }
 
     /// `host:port` of a broker's management API.
@@ -380,6 +413,10 @@ fn broker_process() {
         return;
     };
     let config = Config::load(Path::new(&path), &[]).unwrap();
+    tracing_subscriber::fmt()
+        .with_writer(std::io::stderr)
+        .with_env_filter("info,openraft=warn")
+        .init();
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()

@@ -4,6 +4,7 @@
 
 mod amqp_rules;
 mod cluster;
+mod disasters;
 mod growth;
 mod joining;
 mod kafka;

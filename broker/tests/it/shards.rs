@@ -23,7 +23,10 @@ pub(crate) const SETTINGS: &[&str] = &[
 ];
 
 pub(crate) async fn connect(cluster: &Cluster, broker: usize) -> Client {
-    let address = cluster.address(broker, Listener::Amqp);
+    connect_to(&cluster.address(broker, Listener::Amqp)).await
+}
+
+pub(crate) async fn connect_to(address: &str) -> Client {
     let mut client = Client::connect(address.parse().unwrap()).await;
     let declare = queue::Declare {
         queue: "work".into(),

@@ -30,6 +30,13 @@ pub struct Verdict {
     pub tolerated: Vec<PartitionName>,
     /// Raft groups of one or two members, tolerated for the same reason.
     pub tolerated_groups: Vec<QuorumGroup>,
+    /// The durable classic queues of the broker, and the quorum queues that would have no majority. A classic queue does not
+    /// forbid the stop.
+    #[serde(default)]
+    pub would_stop_queues: super::Named<super::QueueName>,
+    /// The tolerated partitions that would have no leader.
+    #[serde(default)]
+    pub tolerated_offline: Vec<PartitionName>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

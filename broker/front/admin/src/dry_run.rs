@@ -36,6 +36,7 @@ impl DryRun {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
+                left: None,
                 levels: Levels::BUILD,
             };
             if let Reply::Registered { epoch } = apply(&mut image, register) {

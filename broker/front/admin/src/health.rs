@@ -78,7 +78,15 @@ fn members_up(image: &Image, queue: &Queue) -> Option<(usize, usize)> {
         QueueKind::Classic { home } => {
             (queue.durable && queue.exclusive.is_none()).then(|| count(&[home]))
         }
-        QueueKind::Quorum { shard } => Some(count(&image.shards.get(&shard)?.members)),
+        QueueKind::Quorum { shard } => {
+            let shard = image.shards.get(&shard)?;
+            let up = if shard.is_leaderless {
+                0
+            } else {
+                shard.voting(image).count()
+            };
+            Some((up, shard.members.len()))
+        }
         QueueKind::Stream { .. } => None,
     }
 }
@@ -118,7 +126,7 @@ impl Collector for Counts {
             ),
             (
                 "millrace_queues_unavailable",
-                "Quorum queues without a majority, and durable classic queues whose broker is down",
+                "Quorum queues without a majority or a leader, and durable classic queues whose broker is down",
                 health.queues_unavailable.count,
             ),
             (

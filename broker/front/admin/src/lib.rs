@@ -35,6 +35,7 @@ mod pre_stop;
 mod probe;
 mod queue;
 mod rebalance;
+mod recovery;
 mod replay;
 mod restart;
 mod role;

@@ -9,10 +9,11 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
+use axum::routing::{get, post};
 use broker_auth::{AdminPlaintext, Listeners, Security, Settings};
 use broker_metadata as metadata;
 use broker_peer::{Alive, Mesh};
+use broker_recovery::Coordinator;
 use model::BrokerId;
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -30,6 +31,7 @@ struct Inner {
     plaintext: AdminPlaintext,
     handshake_timeout: Duration,
     mesh: OnceLock<Mesh>,
+    recovery: OnceLock<Coordinator>,
     security: OnceLock<Security>,
     stage: Mutex<Stage>,
     whole: OnceLock<Router>,
@@ -55,6 +57,7 @@ impl Opening {
             plaintext: settings.admin_plaintext,
             handshake_timeout: settings.limits.login_timeout,
             mesh: OnceLock::new(),
+            recovery: OnceLock::new(),
             security: OnceLock::new(),
             stage: Mutex::default(),
             whole: OnceLock::new(),
@@ -64,6 +67,15 @@ impl Opening {
     /// From now on `/v1/security` answers.
     pub fn connect(&self, mesh: Mesh) {
         self.0.mesh.get_or_init(|| mesh);
+    }
+
+    /// From now on `/v1/recovery` answers.
+    pub fn offer_recovery(&self, coordinator: Coordinator) {
+        self.0.recovery.get_or_init(|| coordinator);
+    }
+
+    pub(super) fn recovery(&self) -> Option<&Coordinator> {
+        self.0.recovery.get()
     }
 
     /// The logs are read; from now on it is up to the metadata group.
@@ -82,6 +94,7 @@ impl Opening {
         Router::new()
             .route("/healthz", get(probe::health))
             .route("/v1/security", get(security::show))
+            .route("/v1/recovery", post(super::recovery::recover))
             .fallback(answer)
             .layer(axum::middleware::from_fn_with_state(
                 self.clone(),
@@ -116,6 +129,9 @@ impl Opening {
     }
 
     fn reason(&self) -> String {
+        if self.recovery().is_some_and(Coordinator::is_without_vote) {
+            return "starting: this broker's metadata log is damaged or an older copy, so it waits for the other voters; if too few of them have intact logs, see `millrace cluster recover --dry-run`\n".to_owned();
+        }
         match &*self.0.stage.lock() {
             Stage::Recovering => "starting: reading the logs\n".to_owned(),
             Stage::Joining { metadata, alive } => {

@@ -54,7 +54,10 @@ pub(super) async fn watch_catch_up(mut parts: Parts, caught_up: watch::Sender<bo
     caught_up.send_replace(done);
 }
 
-/// Partitions without a leader have nobody to catch up with and do not count. Neither do replicas that a move is adding.
+/// Partitions without a leader have nobody to catch up with and do not count. Neither do replicas that a move is adding,
+/// or shards that do not serve.
 fn in_sync(image: &Image, broker: BrokerId) -> bool {
+    let mut shards = image.shards.values();
     image.indexes().partitions.lagging_on(broker) == 0
+        && !shards.any(|shard| shard.behind.contains(&broker) && shard.serves(image))
 }

@@ -82,13 +82,15 @@ fn view(api: &Api, image: &Image, shard: &shard::Shard) -> Shard {
         Some(Change::Remove(broker)) => (None, Some(broker.0)),
         None => (None, None),
     };
+    let is_led = !shard.is_leaderless && api.parts.metadata.outage().is_none();
+    let leader = api.parts.queues.shard_leader(shard.id).filter(|_| is_led);
     Shard {
         id: shard.id.0,
         members: shard.members.iter().map(|member| member.0).collect(),
         joining,
         leaving,
         preferred: shard.preferred.0,
-        leader: api.parts.queues.shard_leader(shard.id).map(|id| id.0),
+        leader: leader.map(|id| id.0),
         queues: queues.filter(|queue| queue.kind == kind).count(),
     }
 }

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use api::admin::{PartitionName, QuorumGroup, Verdict};
-use machine::metadata::image::{Image, Partition};
+use api::admin::{PartitionName, QueueName, QuorumGroup, Verdict};
+use machine::metadata::image::{Image, Partition, QueueKind};
 use model::BrokerId;
 
 #[cfg(test)]
@@ -47,11 +47,11 @@ pub fn judge(question: &Question<'_>) -> Verdict {
     // While members change, those before and those after may both be needed.
     let shards = shards.flat_map(|shard| {
         [shard.members.clone(), shard.target()]
-            .map(|members| (QuorumGroup::Shard(shard.id.0), members))
+            .map(|members| (QuorumGroup::Shard(shard.id.0), members, &shard.behind[..]))
     });
-    let groups = [(QuorumGroup::Metadata, question.voters.to_vec())];
-    for (group, members) in groups.into_iter().chain(shards) {
-        if !members.contains(&broker) || keeps_majority(image, &members, broker) {
+    let groups = [(QuorumGroup::Metadata, question.voters.to_vec(), &[][..])];
+    for (group, members, behind) in groups.into_iter().chain(shards) {
+        if !members.contains(&broker) || keeps_majority(image, &members, behind, broker) {
             continue;
         }
         if members.len() <= 2 {
@@ -61,10 +61,40 @@ pub fn judge(question: &Question<'_>) -> Verdict {
         }
     }
     sort(&mut verdict);
+    name_queues(&mut verdict, image, broker);
     verdict.may_stop = verdict.would_block_writes.is_empty()
         && verdict.would_go_offline.is_empty()
         && verdict.quorum_critical.is_empty();
     verdict
+}
+
+/// `verdict` has the groups that would lose their majority.
+fn name_queues(verdict: &mut Verdict, image: &Image, broker: BrokerId) {
+    for queue in image
+        .vhosts
+        .values()
+        .flat_map(|vhost| vhost.queues.values())
+    {
+        let would_stop = match queue.kind {
+            QueueKind::Classic { home } => {
+                home == broker && queue.durable && queue.exclusive.is_none()
+            }
+            QueueKind::Quorum { shard } => {
+                let mut groups = verdict
+                    .quorum_critical
+                    .iter()
+                    .chain(&verdict.tolerated_groups);
+                groups.any(|group| *group == QuorumGroup::Shard(shard.0))
+            }
+            QueueKind::Stream { .. } => false,
+        };
+        if would_stop {
+            verdict.would_stop_queues.add(|| QueueName {
+                vhost: queue.vhost.to_string(),
+                name: queue.name.to_string(),
+            });
+        }
+    }
 }
 
 fn weigh(
@@ -79,6 +109,9 @@ fn weigh(
         verdict.would_lose_acks.push(name.clone());
     }
     if partition.in_sync_max() <= min_insync.max(1) {
+        if left == 0 {
+            verdict.tolerated_offline.push(name.clone());
+        }
         verdict.tolerated.push(name);
     } else if left == 0 {
         verdict.would_go_offline.push(name);
@@ -87,10 +120,15 @@ fn weigh(
     }
 }
 
-fn keeps_majority(image: &Image, members: &[BrokerId], broker: BrokerId) -> bool {
+fn keeps_majority(
+    image: &Image,
+    members: &[BrokerId],
+    behind: &[BrokerId],
+    broker: BrokerId,
+) -> bool {
     let left = members
         .iter()
-        .filter(|b| **b != broker && image.is_active(**b))
+        .filter(|b| **b != broker && image.is_active(**b) && !behind.contains(b))
         .collect::<BTreeSet<_>>()
         .len();
     left > members.len() / 2
@@ -101,6 +139,7 @@ fn sort(verdict: &mut Verdict) {
     verdict.would_block_writes.sort();
     verdict.would_go_offline.sort();
     verdict.tolerated.sort();
+    verdict.tolerated_offline.sort();
     verdict.quorum_critical.sort();
     verdict.quorum_critical.dedup();
     verdict.tolerated_groups.sort();

@@ -96,6 +96,7 @@ impl Fixture {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
+            left: None,
             levels: Levels::BUILD,
         };
         let reply = self.front.metadata.submit(register).await.unwrap();

@@ -73,7 +73,7 @@ impl Serve for Request {
             .collect();
         let mut error_code = ErrorCode::None;
         if !elections.is_empty() {
-            let command = election.command(elections);
+            let command = call.front.metadata.election(election, elections).await;
             match topics::submit(&call.front, command, self.timeout_ms, false).await {
                 Ok(_) => settle(election, &call.front.metadata.image(), &mut wanted),
                 Err(failure) => error_code = failure.code,

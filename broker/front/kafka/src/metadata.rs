@@ -281,6 +281,7 @@ mod tests {
                 rack: None,
                 endpoints: first.endpoints.clone(),
                 previous_epoch: None,
+                left: None,
                 levels: first.levels,
             };
             metadata.submit(register).await.unwrap();

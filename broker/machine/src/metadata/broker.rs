@@ -10,6 +10,7 @@ use super::command::{Refusal, Reply};
 use super::feature::Levels;
 use super::image::{Broker, Endpoint, Image};
 use super::partition::{self, Keeps};
+use super::restarted::{self, Kept, Left};
 
 /// A broker began a life. It starts fenced, and out of every ISR but those it is alone in: what an
 /// earlier life had acknowledged from memory may be gone (KIP-966). Where that ended in order nothing is
@@ -24,7 +25,7 @@ use super::partition::{self, Keeps};
 pub(super) fn register(
     image: &mut Image,
     id: BrokerId,
-    (incarnation, previous_epoch): (Uuid, Option<i64>),
+    (incarnation, previous_epoch, left): (Uuid, Option<i64>, Option<Left>),
     rack: Option<String>,
     endpoints: Vec<Endpoint>,
     levels: Levels,
@@ -42,6 +43,11 @@ pub(super) fn register(
     let known = image.brokers.get(&id);
     let ended_in_order =
         image.keeps_eligible() && known.is_some_and(|known| previous_epoch == Some(known.epoch));
+    let kept = match left {
+        _ if ended_in_order => Kept::All,
+        Some(left) if known.is_some_and(|known| known.epoch == left.epoch) => left.kept,
+        _ => Kept::Unknown,
+    };
     let known = known.map(|known| known.incarnation);
     let replaced = known.or(departed).is_some_and(|known| known != incarnation);
     let epoch = image.next_broker_epoch;
@@ -59,6 +65,11 @@ pub(super) fn register(
             levels,
         }),
     );
+    super::shard::restarted(image, id);
+    if image.compares_logs() && !replaced {
+        restarted::note(image, id, kept);
+        return Ok(Reply::Registered { epoch });
+    }
     partition::disown(
         image,
         id,
@@ -118,7 +129,7 @@ pub(super) fn unregister(image: &mut Image, id: BrokerId) -> Result<Reply, Refus
     Ok(Reply::Done)
 }
 
-fn change(
+pub(super) fn change(
     image: &mut Image,
     id: BrokerId,
     epoch: i64,

@@ -24,6 +24,9 @@ pub enum Command {
         /// Epoch of the life before this one, where that ended in order: with every log closed.
         #[serde(default)]
         previous_epoch: Option<i64>,
+        /// The data that the life before has left, however it ended. It counts from level 10 on.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        left: Option<super::restarted::Left>,
         /// What the broker's build carries out.
         #[serde(default)]
         levels: Levels,
@@ -319,6 +322,8 @@ pub enum Command {
         id: u64,
         overrides: Table,
     },
+    /// Needs level 10.
+    Recovery(super::recovery::Request),
 }
 
 /// The topic of a stream queue, and what it is made with if it is not there.

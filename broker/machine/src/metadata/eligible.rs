@@ -7,7 +7,7 @@
 //!
 //! Kafka moves the last member of an ISR here too, and lets the last known leader lead when nobody is left.
 //! Here the last one in either set stays in it, whatever became of it but a new disk: the same replica
-//! leads in the end. Clients are told it in Kafka's way.
+//! leads in the end. Clients are told it in Kafka's way. From level 10 on, [`super::restarted`] has the rules for a restart.
 //!
 //! Kept from the first [`Command::AdoptInSyncDefault`] on; before that every command means what it meant to
 //! builds that know nothing of this.
@@ -74,9 +74,25 @@ impl Partition {
 /// An eligible replica that is active, which then is the whole ISR.
 pub(super) fn leader(image: &Image, partition: &mut Partition) -> Option<BrokerId> {
     let eligible = partition.replicas_of(|id| partition.elr.contains(&id));
-    let leader = eligible.into_iter().find(|id| image.is_active(*id))?;
+    let may_lead = |id: &BrokerId| image.is_active(*id) && partition.kept_by(*id).is_none();
+    let leader = eligible.into_iter().find(may_lead)?;
     partition.isr = vec![leader];
     Some(leader)
+}
+
+/// Whether replicas outside the ISR may lack acknowledged records after this change.
+pub(super) fn outdates_others(
+    image: &Image,
+    topic: TopicId,
+    before: &Partition,
+    after: &Partition,
+) -> bool {
+    let topic = image.topics.get(&topic);
+    let needed = topic.map_or(1, |topic| image.in_sync_min(&topic.name));
+    let needed = needed.min(after.in_sync_max()).max(1);
+    let uncleanly = after.leader.is_some_and(|id| !before.counts_on(id));
+    let may_acknowledge = after.leader.is_some() || !image.compares_logs();
+    uncleanly || (may_acknowledge && after.isr.len() >= needed)
 }
 
 /// Who is eligible after a change. `forgot` may have lost what it had.
@@ -90,12 +106,7 @@ pub(super) fn carry(
     if !image.keeps_eligible() {
         return;
     }
-    let Some(topic) = image.topics.get(&topic) else {
-        return;
-    };
-    let needed = image.in_sync_min(&topic.name).min(after.in_sync_max());
-    let uncleanly = after.leader.is_some_and(|id| !before.counts_on(id));
-    after.elr = if uncleanly || after.isr.len() >= needed.max(1) {
+    after.elr = if outdates_others(image, topic, before, after) {
         Vec::new()
     } else {
         after.replicas_of(|id| {
@@ -123,7 +134,8 @@ pub(super) fn adopt_default(image: &mut Image, min: usize) -> Result<Reply, Refu
 /// `min.insync.replicas` was set or removed there. Watermarks may have begun to move: as in Kafka nobody is
 /// eligible any more. Without a leader no watermark moves.
 pub(super) fn requirement_changed(image: &mut Image, resource: &ConfigResource) {
-    let has_eligible = |p: &Partition| p.leader.is_some() && !p.elr.is_empty();
+    let has_eligible =
+        |p: &Partition| p.leader.is_some() && !(p.elr.is_empty() && p.restarted.is_empty());
     let concerned = match resource {
         ConfigResource::Topic(name) => {
             let topic = image
@@ -138,6 +150,9 @@ pub(super) fn requirement_changed(image: &mut Image, resource: &ConfigResource) 
         ConfigResource::Broker(_) | ConfigResource::Group(_) => Vec::new(),
     };
     for (topic, number) in concerned {
-        partition::change(image, topic, number, |changed| changed.elr.clear());
+        partition::change(image, topic, number, |changed| {
+            changed.elr.clear();
+            changed.restarted.clear();
+        });
     }
 }

@@ -22,6 +22,7 @@
 //! Level 9 also has the schema registry, checks of records and messages, contracts and ledgers.
 //! Level 9 also has the configs of [`super::group`], resets of offsets, and the policies of [`super::failure`].
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
+//! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -47,7 +48,7 @@ pub struct Levels {
 
 impl Levels {
     /// Those of this build.
-    pub const BUILD: Self = Self { min: 1, max: 9 };
+    pub const BUILD: Self = Self { min: 1, max: 10 };
 
     pub fn contains(self, level: i16) -> bool {
         (self.min..=self.max).contains(&level)
@@ -83,6 +84,7 @@ impl Default for Level {
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
+        Command::Recovery(_) => super::recovery::LEVEL.0,
         _ if super::depth::has_deep_value(command) => 9,
         command if patterns::look_around(command) => 9,
         Command::MoveQueue { .. }

@@ -92,6 +92,9 @@ pub struct Image {
     pub contracts: Contracts,
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub failure_policies: super::failure::Policies,
+    /// The number of the last forced recovery that has taken effect here.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub recoveries: u64,
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,
@@ -198,6 +201,12 @@ pub struct Partition {
     /// Set while the controller moves it. A reassignment by a client has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moved_for: Option<Purpose>,
+    /// Replicas that had every acknowledged record when their broker restarted. See [`super::restarted`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restarted: Vec<super::restarted::Restarted>,
+    /// A forced recovery has allowed one unclean election.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_loss: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

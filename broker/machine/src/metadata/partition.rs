@@ -63,7 +63,7 @@ pub(super) fn resign(
     }
     let others = |id: &BrokerId| *id != replica && image.is_active(*id);
     let Partition { isr, elr, .. } = partition;
-    if !partition.counts_on(replica) || !isr.iter().chain(elr).any(others) {
+    if !partition.is_candidate(replica) || !isr.iter().chain(elr).any(others) {
         return Err(Refusal::IneligibleReplica);
     }
     let mut changed = Partition::clone(partition);
@@ -101,6 +101,7 @@ pub(super) fn elect_preferred(
         if partition.leader != Some(preferred)
             && partition.isr.contains(&preferred)
             && image.is_active(preferred)
+            && partition.kept_by(preferred).is_none()
         {
             let mut changed = Partition::clone(partition);
             lead(&mut changed, Some(preferred));
@@ -141,13 +142,20 @@ pub(super) fn elect_unclean(
 
 /// A broker is no longer active: out of every ISR that has other members, its leaderships moved.
 pub(super) fn withdraw(image: &mut Image, id: BrokerId) {
-    for (topic, number) in all(image, |p| p.isr.contains(&id) || p.leader == Some(id)) {
+    withdraw_together(image, &[id]);
+}
+
+/// An ISR that has no other member keeps one of these brokers.
+pub(super) fn withdraw_together(image: &mut Image, ids: &[BrokerId]) {
+    for (topic, number) in all(image, |p| p.isr.iter().any(|id| ids.contains(id))) {
         let Ok(partition) = find(image, topic, number) else {
             continue;
         };
         let mut changed = Partition::clone(partition);
-        if changed.isr.len() > 1 {
-            changed.isr.retain(|member| *member != id);
+        changed.isr.retain(|member| !ids.contains(member));
+        if changed.isr.is_empty() {
+            let last = partition.leader.or_else(|| partition.isr.first().copied());
+            changed.isr.extend(last);
         }
         let leader = choose_leader(image, topic, &mut changed);
         lead(&mut changed, leader);
@@ -246,11 +254,14 @@ pub(super) fn fresh(image: &Image, replicas: Vec<BrokerId>) -> Partition {
         elr: Vec::new(),
         last_known_elr: Vec::new(),
         moved_for: None,
+        restarted: Vec::new(),
+        accepts_loss: false,
     }
 }
 
 /// The present leader if it may stay, else the first in-sync replica that is active, else the first
-/// eligible one. Only with `unclean.leader.election.enable` one that is neither.
+/// eligible one. Only with `unclean.leader.election.enable` one that is neither. Where the controller compares
+/// logs, that election is its task, as is that of a restarted replica ([`super::longest`]).
 pub(super) fn choose_leader(
     image: &Image,
     topic: TopicId,
@@ -259,13 +270,15 @@ pub(super) fn choose_leader(
     in_sync_leader(image, partition)
         .or_else(|| eligible::leader(image, partition))
         .or_else(|| {
-            let allowed = unclean_allowed(image, topic);
+            let allowed = !image.compares_logs() && unclean_allowed(image, topic);
             allowed.then(|| unclean_leader(image, partition)).flatten()
         })
 }
 
 fn in_sync_leader(image: &Image, partition: &Partition) -> Option<BrokerId> {
-    let eligible = |id: &BrokerId| partition.isr.contains(id) && image.is_active(*id);
+    let eligible = |id: &BrokerId| {
+        partition.isr.contains(id) && image.is_active(*id) && partition.kept_by(*id).is_none()
+    };
     let present = partition.leader.filter(|id| eligible(id));
     present.or_else(|| partition.replicas.iter().copied().find(|id| eligible(id)))
 }
@@ -361,7 +374,7 @@ pub(super) fn replace(image: &mut Image, topic: TopicId, number: i32, partition:
 }
 
 /// The one way a partition is written that was there before. `forgot` may have lost what it had.
-fn replace_forgetting(
+pub(super) fn replace_forgetting(
     image: &mut Image,
     topic: TopicId,
     number: i32,
@@ -371,6 +384,7 @@ fn replace_forgetting(
     reassignment::complete(image, topic, &mut partition);
     if let Ok(before) = find(image, topic, number) {
         eligible::carry(image, topic, before, &mut partition, forgot);
+        super::restarted::carry(image, topic, before, &mut partition, forgot);
     }
     let Partition {
         replicas,

@@ -83,7 +83,9 @@ pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Resu
     let replicas: Vec<_> = present.replicas.iter().copied().filter(stays).collect();
     let in_sync: Vec<_> = present.isr.iter().copied().filter(stays).collect();
     let lossy = in_sync.is_empty() && !present.isr.is_empty();
-    if lossy && !partition::unclean_allowed(image, topic) {
+    let drops_restarted =
+        present.isr.is_empty() && !present.restarted.iter().all(|r| stays(&r.broker));
+    if (lossy || drops_restarted) && !partition::unclean_allowed(image, topic) {
         let name = image
             .topics
             .get(&topic)
@@ -96,7 +98,7 @@ pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Resu
     let mut changed = Partition::clone(present);
     changed.isr = in_sync;
     come_to(image, topic, &mut changed, replicas);
-    if lossy && changed.isr.is_empty() {
+    if lossy && changed.isr.is_empty() && !image.compares_logs() {
         // Nobody is active: whoever has something shall lead when it comes.
         let has_nothing = |id: &&BrokerId| changed.emptied.contains(id);
         changed
@@ -110,7 +112,8 @@ pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Resu
 
 /// Ends the move of a partition about to be written if its target is in sync.
 pub(super) fn complete(image: &Image, topic: TopicId, partition: &mut Partition) {
-    if partition.is_moving() && partition.target().all(|id| partition.isr.contains(&id)) {
+    let is_in_sync = |id| partition.isr.contains(&id) && partition.kept_by(id).is_none();
+    if partition.is_moving() && partition.target().all(is_in_sync) {
         let target = partition.target().collect();
         let is_planned = partition.moved_for.is_some();
         come_to(image, topic, partition, target);

@@ -33,6 +33,12 @@ pub struct Shard {
     /// result depends on it, and older builds ignore it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<bool>,
+    /// Members that do not vote: they have just started, copy the log, or wait for others. Kept from level 10 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub behind: Vec<BrokerId>,
+    /// The controller has found no leader for longer than an election takes. Kept from level 10 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_leaderless: bool,
 }
 
 /// A change of a shard's members.
@@ -72,6 +78,27 @@ impl Shard {
             change: None,
             epoch: 0,
             shrunk: None,
+            behind: Vec::new(),
+            is_leaderless: false,
+        }
+    }
+
+    /// The members that are up and vote. A draining broker still does.
+    pub fn voting<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = BrokerId> + 'a {
+        let is_up = |id: &BrokerId| image.brokers.get(id).is_some_and(|broker| !broker.fenced);
+        let members = self.members.iter().copied();
+        members.filter(move |id| is_up(id) && !self.behind.contains(id))
+    }
+
+    /// Whether its queues take and deliver messages.
+    pub fn serves(&self, image: &Image) -> bool {
+        !self.is_leaderless && self.voting(image).count() * 2 > self.members.len()
+    }
+
+    pub(super) fn set_behind(&mut self, id: BrokerId, is_behind: bool) {
+        self.behind.retain(|member| *member != id);
+        if is_behind && self.members.contains(&id) {
+            self.behind.push(id);
         }
     }
 
@@ -104,6 +131,17 @@ impl Shard {
             Some(change) => change.applied_to(&self.members),
             None => self.members.clone(),
         }
+    }
+}
+
+/// A broker that has started counts for its shards once the controller has heard that it votes.
+pub(super) fn restarted(image: &mut Image, id: BrokerId) {
+    if image.level < super::recovery::LEVEL {
+        return;
+    }
+    for mut shard in image.shards.clone().values().cloned() {
+        Arc::make_mut(&mut shard).set_behind(id, true);
+        image.shards.insert(shard.id, shard);
     }
 }
 
@@ -141,6 +179,7 @@ pub(super) fn end(image: &mut Image, id: ShardId, epoch: u32) -> Result<Reply, R
     if shard.epoch == epoch && shard.change.is_some() {
         shard.members = shard.target();
         shard.change = None;
+        shard.behind.retain(|id| shard.members.contains(id));
         shard.directories.clear();
         shard.preferred = least_preferred(image, &shard);
         image.shards.insert(id, Arc::new(shard));
@@ -195,6 +234,9 @@ pub(crate) fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), 
                 "shard {id} has no majority that could agree to it; start broker {broker} first"
             )
         }
+        _ if shard.is_leaderless => format!(
+            "shard {id} has no leader that could change its members; start its members, or see `millrace cluster recover --dry-run` if their disks are lost"
+        ),
         _ => return Ok(()),
     };
     Err(Refusal::InvalidReplicaAssignment(why))

@@ -14,6 +14,7 @@ mod growth;
 mod histories;
 mod indexes;
 mod invariants;
+mod longest;
 mod overrides;
 mod queue_moves;
 mod reassignment;
@@ -80,6 +81,7 @@ impl Cluster {
             rack: Some(rack.to_owned()),
             endpoints: Vec::new(),
             previous_epoch,
+            left: None,
             levels: Levels::BUILD,
         })
     }

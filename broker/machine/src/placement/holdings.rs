@@ -57,14 +57,17 @@ pub fn move_queue(queue: &Queue, to: Option<BrokerId>) -> Command {
 /// Names everything of which no active broker other than `id` is known to hold all acknowledged data.
 pub fn irreplaceable(image: &Image, voters: &[BrokerId], id: BrokerId) -> Vec<String> {
     let is_other = |member: &&BrokerId| **member != id && image.is_active(**member);
-    let depends = |members: &[BrokerId]| {
-        members.contains(&id) && members.iter().filter(is_other).count() <= members.len() / 2
+    let depends = |members: &[BrokerId], behind: &[BrokerId]| {
+        let others = members
+            .iter()
+            .filter(|m| is_other(m) && !behind.contains(m));
+        members.contains(&id) && others.count() <= members.len() / 2
     };
     let only_copy = |p: &Partition| {
         p.replicas.contains(&id) && !p.emptied.contains(&id) && !p.isr.iter().any(|m| is_other(&m))
     };
     let mut names = Vec::new();
-    if depends(voters) {
+    if depends(voters, &[]) {
         names.push("the metadata".to_owned());
     }
     for topic in image.topics.values() {
@@ -73,7 +76,7 @@ pub fn irreplaceable(image: &Image, voters: &[BrokerId], id: BrokerId) -> Vec<St
         names.extend(alone.map(|(number, _)| format!("partition {}-{number}", topic.name)));
     }
     for shard in image.shards.values() {
-        if depends(&shard.members) || depends(&shard.target()) {
+        if depends(&shard.members, &shard.behind) || depends(&shard.target(), &shard.behind) {
             names.push(format!("shard {}", shard.id));
         }
     }

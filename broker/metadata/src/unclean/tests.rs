@@ -38,6 +38,7 @@ impl Cluster {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
+                left: None,
                 levels: Levels::BUILD,
             });
             cluster.set_fenced(id, false);

@@ -165,12 +165,12 @@ impl BodyLog {
     /// Messages from `from` on, as far as one read brings them.
     pub(super) fn read(&self, from: u64, extent: Extent) -> io::Result<Cache> {
         let reader = self.reader.read().clone();
-        let reader = reader.ok_or_else(|| io::Error::other("there is no log of bodies"))?;
+        let reader = reader.ok_or_else(|| no_body_at(from))?;
         let runs = reader.read(offset(from), extent.bytes).map_err(failed)?;
         let mut messages = Cache::default();
         let add = |at, _, message| messages.insert(at, &message);
         record::messages(runs, extent, |at| at >= from, &self.dir, add)
-            .map_err(io::Error::other)?;
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         Ok(messages)
     }
 
@@ -223,6 +223,8 @@ pub(super) fn no_body_at(position: u64) -> io::Error {
 fn failed(error: commitlog::Error) -> io::Error {
     if error.is_out_of_space() {
         io::Error::new(io::ErrorKind::StorageFull, error)
+    } else if error.is_damage() || matches!(error, commitlog::Error::OutOfRange { .. }) {
+        io::Error::new(io::ErrorKind::InvalidData, error)
     } else {
         io::Error::other(error)
     }

@@ -148,6 +148,9 @@ impl Reclaimer {
     async fn check(&mut self, group: &Group) -> Option<bool> {
         if self.frees_bodies {
             self.free_bodies().await;
+            if self.damaged_from.is_some() {
+                group.report_damage();
+            }
         }
         let (volume, first, receipts) = group.inspect(|shard: &Shard| {
             let ledgers = shard.state.ledgers.values();

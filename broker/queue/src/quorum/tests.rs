@@ -464,7 +464,7 @@ async fn a_member_that_has_lost_bodies_answers_nothing_more() {
     let mut after = shard_in(&broker, "others");
     after.restore(&mut snapshot.as_slice()).unwrap();
     let stuck = after.apply(&entry(3, vec![batch(1, 2, vec![get(1)])]));
-    assert!(matches!(stuck, Err(Stuck::Disk(_))), "{stuck:?}");
+    assert!(matches!(stuck, Err(Stuck::Damaged(_))), "{stuck:?}");
 }
 
 #[tokio::test]

@@ -63,7 +63,7 @@ enum Verdict {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum Conflict {
     #[error(
-        "this broker's data directory is empty, but the cluster exists on broker {}, and too few of its metadata voters ({}) still have their disks; restore this broker's disk, or empty the disks of all brokers to start a new cluster without the old data",
+        "this broker's data directory is empty, but the cluster exists on broker {}, and too few of its metadata voters ({}) still have their disks; restore this broker's disk, or go on from the brokers that have data: see `millrace cluster recover --dry-run`",
         list(holders),
         list(voters)
     )]
@@ -141,6 +141,9 @@ impl Groups {
         let Some(durable) = &self.0.durable else {
             return self.start_group(GROUP, members, machine).await;
         };
+        if self.remains(GROUP) == super::Remains::Part {
+            self.erase_files(GROUP, None, true).await?;
+        }
         let mesh = durable.mesh.clone();
         let announced = Arc::new(Announced::default());
         mesh.serve(Service::Bootstrap, Arc::clone(&announced) as _);
@@ -151,6 +154,8 @@ impl Groups {
         };
         let group = self.start_group(GROUP, held, machine).await?;
         let guard = Guard {
+            orders: durable.orders.clone(),
+            has_other_data: matches!(durable.goals.get(GROUP), Ok(Some(_))),
             mesh: mesh.clone(),
             halt: self.0.halt.clone(),
             bootstrap,
@@ -183,6 +188,9 @@ impl Handler for Announced {
 }
 
 struct Guard {
+    orders: crate::forced::Orders,
+    /// The log was discarded or cut. The broker keeps running, so that a forced recovery keeps its other data.
+    has_other_data: bool,
     mesh: Mesh,
     halt: Halt,
     bootstrap: Bootstrap,
@@ -204,6 +212,7 @@ impl Guard {
             let announced = self.announced.0.lock().clone();
             match decide(this, &self.reports().await, &announced) {
                 Verdict::NewCluster if has_listened => return true,
+                Verdict::Stop(_) if self.has_other_data || self.is_forced().await => {}
                 Verdict::Stop(conflict) => {
                     self.halt.because(conflict.to_string());
                     return false;
@@ -219,6 +228,13 @@ impl Guard {
             }
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Also true if this broker has taken part meanwhile, which ends the order.
+    async fn is_forced(&self) -> bool {
+        let own = async { network::probe(&self.mesh, GROUP, self.mesh.this_broker()).await };
+        self.orders.goal(&self.mesh, GROUP).await.is_some()
+            || own.await.is_some_and(|own| !has_lost_log(&own))
     }
 
     async fn reports(&self) -> BTreeMap<BrokerId, Option<Report>> {

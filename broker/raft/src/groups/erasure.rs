@@ -43,6 +43,16 @@ impl Groups {
     /// # Errors
     /// Those of the disk; it may be tried again.
     pub async fn erase(&self, id: GroupId, beside: PathBuf) -> io::Result<()> {
+        self.erase_files(id, Some(beside), false).await
+    }
+
+    /// A member that `rejoins` must not take its empty log for that of a new group.
+    pub(super) async fn erase_files(
+        &self,
+        id: GroupId,
+        beside: Option<PathBuf>,
+        rejoins: bool,
+    ) -> io::Result<()> {
         let Some(durable) = &self.0.durable else {
             return Ok(());
         };
@@ -53,7 +63,14 @@ impl Groups {
         let (shelf, goals) = (Arc::clone(&durable.shelf), durable.goals.clone());
         let removing = spawn_blocking(move || {
             unless_gone(shelf.remove(id))?;
-            unless_gone(goals.remove(id))?;
+            if rejoins {
+                goals.distrust([id])?;
+            } else {
+                unless_gone(goals.remove(id))?;
+            }
+            let Some(beside) = beside else {
+                return Ok(());
+            };
             unless_gone(fs::remove_dir_all(&beside))?;
             let parent = beside.parent();
             unless_gone(parent.map_or(Ok(()), |dir| File::open(dir)?.sync_all()))

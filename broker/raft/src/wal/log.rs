@@ -45,11 +45,22 @@ struct Slot {
     at: Option<Position>,
 }
 
-/// Where a payload is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Position {
-    pub(super) file: u64,
-    pub(super) offset: u64,
+/// A place in the write-ahead log. The log's end only grows.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    serde::Serialize,
+    serde::Deserialize,
+)]
+pub struct Position {
+    pub file: u64,
+    pub offset: u64,
 }
 
 impl Log {
@@ -321,28 +332,34 @@ impl Replay {
         }
     }
 
-    /// Refused when an entry is missing.
-    pub(super) fn finish(self) -> io::Result<Log> {
+    /// Whether that entry would be the next one.
+    pub(super) fn expects(&self, index: u64) -> bool {
+        let last = self.slots.keys().next_back().copied();
+        last.or_else(|| Some(self.purged?.index))
+            .is_some_and(|last| last + 1 == index)
+    }
+
+    /// The log up to its first missing entry, and whether that cuts off others. A term that changes across one of the
+    /// `holes` ends it too, because the hole may hide a truncation.
+    pub(super) fn finish(self, holes: &[Position]) -> (Log, bool) {
         let mut log = Log {
             vote: self.vote,
             purged: self.purged,
             ..Log::default()
         };
-        if let Some(first) = self.slots.keys().next().copied()
-            && first != self.purged.map_or(0, |purged| purged.index + 1)
-        {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!(
-                    "the log begins at entry {first} but was purged up to {:?}",
-                    self.purged
-                ),
-            ));
-        }
+        let side = |at: Option<Position>| holes.partition_point(|hole| Some(*hole) < at);
         for slot in self.slots.into_values() {
-            log.insert(slot)?;
+            let is_continuous = match log.slots.back() {
+                Some(last) => {
+                    term(&last.log_id) == term(&slot.log_id) || side(last.at) == side(slot.at)
+                }
+                None => log.purged.is_some() || slot.log_id.index == 0,
+            };
+            if !is_continuous || log.insert(slot).is_err() {
+                return (log, true);
+            }
         }
-        Ok(log)
+        (log, false)
     }
 }
 
@@ -359,7 +376,7 @@ impl Slot {
                     file.ok_or_else(|| io::Error::other(format!("log file {} is gone", at.file)))?;
                 Place::File {
                     file,
-                    offset: at.offset,
+                    at,
                     len: self.len,
                 }
             }
@@ -385,7 +402,7 @@ enum Place {
     Memory(Bytes),
     File {
         file: Arc<File>,
-        offset: u64,
+        at: Position,
         len: usize,
     },
 }
@@ -420,9 +437,17 @@ impl Place {
     fn load(self) -> io::Result<Bytes> {
         match self {
             Self::Memory(payload) => Ok(payload),
-            Self::File { file, offset, len } => {
-                let mut payload = BytesMut::zeroed(len);
-                file.read_exact_at(&mut payload, offset)?;
+            Self::File { file, at, len } => {
+                let mut payload = BytesMut::zeroed(HEADER_BYTES + len);
+                file.read_exact_at(&mut payload, at.offset - HEADER_BYTES as u64)?;
+                let header = payload.split_to(HEADER_BYTES);
+                if !super::record::is_intact(at.file, &header, &payload) {
+                    let Position { file, offset } = at;
+                    let why = format!(
+                        "file {file} of the write-ahead log is damaged at byte {offset}; the next start repairs it"
+                    );
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+                }
                 Ok(payload.freeze())
             }
         }

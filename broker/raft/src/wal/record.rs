@@ -124,6 +124,17 @@ impl Record {
         header
     }
 
+    /// The group, the index and the end that an unchecked header names, if it is that of an entry with commands.
+    pub(super) fn claimed_entry(file: &Bytes, at: usize) -> Option<(GroupId, u64, usize)> {
+        let mut header = file.get(at + CRC_BYTES..at + HEADER_BYTES)?;
+        let payload_len = usize::try_from(header.get_u32()).ok()?;
+        let group = GroupId(header.get_u32());
+        let kind = Kind::from_byte(header.get_u8())?;
+        header.advance(3);
+        let end = (at + HEADER_BYTES + payload_len).next_multiple_of(ALIGNMENT);
+        (kind == Kind::Normal && payload_len > 0).then(|| (group, header.get_u64(), end))
+    }
+
     /// The record at `at` of file `sequence`, if a whole and sound one is there.
     pub(super) fn find(file: &Bytes, sequence: u64, at: usize) -> Option<Found> {
         let mut header = file.get(at..at.checked_add(HEADER_BYTES)?)?;
@@ -153,6 +164,14 @@ impl Record {
             next: end.next_multiple_of(ALIGNMENT),
         })
     }
+}
+
+/// Whether a header and its payload, read from file `sequence`, still match their checksum.
+pub(super) fn is_intact(sequence: u64, header: &[u8], payload: &[u8]) -> bool {
+    let parts = header.split_first_chunk::<CRC_BYTES>();
+    parts.is_some_and(|(crc, covered)| {
+        u32::from_be_bytes(*crc) == checksum(sequence, covered, payload)
+    })
 }
 
 fn checksum(sequence: u64, header: &[u8], payload: &[u8]) -> u32 {

@@ -1,4 +1,6 @@
 use std::collections::BTreeMap;
+mod damaged;
+
 use std::path::Path;
 use std::time::Duration;
 
@@ -218,21 +220,6 @@ async fn a_last_record_torn_at_any_byte_is_cut_and_the_log_goes_on() {
 }
 
 #[tokio::test]
-async fn a_synced_record_that_is_unreadable_is_refused_and_not_cut() {
-    let dir = tempfile::tempdir().expect("directory");
-    with_wal(dir.path(), async |wal| append(wal, 0..4, 1, 60).await).await;
-    let path = file::path(dir.path(), 1);
-    let mut bytes = std::fs::read(&path).expect("file");
-    bytes[45] ^= 1;
-    std::fs::write(&path, &bytes).expect("damaged");
-    let refused = Wal::open(dir.path(), config(), ()).err().expect("refused");
-    assert!(
-        refused.to_string().contains("damaged at byte 0"),
-        "{refused}"
-    );
-}
-
-#[tokio::test]
 async fn what_a_recycled_file_still_holds_is_not_read() {
     let dir = tempfile::tempdir().expect("directory");
     with_wal(dir.path(), async |wal| append(wal, 0..4, 1, 60).await).await;
@@ -427,42 +414,6 @@ async fn a_group_commit_torn_at_any_sector_keeps_what_was_synced_and_a_prefix_of
             let expected = (0..entries as u64).map(|i| (i, if i < 3 { 1 } else { 2 }));
             assert_eq!(found, expected.collect(), "{torn:?}");
         }
-    }
-}
-
-#[tokio::test]
-async fn a_changed_byte_of_what_was_synced_is_refused_or_changes_nothing() {
-    let dir = tempfile::tempdir().expect("directory");
-    let vote = Vote::new_committed(2, 1);
-    let last = with_wal(dir.path(), async |wal| {
-        append(wal, 0..3, 1, 60).await;
-        wal.log(GROUP).lock().set_vote(vote);
-        wal.write_durably(vec![Record::vote(GROUP, &vote)])
-            .await
-            .expect("durable");
-        append(wal, 3..5, 2, 60).await;
-        entry(4, 2, 60).0.len()
-    })
-    .await;
-    let path = file::path(dir.path(), 1);
-    let whole = std::fs::read(&path).expect("file");
-    let end = 5 * last + Record::vote(GROUP, &vote).len();
-    let all: BTreeMap<u64, u64> = [(0, 1), (1, 1), (2, 1), (3, 2), (4, 2)].into();
-    for at in 0..end {
-        let mut bytes = whole.clone();
-        bytes[at] ^= 1 << (at % 8);
-        std::fs::write(&path, &bytes).expect("changed");
-        let Some((found, voted)) = started(dir.path()) else {
-            continue;
-        };
-        assert_eq!(voted, Some(vote), "byte {at}");
-        let mut expected = all.clone();
-        if found != expected {
-            // Nothing behind the last write tells that it was synced: it looks like one that was torn.
-            assert!(at >= end - last, "byte {at}");
-            expected.pop_last();
-        }
-        assert_eq!(found, expected, "byte {at}");
     }
 }
 

@@ -18,7 +18,7 @@ use super::super::GroupId;
 use super::log::Position;
 use super::record::{HEADER_BYTES, Kind, Record};
 use super::room::{Backlog, Room};
-use super::{Config, Done, Files, Logs, Request, bytes_of, file, is_out_of_space, stopped};
+use super::{Config, Done, Files, Logs, Request, Synced, bytes_of, file, is_out_of_space, stopped};
 
 /// Bytes gathered into one round.
 const ROUND_BYTES_MAX: usize = 8 << 20;
@@ -40,6 +40,7 @@ pub(super) struct Writer {
     looked: Instant,
     backlog: Arc<Backlog>,
     shrinking: Shrinking,
+    synced: Synced,
 }
 
 struct Active {
@@ -56,7 +57,7 @@ impl Writer {
         files: Arc<Files>,
         end: Option<Position>,
         stopping: Arc<AtomicBool>,
-        (room, backlog): (watch::Sender<Room>, Arc<Backlog>),
+        (room, backlog, synced): (watch::Sender<Room>, Arc<Backlog>, Synced),
     ) -> io::Result<Self> {
         let spares = file::list(dir, "spare")?;
         let (sequence, at) = end.map_or((1, 0), |end| (end.file, end.offset));
@@ -82,6 +83,7 @@ impl Writer {
             looked: Instant::now(),
             backlog,
             shrinking: Shrinking::new(),
+            synced,
         };
         writer.provide()?;
         Ok(writer)
@@ -202,6 +204,10 @@ impl Writer {
         file::write_all_at(&self.active.file, &mut slices, at)?;
         slow_sync::WAL.time(|| self.active.file.sync_data())?;
         self.active.at = offset;
+        self.synced.set(Position {
+            file: sequence,
+            offset,
+        });
         for (group, entries) in placed {
             let log = self.logs.read().get(&group).cloned();
             if let Some(log) = log {

@@ -4,6 +4,7 @@ mod config;
 mod health;
 mod log_dirs;
 mod moves;
+mod recover;
 
 use anyhow::{Result, bail, ensure};
 use api::admin::{Cluster, Holdings, Listener, Verdict};
@@ -74,6 +75,8 @@ enum Verb {
         #[command(flatten)]
         consent: Consent,
     },
+    /// Go on from the running brokers, after the metadata or a shard has lost its majority for good
+    Recover(recover::Args),
     /// Show the feature level millrace.version, or raise it
     Level {
         /// The new level. It cannot be lowered again
@@ -111,6 +114,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Config(args) => config::run(&admin, format, args).await,
         Verb::Logdirs(args) => log_dirs::run(&admin, format, args).await,
         Verb::Rebalance(args) => moves::rebalance(&admin, format, args).await,
+        Verb::Recover(args) => recover::run(&admin, format, args).await,
         Verb::Moves => moves::status(&admin, format).await,
         Verb::Cordon { brokers, wait } => moves::cordon(&admin, format, &brokers, wait).await,
         Verb::Uncordon { broker } => {
@@ -259,6 +263,12 @@ fn verdict(verdict: &Verdict) -> Table<2> {
     line("would go offline", names(&verdict.would_go_offline));
     line("would block writes", names(&verdict.would_block_writes));
     line("would lose a majority", groups(&verdict.quorum_critical));
+    let queues = &verdict.would_stop_queues;
+    line(
+        "would stop queues",
+        Vec::from_iter((queues.count > 0).then(|| queues.to_string())),
+    );
+    line("tolerated, offline", names(&verdict.tolerated_offline));
     line("leads", names(&verdict.would_lose_acks));
     line("tolerated", names(&verdict.tolerated));
     line("tolerated groups", groups(&verdict.tolerated_groups));

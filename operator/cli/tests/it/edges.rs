@@ -55,6 +55,17 @@ const ARROWS: [(&str, &[&str]); 41] = [
         ],
     ),
     (
+        "broker-recovery",
+        &[
+            "api",
+            "broker-metadata",
+            "broker-peer",
+            "broker-raft",
+            "machine",
+            "model",
+        ],
+    ),
+    (
         "broker-partition",
         &[
             "api",
@@ -244,6 +255,7 @@ const ARROWS: [(&str, &[&str]); 41] = [
             "broker-queue",
             "broker-queue-store",
             "broker-rebalancer",
+            "broker-recovery",
             "broker-runtime",
             "broker-share",
             "broker-stats",
@@ -274,6 +286,7 @@ const ARROWS: [(&str, &[&str]); 41] = [
             "broker-queue",
             "broker-raft",
             "broker-rebalancer",
+            "broker-recovery",
             "broker-registry",
             "broker-runtime",
             "broker-share",

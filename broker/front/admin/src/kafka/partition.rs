@@ -170,10 +170,16 @@ pub(super) async fn elect(
         .map(|(topic, number, _)| (topic.id, *number))
         .collect();
     let after = if asked.dry_run {
-        rehearse(&before, election.command(possible))?.0.into()
+        rehearse(
+            &before,
+            api.parts.metadata.election(election, possible).await,
+        )?
+        .0
+        .into()
     } else {
         for some in possible.chunks(PARTITIONS_MAX) {
-            api.submit(election.command(some.to_vec())).await?;
+            api.submit(api.parts.metadata.election(election, some.to_vec()).await)
+                .await?;
         }
         api.image()
     };

@@ -11,6 +11,7 @@ use super::{SHARD_REPLICAS_MAX, SHARDS};
 use crate::metadata::command::Refusal;
 use crate::metadata::feature::Level;
 use crate::metadata::image::{Image, Queue, QueueKind};
+use crate::metadata::recovery;
 use crate::placement;
 use crate::policy::{Matcher, PARKED_FROM, Subject};
 use crate::value::Value;
@@ -94,7 +95,7 @@ fn group_size(queue: &Queue) -> Option<usize> {
     }
 }
 
-/// The shard with the fewest queues: of those with `size` members or more if there are any, and of these of those that
+/// The shard with the fewest queues: of those that serve if there are any, of those with `size` members or more if there are any, and of these of those that
 /// `leader` should lead if there are any. The first quorum queue brings the shards into being.
 fn choose_shard(
     image: &mut Image,
@@ -111,7 +112,14 @@ fn choose_shard(
     let chosen = image.shards.values().min_by_key(|shard| {
         let queues = indexes.queues.in_shard(shard.id);
         let is_small = shard.members.len() < size;
-        (is_small, Some(shard.preferred) != leader, queues, shard.id)
+        let is_down = image.level >= recovery::LEVEL && !shard.serves(image);
+        (
+            is_down,
+            is_small,
+            Some(shard.preferred) != leader,
+            queues,
+            shard.id,
+        )
     });
     chosen.map(|shard| shard.id).ok_or_else(|| {
         Refusal::InvalidReplicationFactor(

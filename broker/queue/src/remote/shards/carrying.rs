@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_peer::Mesh;
-use broker_raft::{Group, GroupId, Members, Remains};
+use broker_raft::{Damage, Group, GroupId, Members, Remains, is_damage};
 use broker_runtime::clock::sleep;
 use futures::FutureExt as _;
 use machine::metadata::image::Image;
@@ -76,14 +76,73 @@ impl Carrier {
                 continue;
             };
             let left = CancellationToken::new();
-            // The groups say why, and stop the broker.
-            let group = self.start(members, &left).await.ok()?;
+            let is_damaged = match self.start(members, &left).await {
+                Ok(group) => {
+                    let is_damaged = self.carry(&group).await?;
+                    left.cancel();
+                    self.stop(group).await;
+                    is_damaged
+                }
+                Err(error) if is_damage(&error) => {
+                    tracing::error!(shard = %id, %error, "a file of the shard is damaged; check the disk");
+                    true
+                }
+                // The groups say why, and stop the broker.
+                Err(_) => return None,
+            };
+            if is_damaged {
+                self.discard().await;
+            }
+        }
+    }
+
+    /// Returns true when this broker's copy must be replaced, and false when the broker has left the shard.
+    async fn carry(&mut self, group: &Group) -> Option<bool> {
+        let (groups, voters) = (self.shards.0.groups.clone(), self.voters());
+        let id = GroupId::shard(self.id);
+        let damaged = |least| {
+            let mut damage = group.damage();
+            async move { damage.wait_for(|damage| *damage >= least).await.is_ok() }
+        };
+        let replaceable = async {
+            let is_damaged = damaged(Damage::Latent).await;
+            if is_damaged {
+                groups.await_other_copies(id, &voters).await;
+            }
+            is_damaged
+        };
+        let following = async {
             while let Some(members) = self.members() {
                 group.configure(members);
                 self.images.changed().await.ok()?;
             }
-            left.cancel();
-            self.stop(group).await;
+            Some(false)
+        };
+        tokio::select! {
+            left = following => left,
+            true = replaceable => Some(true),
+            true = damaged(Damage::Fatal) => Some(true),
+        }
+    }
+
+    fn voters(&self) -> impl Fn() -> Vec<BrokerId> + Send + Sync + use<> {
+        let (images, id) = (self.images.clone(), self.id);
+        move || {
+            let image = images.borrow();
+            image
+                .shards
+                .get(&id)
+                .map(|shard| shard.members.clone())
+                .unwrap_or_default()
+        }
+    }
+
+    async fn discard(&self) {
+        let (groups, voters) = (&self.shards.0.groups, self.voters());
+        let id = GroupId::shard(self.id);
+        while let Err(error) = groups.discard_damaged(id, &voters, Some(self.dir())).await {
+            tracing::warn!(shard = %self.id, %error, "the damaged files of a shard are not removed; it is tried again");
+            sleep(ERASE_AGAIN).await;
         }
     }
 

@@ -18,6 +18,7 @@ fn check(brokers: &[Levels], name: &str, level: i16, direction: Direction) -> St
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
+            left: None,
             levels: *levels,
         };
         let registered = image.apply(register, 0, 1);

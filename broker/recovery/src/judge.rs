@@ -1,0 +1,103 @@
+//! Decides from two brokers' statements whether they may talk. Both sides come to matching verdicts.
+
+#[cfg(test)]
+mod tests;
+
+use model::BrokerId;
+use serde::{Deserialize, Serialize};
+
+use crate::history::{Course, History, Seen};
+use crate::plan::Order;
+
+/// One broker's account of itself, for one peer.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Statement {
+    pub(crate) history: History,
+    /// The last life of the history is this process.
+    pub(crate) is_registered: bool,
+    /// It holds a lease.
+    pub(crate) is_serving: bool,
+    /// The directory has no past that a recovery could have left out.
+    pub(crate) is_new: bool,
+    /// The latest forced recovery.
+    pub(crate) order: Option<Order>,
+    /// Its knowledge of that peer.
+    pub(crate) seen: Seen,
+}
+
+/// Why a broker must stop.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Stop {
+    #[error(
+        "this data directory is older than broker {0} has seen it: it is a restored snapshot, a clone, or a disk that was replaced. Start the broker again: it keeps its files, and rejoins as a broker that has lost data. If a newer copy of the directory exists, start it on that one"
+    )]
+    WentBack(BrokerId),
+    #[error(
+        "the cluster has gone on without this data directory, by the forced recovery '{0}'. Save the messages that you need with `millrace dump`, then start the broker with an empty directory"
+    )]
+    Fenced(String),
+    #[error(
+        "broker {0} has served from an older copy of its data directory, so this directory may hold acknowledged data that the running cluster lacks. To keep the running cluster, save the messages with `millrace dump`, then start this broker with an empty directory. To go on from this directory, stop the other brokers, start this one, and see `millrace cluster recover --dry-run`"
+    )]
+    HoldsForgotten(BrokerId),
+    #[error(
+        "this broker has served from an older copy of its data directory, and broker {0} serves the original history. Save the messages that you need with `millrace dump`, then start the broker with an empty directory"
+    )]
+    SecondHistory(BrokerId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The broker takes over the peer's order if that is newer.
+    Admit,
+    /// With the reason, for the log.
+    Refuse(&'static str),
+    Stop(Stop),
+}
+
+impl Statement {
+    fn is_left_out_by(&self, order: &Order) -> bool {
+        order.is_newer_than(self.order.as_ref())
+            && !self.is_new
+            && !order.keeps(self.history.incarnation)
+    }
+}
+
+pub(crate) fn judge(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {
+    if let Some(order) = theirs
+        .order
+        .as_ref()
+        .filter(|order| own.is_left_out_by(order))
+    {
+        return Verdict::Stop(Stop::Fenced(order.name.clone()));
+    }
+    if own
+        .order
+        .as_ref()
+        .is_some_and(|order| theirs.is_left_out_by(order))
+    {
+        return Verdict::Refuse("a forced recovery has fenced its data directory");
+    }
+    let orders = own.order.as_ref().zip(theirs.order.as_ref());
+    if orders.is_some_and(|(ours, theirs)| ours.number == theirs.number && ours.id != theirs.id) {
+        return Verdict::Refuse(
+            "it belongs to another forced recovery; keep one side, and start the other's brokers with empty directories",
+        );
+    }
+    match (
+        theirs.seen.course(&own.history),
+        own.seen.course(&theirs.history),
+    ) {
+        (Course::Continues, Course::Continues) => Verdict::Admit,
+        (Course::WentBack, _) => Verdict::Stop(Stop::WentBack(peer)),
+        (_, Course::WentBack) => Verdict::Refuse("its data directory went back in time"),
+        (Course::Forked, _) if theirs.is_serving => Verdict::Stop(Stop::SecondHistory(peer)),
+        (_, Course::Forked) if !own.is_serving => Verdict::Stop(Stop::HoldsForgotten(peer)),
+        (_, Course::Forked) => {
+            Verdict::Refuse("it has served from an older copy of its data directory")
+        }
+        (Course::Forked, _) => Verdict::Refuse(
+            "it may hold data that this cluster lacks, because this broker has served from an older copy of its data directory; see its log",
+        ),
+    }
+}

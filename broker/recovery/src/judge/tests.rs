@@ -1,0 +1,83 @@
+use broker_raft::Position;
+use uuid::Uuid;
+
+use super::*;
+use crate::history::Life;
+
+const PEER: BrokerId = BrokerId(1);
+
+fn statement(incarnation: u128, tokens: &[u64]) -> Statement {
+    let life = |token: &u64| Life {
+        token: *token,
+        epoch: 0,
+        from: Position::default(),
+    };
+    Statement {
+        history: History {
+            incarnation: Uuid::from_u128(incarnation),
+            lives: tokens.iter().map(life).collect(),
+            ..History::default()
+        },
+        is_new: tokens.is_empty(),
+        ..Statement::default()
+    }
+}
+
+fn order(number: u64, id: u128, kept: &[u128]) -> Option<Order> {
+    Some(Order {
+        number,
+        id: Uuid::from_u128(id),
+        name: "r".to_owned(),
+        kept: kept.iter().map(|id| (PEER, Uuid::from_u128(*id))).collect(),
+        ..Order::default()
+    })
+}
+
+/// The verdict of the first, after a check that the second admits exactly when the first does.
+fn verdict(own: &Statement, theirs: &Statement) -> Verdict {
+    let verdict = judge(own, PEER, theirs);
+    assert_eq!(
+        verdict == Verdict::Admit,
+        judge(theirs, PEER, own) == Verdict::Admit
+    );
+    verdict
+}
+
+#[test]
+fn a_recovery_admits_kept_and_new_directories_only() {
+    let survivor = Statement {
+        order: order(1, 1, &[1, 2]),
+        ..statement(1, &[1])
+    };
+    assert_eq!(verdict(&statement(2, &[2]), &survivor), Verdict::Admit);
+    assert_eq!(verdict(&statement(4, &[]), &survivor), Verdict::Admit);
+    let fenced = Verdict::Stop(Stop::Fenced("r".to_owned()));
+    assert_eq!(verdict(&statement(3, &[3]), &survivor), fenced);
+    let rival = Statement {
+        order: order(1, 2, &[3]),
+        ..statement(3, &[3])
+    };
+    assert!(matches!(verdict(&rival, &survivor), Verdict::Refuse(_)));
+}
+
+#[test]
+fn of_two_histories_the_one_without_a_lease_stops() {
+    let mut witness = statement(1, &[1]);
+    witness.seen.update(&statement(2, &[2, 3]).history);
+    let forked = statement(2, &[2, 4]);
+    assert_eq!(
+        verdict(&witness, &forked),
+        Verdict::Stop(Stop::HoldsForgotten(PEER))
+    );
+    assert!(matches!(verdict(&forked, &witness), Verdict::Refuse(_)));
+    witness.is_serving = true;
+    assert!(matches!(verdict(&witness, &forked), Verdict::Refuse(_)));
+    assert_eq!(
+        verdict(&forked, &witness),
+        Verdict::Stop(Stop::SecondHistory(PEER))
+    );
+    assert_eq!(
+        verdict(&statement(2, &[2]), &witness),
+        Verdict::Stop(Stop::WentBack(PEER))
+    );
+}

@@ -1,0 +1,350 @@
+//! This broker's [`Record`] while it runs: vets each connection, and follows the other brokers' histories.
+//!
+//! A copy that is less than about a second older than its original may pass unnoticed.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use broker_metadata::{Freshness, Handle};
+use broker_peer::{Encode, Json, Mesh, Vetting};
+use broker_raft::{Groups, Position, Storage, Synced};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use machine::metadata::command::Command;
+use machine::metadata::recovery::{LEVEL, Request};
+use machine::metadata::restarted::Left;
+use model::BrokerId;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep, timeout};
+use uuid::Uuid;
+
+use crate::coordinator::Ask;
+use crate::fingerprint::Fingerprint;
+use crate::history::{History, Life};
+use crate::judge::{Statement, Stop, Verdict, judge};
+use crate::plan::Order;
+use crate::record::Record;
+
+/// Between two questions to each peer.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The same while a peer has not registered, so that even a short life is seen.
+const QUICK_INTERVAL: Duration = Duration::from_millis(100);
+
+pub struct Witness {
+    dir: PathBuf,
+    record: Mutex<Record>,
+    /// As the file has it. Held while the file is written, and taken before `record`.
+    stored: Mutex<Record>,
+    synced: Synced,
+    /// The end of the write-ahead log when this process started.
+    started_at: Position,
+    is_new: bool,
+    fingerprint: Option<Fingerprint>,
+    is_registered: AtomicBool,
+    is_serving: AtomicBool,
+    groups: OnceLock<Groups>,
+    stop: watch::Sender<Option<Stop>>,
+    /// The record has news that should not wait for the next interval.
+    news: Notify,
+    /// The last logged reason for each refused peer.
+    refused: Mutex<BTreeMap<BrokerId, &'static str>>,
+}
+
+impl fmt::Debug for Witness {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Witness")
+    }
+}
+
+impl Witness {
+    /// `identity` is a file of the directory that never changes. A new `incarnation` begins a new history.
+    pub fn new(
+        dir: &Path,
+        identity: &Path,
+        incarnation: Uuid,
+        stored: Record,
+        storage: &Storage,
+    ) -> Arc<Self> {
+        let mut record = stored.clone();
+        let is_damaged = record.incarnation().is_none() && record.history.is_cut;
+        if record.history.incarnation != incarnation {
+            record.history = History {
+                incarnation,
+                is_cut: is_damaged,
+                ..History::default()
+            };
+            (record.fingerprint, record.stop) = (None, None);
+        }
+        Arc::new(Self {
+            dir: dir.to_owned(),
+            is_new: is_damaged || (storage.is_blank() && record.history.lives.is_empty()),
+            record: Mutex::new(record),
+            stored: Mutex::new(stored),
+            started_at: storage.synced().get(),
+            synced: storage.synced(),
+            fingerprint: Fingerprint::of(identity),
+            is_registered: AtomicBool::new(false),
+            is_serving: AtomicBool::new(false),
+            groups: OnceLock::new(),
+            stop: watch::Sender::default(),
+            news: Notify::new(),
+            refused: Mutex::default(),
+        })
+    }
+
+    /// Whether the directory has no past that a peer could know.
+    pub fn is_new(&self) -> bool {
+        self.is_new
+    }
+
+    /// The data that the last life has left, unless that life stopped in order.
+    pub fn left(&self) -> Option<Left> {
+        let record = self.record.lock();
+        Some(Left {
+            epoch: record.history.lives.last()?.epoch,
+            kept: record
+                .fingerprint
+                .as_ref()?
+                .kept(self.fingerprint.as_ref()?),
+        })
+    }
+
+    /// Notes the life that has registered. Peers hear of it only once it is durable. Blocks.
+    pub fn begin_life(&self, epoch: i64) -> io::Result<()> {
+        let life = Life {
+            token: Uuid::new_v4().as_u64_pair().1,
+            epoch,
+            from: self.started_at,
+        };
+        let begin = |record: &mut Record| {
+            record.history.begin(life);
+            record.fingerprint.clone_from(&self.fingerprint);
+        };
+        self.change_durably(begin, || self.is_registered.store(true, Ordering::SeqCst))
+    }
+
+    /// Starts a recovery. Blocks.
+    pub(crate) fn issue(&self, order: &Order) -> io::Result<()> {
+        self.change_durably(
+            |record| record.order = Some(order.clone()),
+            || self.force(order),
+        )
+    }
+
+    /// `then` runs in the same step in which the change becomes visible.
+    fn change_durably(&self, change: impl Fn(&mut Record), then: impl FnOnce()) -> io::Result<()> {
+        let mut stored = self.stored.lock();
+        let mut changed = self.record.lock().clone();
+        change(&mut changed);
+        if changed != *stored {
+            changed.store(&self.dir)?;
+            *stored = changed;
+        }
+        let mut record = self.record.lock();
+        change(&mut record);
+        then();
+        Ok(())
+    }
+
+    /// Writes the record if it has changed.
+    pub fn store(self: &Arc<Self>) -> BoxFuture<'static, io::Result<()>> {
+        let this = Arc::clone(self);
+        Box::pin(async move { spawn_blocking(move || this.change_durably(|_| {}, || {})).await? })
+    }
+
+    pub(crate) fn order(&self) -> Option<Order> {
+        self.record.lock().order.clone()
+    }
+
+    /// Gives these groups the present order, and each later one.
+    pub fn command(&self, groups: Groups) {
+        let record = self.record.lock();
+        self.groups.get_or_init(|| groups);
+        record.order.iter().for_each(|order| self.force(order));
+    }
+
+    fn force(&self, order: &Order) {
+        if let Some(groups) = self.groups.get() {
+            groups.force(&order.groups);
+        }
+    }
+
+    /// Waits until this broker must stop. The verdict is stored by then, if the disk allows.
+    pub fn stopped(self: &Arc<Self>) -> BoxFuture<'static, Stop> {
+        let (this, mut verdicts) = (Arc::clone(self), self.stop.subscribe());
+        Box::pin(async move {
+            loop {
+                let verdict = verdicts.borrow_and_update().clone();
+                if let Some(stop) = verdict {
+                    if let Err(error) = this.store().await {
+                        tracing::error!(%error, "the reason for this stop is not stored; free space on the disk");
+                    }
+                    return stop;
+                }
+                // The sender lives as long as `this`.
+                let _changed = verdicts.changed().await;
+            }
+        })
+    }
+
+    pub(crate) fn statement_for(&self, peer: BrokerId) -> Statement {
+        let record = self.record.lock();
+        let is_registered = self.is_registered.load(Ordering::SeqCst);
+        let end = if is_registered {
+            self.synced.get()
+        } else {
+            self.started_at
+        };
+        Statement {
+            history: History {
+                end,
+                ..record.history.clone()
+            },
+            is_registered,
+            is_serving: is_registered && self.is_serving.load(Ordering::Relaxed),
+            is_new: self.is_new && !is_registered,
+            order: record.order.clone(),
+            seen: record.seen.get(&peer).cloned().unwrap_or_default(),
+        }
+    }
+
+    /// A clone may claim a broker's id, so only the peer at the known address (`is_dialed`) is recorded.
+    fn hear(&self, peer: BrokerId, theirs: &Statement, is_dialed: bool) -> Verdict {
+        let verdict = judge(&self.statement_for(peer), peer, theirs);
+        let mut record = self.record.lock();
+        match &verdict {
+            Verdict::Admit => {
+                let newer = theirs
+                    .order
+                    .as_ref()
+                    .filter(|order| order.is_newer_than(record.order.as_ref()));
+                if let Some(order) = newer {
+                    tracing::warn!(name = order.name, %peer, "this broker takes part in a forced recovery");
+                    record.order = Some(order.clone());
+                    self.force(order);
+                    self.news.notify_one();
+                }
+                if is_dialed && theirs.is_registered {
+                    record.seen.entry(peer).or_default().update(&theirs.history);
+                }
+            }
+            Verdict::Stop(stop) if self.stop.borrow().is_none() => {
+                record.stop =
+                    matches!(stop, Stop::WentBack(_) | Stop::Fenced(_)).then(|| stop.clone());
+                self.stop.send_replace(Some(stop.clone()));
+            }
+            Verdict::Stop(_) | Verdict::Refuse(_) => {}
+        }
+        verdict
+    }
+
+    /// Follows the peers' histories and stores them, for as long as it is polled.
+    pub fn watch(self: Arc<Self>, mesh: Mesh) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let (this, mut has_failed) = (mesh.this_broker(), false);
+            loop {
+                let heard: Vec<(BrokerId, Statement)> =
+                    mesh.ask_all(&Ask::Statement(this), INTERVAL).await;
+                for (peer, theirs) in heard.iter().filter(|(peer, _)| *peer != this) {
+                    self.hear(*peer, theirs, true);
+                }
+                let stored = self.store().await;
+                if let Err(error) = &stored
+                    && !has_failed
+                {
+                    tracing::warn!(%error, "the other brokers' histories are not stored, so a restored copy of one may pass unnoticed");
+                }
+                has_failed = stored.is_err();
+                let are_registered = heard.iter().all(|(_, theirs)| theirs.is_registered);
+                let pause = if are_registered {
+                    INTERVAL
+                } else {
+                    QUICK_INTERVAL
+                };
+                let _no_news = timeout(pause, self.news.notified()).await;
+            }
+        })
+    }
+
+    /// Follows this broker's lease, and tells the metadata of a forced recovery.
+    pub fn follow(self: Arc<Self>, metadata: Handle) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let lease = async {
+                loop {
+                    let is_current = metadata.freshness(Instant::now()) == Freshness::Current;
+                    self.is_serving.store(is_current, Ordering::Relaxed);
+                    sleep(INTERVAL).await;
+                }
+            };
+            tokio::join!(lease, self.resume(&metadata));
+        })
+    }
+
+    async fn resume(&self, metadata: &Handle) {
+        loop {
+            let image = metadata.image();
+            let pending = self
+                .order()
+                .filter(|order| order.resumes && order.number > image.recoveries);
+            let Some(order) = pending else {
+                sleep(INTERVAL).await;
+                continue;
+            };
+            if metadata
+                .watch()
+                .wait_for(|image| image.level >= LEVEL)
+                .await
+                .is_err()
+            {
+                return;
+            }
+            let resume = Request::Resume {
+                number: order.number,
+                is_cut: order.cuts_metadata(),
+                lost: order.lost,
+            };
+            if metadata.submit(Command::Recovery(resume)).await.is_err() {
+                tracing::warn!(
+                    name = order.name,
+                    "the forced recovery waits for a majority of the voters; start them"
+                );
+            }
+        }
+    }
+}
+
+impl Vetting for Witness {
+    fn statement(&self, to: BrokerId) -> Bytes {
+        Json::encode(&self.statement_for(to))
+    }
+
+    fn admits(&self, peer: BrokerId, statement: Option<&[u8]>, is_dialed: bool) -> bool {
+        let verdict = match statement.map(serde_json::from_slice) {
+            Some(Ok(theirs)) => self.hear(peer, &theirs, is_dialed),
+            Some(Err(_)) => Verdict::Refuse("its statement is unreadable"),
+            None if self.order().is_some() => {
+                Verdict::Refuse("its release knows no forced recovery; upgrade it")
+            }
+            None => Verdict::Admit,
+        };
+        let mut refused = self.refused.lock();
+        match verdict {
+            Verdict::Refuse(reason) if refused.insert(peer, reason) != Some(reason) => {
+                tracing::error!(%peer, reason, "peer refused");
+            }
+            Verdict::Admit => {
+                refused.remove(&peer);
+                self.news.notify_one();
+            }
+            Verdict::Refuse(_) | Verdict::Stop(_) => {}
+        }
+        verdict == Verdict::Admit && self.stop.borrow().is_none()
+    }
+}

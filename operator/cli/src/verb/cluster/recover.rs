@@ -1,0 +1,65 @@
+//! `millrace cluster recover`: a forced recovery after a lost majority.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use anyhow::Result;
+use api::admin::{RecoveryReport, RecoveryRequest, RecoveryState};
+use api::client::Admin;
+
+use crate::output::{Format, Table, note, show};
+
+#[derive(clap::Args)]
+pub(super) struct Args {
+    /// Show the data that would be kept and lost, and the cluster's id. Change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// The cluster's id, as confirmation. Brokers that do not answer now are fenced for good
+    #[arg(
+        long,
+        value_name = "ID",
+        required_unless_present = "dry_run",
+        allow_hyphen_values = true
+    )]
+    cluster_id: Option<String>,
+    /// A name for this recovery. A repeated command with the same name changes nothing [default: made from the time]
+    #[arg(long)]
+    name: Option<String>,
+}
+
+pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()> {
+    let seconds = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default()
+        .as_secs();
+    let request = RecoveryRequest {
+        name: args.name.unwrap_or_else(|| format!("manual-{seconds}")),
+        cluster_id: args.cluster_id.unwrap_or_default(),
+        dry_run: args.dry_run,
+    };
+    let report = admin.recover(&request).await?;
+    show(format, &report, table)?;
+    note(match report.state {
+        RecoveryState::Planned => {
+            "nothing was changed; start every broker that still has data, then repeat this with --cluster-id in place of --dry-run"
+        }
+        RecoveryState::Started if report.to_start.is_empty() => {
+            "the recovery has started; follow it with `millrace cluster health`"
+        }
+        RecoveryState::Started => {
+            "the recovery has started; start the missing brokers with empty data directories, and follow it with `millrace cluster health`"
+        }
+        RecoveryState::StartedEarlier => {
+            "a recovery of this name has started earlier; nothing was changed"
+        }
+    });
+    Ok(())
+}
+
+fn table(report: &RecoveryReport) -> Table<2> {
+    let mut table = Table::new(["RECOVERY", "PLAN"]);
+    table.row(["cluster id".to_owned(), report.cluster_id.clone()]);
+    for (label, value) in report.findings() {
+        table.row([label.to_owned(), value]);
+    }
+    table
+}
