@@ -87,7 +87,7 @@ fn changes(
         is_seen && {
             let since = *faults
                 .entry(key)
-                .or_insert(before.get(&key).copied().unwrap_or(now));
+                .or_insert_with(|| before.get(&key).copied().unwrap_or(now));
             is_logged || now - since >= FAULT_AFTER
         }
     };

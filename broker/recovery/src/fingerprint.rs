@@ -73,7 +73,7 @@ mod tests {
         assert_eq!(before.kept(&copied), Kept::Unknown);
         let rebooted = Fingerprint {
             boot: Some("another".to_owned()),
-            ..now.clone()
+            ..Fingerprint::of(&file).expect("exists")
         };
         let mounted = Fingerprint {
             mount: (now.mount.0, Some(0)),

@@ -236,11 +236,15 @@ impl Cluster {
 
     /// Waits until a broker that is a process of its own ends. Returns its standard error.
     pub(crate) async fn exit(&mut self, id: usize) -> String {
-        let pid = rustix::process::Pid::from_raw(self.pid(id).try_into().unwrap()).unwrap();
-        let ended =
-            rustix::process::pidfd_open(pid, rustix::process::PidfdFlags::NONBLOCK).unwrap();
-        let ended = tokio::io::unix::AsyncFd::new(ended).unwrap();
-        drop(timeout(LONG, ended.readable()).await.unwrap().unwrap());
+        let Some(Broker::Apart(process)) = &mut self.brokers[id] else {
+            panic!("broker {id} is no process of its own");
+        };
+        let ended = async {
+            while process.try_wait().unwrap().is_none() {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        timeout(LONG, ended).await.unwrap();
         self.kill_broker(id);
         std::fs::read_to_string(self.errors(id)).unwrap()
     }

@@ -129,8 +129,8 @@ impl Scene {
         until(&format!("{count} records"), async || {
             let health = self.any().health().await.ok()?;
             let end = self.any().topic_offsets("t").await.ok()?[0].end?;
-            assert!(end <= count.into(), "{end} records");
-            (end == count.into() && health.under_min_isr.count == 0).then_some(())
+            assert!(end <= i64::from(count), "{end} records");
+            (end == i64::from(count) && health.under_min_isr.count == 0).then_some(())
         })
         .await;
     }

@@ -167,7 +167,10 @@ fn a_goal_is_there_after_a_restart_until_it_is_reached() {
     for last in [None, Some(log_id(4, 90))] {
         let goal = Goal { term: 7, last };
         goals.put(group, goal).expect("written");
-        assert_eq!(goals.get(group).expect("readable"), Some(goal));
+        assert_eq!(
+            goals.get(group).expect("readable"),
+            Some(Part::Rejoining(goal))
+        );
     }
     goals.remove(group).expect("removed");
     assert_eq!(goals.get(group).expect("readable"), None);

@@ -21,6 +21,7 @@ async fn no_snapshot_is_made_whole_for_a_member_that_does_not_answer() {
     })));
     let client = Client {
         campaign: Campaign::default(),
+        damage: Default::default(),
         group,
         to: BrokerId(2),
         mesh: Mesh::alone(BrokerId(1)),

@@ -1,5 +1,8 @@
 //! Synced bytes of the log change.
 
+use std::collections::BTreeSet;
+
+use super::super::record;
 use super::*;
 
 const OTHER: GroupId = GroupId(77);
