@@ -28,6 +28,9 @@ mod tests;
 /// The topic that holds the offsets of all groups.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
+/// The state of a declared group that no client has created.
+const ABSENT: &str = "Dead";
+
 /// Wait for a group that is no longer listed: its new coordinator may still be loading it.
 const HANDOVER: Duration = Duration::from_secs(15);
 
@@ -238,7 +241,7 @@ impl Declared for ConsumerGroup {
     async fn remove(&self, brokers: &Admin, only_if: OnlyIf) -> Result<Removal, Error> {
         if only_if.empty {
             let group = found(brokers.group(self.id()).await).doing("describe the group")?;
-            if group.is_some_and(|group| !group.partitions.is_empty()) {
+            if group.is_some_and(|group| group.partitions.iter().any(|p| p.committed >= 0)) {
                 return Ok(Removal::InUse("the group has committed offsets".to_owned()));
             }
         }
@@ -273,7 +276,9 @@ fn observe(topics: &[String], group: Option<&admin::Group>) -> Seen {
         .iter()
         .filter(|p| topics.contains(&p.topic))
         .collect();
-    let committed: BTreeSet<&str> = declared.iter().map(|p| p.topic.as_str()).collect();
+    let commits = declared.iter().filter(|p| p.committed >= 0);
+    let committed: BTreeSet<&str> = commits.map(|p| p.topic.as_str()).collect();
+    let summary = Some(&group.summary).filter(|summary| summary.state != ABSENT);
     let seconds = declared
         .iter()
         .filter_map(|p| p.lag_seconds)
@@ -284,8 +289,8 @@ fn observe(topics: &[String], group: Option<&admin::Group>) -> Seen {
     )]
     let millis = (seconds * 1000.0) as i64;
     Seen {
-        state: Some(group.summary.state.clone()),
-        members: i32::try_from(group.summary.members).ok(),
+        state: summary.map(|summary| summary.state.clone()),
+        members: summary.and_then(|summary| summary.members.try_into().ok()),
         lag: (!declared.is_empty()).then(|| Lag {
             records: declared.iter().filter_map(|p| p.lag_records).sum(),
             // Whole seconds: finer ones would change the status at every look.

@@ -2,9 +2,10 @@
 //! committed was written.
 //!
 //! Measured every interval for the groups coordinated here. The ends of the logs and the times of
-//! records come from the partitions' leaders, one question per broker. A partition that a group never
-//! committed on, or whose leader does not answer, has no lag rather than a lag of zero.
+//! records come from the partitions' leaders, one question per broker. A partition whose leader does not answer
+//! has no lag rather than a lag of zero. The same holds without a commit, unless the group is [`declared`].
 
+mod declared;
 mod held_back;
 mod lookup;
 mod membership;
@@ -48,8 +49,13 @@ pub struct Report {
 struct Standing {
     id: GroupId,
     description: Description,
+    /// False for a declared group that no client has created.
+    exists: bool,
     membership: Vec<GroupMember>,
     offsets: Vec<Committed>,
+    /// False while the state of a share group cannot be read.
+    has_all_offsets: bool,
+    unstarted: Vec<declared::Unstarted>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,8 +68,12 @@ struct Committed {
     complete: i64,
 }
 
-/// What is remembered of each group on each partition that it has committed on.
-type Memory = HashMap<(GroupId, TopicPartition), (Progress, Trend)>;
+/// What is remembered of each group on each partition.
+#[derive(Default)]
+struct Memory {
+    committed: HashMap<(GroupId, TopicPartition), (Progress, Trend)>,
+    unstarted: declared::Trends,
+}
 
 /// One round of measuring.
 struct Measurement<'a> {
@@ -83,7 +93,7 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
     let mut ticks = tokio::time::interval(inner.config.lag_every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     drop(inner);
-    let mut memory = Memory::new();
+    let mut memory = Memory::default();
     let mut seen = held_back::Seen::default();
     loop {
         ticks.tick().await;
@@ -96,8 +106,9 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
 }
 
 async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen) -> Report {
-    let standings = standings(inner).await;
+    let mut standings = standings(inner).await;
     let measured_at = Some(Instant::now());
+    declared::add(inner, &mut standings).await;
     let image = inner.metadata.image();
     let asks = by_leader(&standings, &image);
     let answers = asks.into_iter().map(|(leader, asks)| async move {
@@ -185,8 +196,11 @@ fn look(state: &State) -> Vec<Standing> {
             Some(Standing {
                 id: id.clone(),
                 description: state.describe(id)?,
+                exists: true,
                 membership: Vec::new(),
                 offsets: offsets(id),
+                has_all_offsets: true,
+                unstarted: Vec::new(),
             })
         })
         .collect()
@@ -199,7 +213,8 @@ fn by_leader(standings: &[Standing], image: &Image) -> BTreeMap<BrokerId, Vec<As
     let mut asked = HashSet::new();
     let committed = standings.iter().flat_map(|s| &s.offsets);
     let committed = committed.filter_map(|c| question(c, image));
-    for ask in committed {
+    let unstarted = standings.iter().flat_map(|s| &s.unstarted);
+    for ask in committed.chain(unstarted.filter_map(declared::Unstarted::ask)) {
         if let Some(leader) = leader(ask.place, image) {
             asked.insert(ask.place);
             asks.entry(leader).or_default().insert(ask);
@@ -268,13 +283,13 @@ fn assess(
 ) -> Group {
     let now_ms = measurement.now_ms;
     let paused = group::is_set(measurement.image, &standing.id, group::PAUSED);
-    let partitions: Vec<GroupPartition> = standing
+    let mut partitions: Vec<GroupPartition> = standing
         .offsets
         .iter()
         .filter_map(|committed| {
             let ask = question(committed, measurement.image)?;
             let key = (standing.id.clone(), ask.place);
-            let (mut progress, mut trend) = before.get(&key).copied().unwrap_or_default();
+            let (mut progress, mut trend) = before.committed.get(&key).copied().unwrap_or_default();
             let position = measurement.position(&standing.id, ask).map(|position| {
                 progress.observe(committed.offset, position, now_ms);
                 Position {
@@ -284,14 +299,27 @@ fn assess(
             });
             let risk =
                 position.map(|position| trend.observe(committed.offset, position, paused, now_ms));
-            memory.insert(key, (progress, trend));
+            memory.committed.insert(key, (progress, trend));
             Some(GroupPartition {
                 risk: risk.unwrap_or_default(),
                 ..partition(committed, position, progress.lost, now_ms)
             })
         })
         .collect();
+    for unstarted in &standing.unstarted {
+        let key = (standing.id.clone(), unstarted.place());
+        let mut trend = before.unstarted.get(&key).copied().unwrap_or_default();
+        let position = (unstarted.ask()).and_then(|ask| measurement.positions.get(&ask).copied());
+        partitions.push(unstarted.assess(position, &mut trend, paused, now_ms));
+        memory.unstarted.insert(key, trend);
+    }
+    partitions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     let description = standing.description;
+    let state = if standing.exists {
+        description.condition.name()
+    } else {
+        declared::ABSENT
+    };
     let lag_seconds = partitions
         .iter()
         .filter_map(|p| p.lag_seconds)
@@ -301,7 +329,7 @@ fn assess(
             id: standing.id.to_string(),
             kind: description.kind.name().to_owned(),
             epoch: description.epoch,
-            state: description.condition.name().to_owned(),
+            state: state.to_owned(),
             protocol_type: description.protocol_type.to_string(),
             members: description.members.len(),
             lag_records: partitions.iter().filter_map(|p| p.lag_records).sum(),

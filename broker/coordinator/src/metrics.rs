@@ -4,10 +4,10 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
-use api::admin::GroupRisk;
+use api::admin::{Group, GroupRisk};
 use api::metric;
 use broker_partition::Role;
 use broker_runtime::telemetry::Telemetry;
@@ -182,7 +182,7 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
     )?;
     encode_states(report, &mut encoder)?;
     let uncommitted = report.groups.iter().map(|g| {
-        let count = i64::try_from(g.uncommitted().len()).unwrap_or(i64::MAX);
+        let count = i64::try_from(count_uncommitted(g)).unwrap_or(i64::MAX);
         ([("group", g.summary.id.clone())], count)
     });
     let help = "Partitions read by members of the group on which it has committed nothing";
@@ -198,6 +198,18 @@ fn encode_groups(report: &Report, mut encoder: DescriptorEncoder<'_>) -> std::fm
         "Members of the group",
         members,
     )
+}
+
+/// The assigned partitions without a commit. A declared group lists some of them, with a negative offset.
+fn count_uncommitted(group: &Group) -> usize {
+    let assigned = group.membership.iter().flat_map(|member| &member.assigned);
+    let mut found: BTreeSet<(&str, i32)> = assigned
+        .flat_map(|of| of.partitions.iter().map(|p| (of.topic.as_str(), *p)))
+        .collect();
+    for known in group.partitions.iter().filter(|p| p.committed >= 0) {
+        found.remove(&(known.topic.as_str(), known.partition));
+    }
+    found.len()
 }
 
 /// Both series are there at 0 too, so that a rule sees the first increase.

@@ -16,6 +16,8 @@ use uuid::Uuid;
 
 use super::*;
 
+mod declared;
+
 const TOPIC: TopicId = TopicId(Uuid::from_u128(7));
 
 struct Broker {

@@ -90,3 +90,15 @@ fn small_moves_of_the_lag_are_not_written() {
     assert_eq!(steady(lag(120, 60), Some(&lag(100, 60))), lag(120, 60));
     assert_eq!(steady(lag(1, 0), Some(&lag(0, 0))), lag(1, 0));
 }
+
+#[test]
+fn a_declared_group_without_a_client_has_lag_and_no_state() {
+    let mut g = group(&[("a", 25, Some(70.0))]);
+    (g.summary.state, g.partitions[0].committed) = ("Dead".into(), -1);
+    let expected = Seen {
+        lag: Some(lag(25, 70)),
+        uncommitted: vec!["a".to_owned()],
+        ..Seen::default()
+    };
+    assert_eq!(observe(&["a".to_owned()], Some(&g)), expected);
+}

@@ -47,7 +47,7 @@ pub struct Group {
     /// Assignor the members agreed on; empty without members.
     pub protocol: String,
     pub membership: Vec<GroupMember>,
-    /// Those on which it has committed.
+    /// Those on which it has committed, and all partitions of the topics that its `ConsumerGroup` declares.
     pub partitions: Vec<GroupPartition>,
     /// The transactions that hold back a partition which it has committed on or which a member reads.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -90,7 +90,7 @@ pub struct MemberPartitions {
 pub struct GroupPartition {
     pub topic: String,
     pub partition: i32,
-    /// Next offset to read.
+    /// Next offset to read. -1 on a declared partition without a commit, whose lag counts from the group's start.
     pub committed: i64,
     /// The first offset that the log still has; absent while it is not known.
     pub start: Option<i64>,

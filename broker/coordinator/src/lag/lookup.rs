@@ -6,16 +6,18 @@ use api::admin::Group;
 use broker_coordinator_machine::State;
 use model::BrokerId;
 
-use super::Report;
+use super::{Report, declared};
 use crate::groups::Groups;
 use crate::runtime::Runtime;
 use crate::{Coordinators, Unavailable};
 
 impl Coordinators {
-    /// `None` before the cluster's first group. Unlike [`Self::find`], it never creates the offsets topic.
+    /// `None` before the cluster's first group, unless this one is declared. Unlike [`Self::find`], it never creates the offsets topic.
     pub fn coordinator_of(&self, group: &str) -> Result<Option<BrokerId>, Unavailable> {
-        if Runtime::<Groups>::topic(&self.0.metadata.image()).is_none() {
-            return Ok(None);
+        let image = self.0.metadata.image();
+        if Runtime::<Groups>::topic(&image).is_none() {
+            let measurer = declared::measurer(&self.0, &image, group);
+            return Ok(measurer.filter(|_| declared::is_declared(&image, group)));
         }
         self.0.groups.coordinator(group).map(Some)
     }
@@ -25,15 +27,17 @@ impl Coordinators {
         let mut reports = self.0.report.subscribe();
         loop {
             let name = id.to_owned();
-            if !self
-                .query(id, move |state: &State| state.describe(&name).is_some())
-                .await?
-            {
-                return Ok(None);
-            }
+            let exists = Runtime::<Groups>::topic(&self.0.metadata.image()).is_some()
+                && self
+                    .query(id, move |state: &State| state.describe(&name).is_some())
+                    .await?;
             let report: Arc<Report> = reports.borrow_and_update().clone();
-            if let Some(group) = report.groups.iter().find(|group| group.summary.id == id) {
-                return Ok(Some(group.clone()));
+            let is_current = |group: &&Group| {
+                group.summary.id == id && exists != (group.summary.state == declared::ABSENT)
+            };
+            let group = report.groups.iter().find(is_current);
+            if group.is_some() || !exists {
+                return Ok(group.cloned());
             }
             reports
                 .changed()

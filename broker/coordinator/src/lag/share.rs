@@ -28,6 +28,7 @@ pub(super) async fn add_start_offsets(inner: &Inner, standings: &mut [Standing])
         .filter(|standing| is_share(standing))
         .zip(answers)
     {
+        standing.has_all_offsets = summaries.is_some();
         let started = summaries
             .into_iter()
             .flatten()

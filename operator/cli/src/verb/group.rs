@@ -198,7 +198,7 @@ fn partitions(group: &Group) -> Table<8> {
         [
             p.topic.clone(),
             p.partition.to_string(),
-            p.committed.to_string(),
+            known(Some(p.committed).filter(|offset| *offset >= 0)),
             known(p.end),
             known(p.lag_records),
             seconds(p.lag_seconds),

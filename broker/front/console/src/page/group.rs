@@ -293,12 +293,12 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
             topic
                 .link("messages")
                 .with("partition", number)
-                .with("at", of.committed)
+                .with("at", of.committed.max(of.start.unwrap_or(0)))
         };
         row![
             topic.span(),
             number.to_string(),
-            known(*of, |of| count(of.committed)),
+            known(of.map(|of| of.committed).filter(|at| *at >= 0), count),
             known(of.and_then(|of| of.end), count),
             known(of.and_then(|of| of.lag_records), count),
             known(of.and_then(|of| of.lag_seconds), seconds),
