@@ -14,6 +14,7 @@ mod access_status;
 mod external;
 mod operation;
 mod progress;
+mod recovery;
 mod security;
 mod status;
 mod template;
@@ -27,9 +28,10 @@ pub use operation::{
     APPROVE_RESTART, Rebalance, RebalanceAction, Rebuild, RebuildPolicy, Update, UpdateStrategy,
 };
 pub use progress::{
-    LeavingBroker, PlanSummary, PlannedBroker, RebalanceStatus, RebuildStatus, Restart, Roll,
-    RollPhase, ScaleIn, ScaleInPhase,
+    LeavingBroker, PlanSummary, PlannedBroker, RebalanceStatus, RebuildStatus, Relocation,
+    RelocationPhase, Restart, Roll, RollPhase, ScaleIn, ScaleInPhase,
 };
+pub use recovery::{Recovery, RecoveryPhase, RecoveryStatus};
 pub use security::{
     CertificateAuthority, CertificateSource, ClientCertificates, IssuerRef, Mechanism,
     NetworkPolicy, OAuth, Security, TlsPorts,
@@ -234,6 +236,15 @@ pub struct BrokerClusterSpec {
     /// What happens to a broker whose node or volume is lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebuild: Option<Rebuild>,
+    /// A request to go on from the surviving brokers after a majority is lost for good. Acknowledged
+    /// data may be lost.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
+    /// The id of the data on volumes that an earlier cluster left. It is needed only when their claims
+    /// were made anew. Absent: the id on the claims, or else a new one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 63), regex(pattern = r"^[a-zA-Z0-9._-]+$"))]
+    pub cluster_id: Option<String>,
     /// Additions to the brokers' pods and Services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,

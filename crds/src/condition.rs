@@ -27,8 +27,18 @@ pub const CONFIG_IGNORED: &str = "ConfigIgnored";
 pub const VOLUMES_DIFFER: &str = "VolumesDiffer";
 /// Volumes of a BrokerCluster are below the size that a broker needs.
 pub const VOLUMES_TOO_SMALL: &str = "VolumesTooSmall";
+/// One node or one zone of a BrokerCluster has a majority of the voters, of a shard or of a partition.
+pub const MAJORITY_COLOCATED: &str = "MajorityColocated";
+/// A topic has one replica, although its cluster gives new topics more.
+pub const SINGLE_REPLICA: &str = "SingleReplica";
 /// Abnormal-true conditions that do not change `Ready`.
-pub const WARNINGS: [&str; 3] = [CONFIG_IGNORED, VOLUMES_DIFFER, VOLUMES_TOO_SMALL];
+pub const WARNINGS: [&str; 5] = [
+    CONFIG_IGNORED,
+    VOLUMES_DIFFER,
+    VOLUMES_TOO_SMALL,
+    MAJORITY_COLOCATED,
+    SINGLE_REPLICA,
+];
 
 /// Messages quote the user's input and the API server's answers, which have no small bound.
 const MESSAGE_BYTES_MAX: usize = 4096;

@@ -128,6 +128,14 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              clusterId:
+                description: |-
+                  The id of the data on volumes that an earlier cluster left. It is needed only when their claims
+                  were made anew. Absent: the id on the claims, or else a new one.
+                maxLength: 63
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
               config:
                 additionalProperties:
                   additionalProperties:
@@ -841,7 +849,7 @@ spec:
                 properties:
                   after:
                     default: 10m
-                    description: How long the node or volume has to be lost first.
+                    description: How long the node or volume has to be lost first, or the majority has to last.
                     maxLength: 32
                     pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
                     type: string
@@ -852,11 +860,36 @@ spec:
                     default: Auto
                     description: |-
                       Auto: the operator replaces the pod, and a lost local volume too once the brokers confirm
-                      that its data exists elsewhere. Never: the operator only reports the loss.
+                      that its data exists elsewhere. It also replaces a volume that keeps a majority on one node or in
+                      one zone. Never: the operator only reports both.
                     enum:
                     - Auto
                     - Never
                     type: string
+                type: object
+              recovery:
+                description: |-
+                  A request to go on from the surviving brokers after a majority is lost for good. Acknowledged
+                  data may be lost.
+                properties:
+                  clusterId:
+                    description: The value of status.clusterId, as a confirmation.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  dryRun:
+                    default: false
+                    description: Only writes the plan to status.recovery. A dry run does not use up the name.
+                    type: boolean
+                  name:
+                    description: Any name, such as a date. The operator acts at most once for each name.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                required:
+                - clusterId
+                - name
                 type: object
               replicas:
                 default: 3
@@ -2608,6 +2641,9 @@ spec:
                 - caFingerprint
                 - caNotAfter
                 type: object
+              clusterId:
+                description: The id under which the brokers store their data. spec.recovery needs it.
+                type: string
               conditions:
                 items:
                   description: >-
@@ -2873,6 +2909,95 @@ spec:
                 required:
                 - broker
                 - podUid
+                type: object
+              recovery:
+                description: The outcome of spec.recovery.
+                properties:
+                  generation:
+                    description: Generation of the spec that the request was read from.
+                    format: int64
+                    type: integer
+                  message:
+                    description: >-
+                      The data that is kept and the data that may be lost, or the reason for Waiting
+                      or Refused.
+                    type: string
+                  name:
+                    description: The name of the latest request.
+                    type: string
+                  phase:
+                    description: "Waiting: no broker has decided yet. Planned: the answer to a dry run. Started and Refused are final."
+                    enum:
+                    - Waiting
+                    - Planned
+                    - Started
+                    - Refused
+                    type: string
+                  time:
+                    description: When the request reached this phase.
+                    format: date-time
+                    type: string
+                  usedNames:
+                    description: The latest 100 names that were started or refused. None of them is tried again.
+                    items:
+                      type: string
+                    type: array
+                required:
+                - message
+                - name
+                - phase
+                - time
+                type: object
+              relocation:
+                description: >-
+                  The move of a broker away from a node or a zone that has a majority. Written
+                  before the broker is stopped.
+                properties:
+                  broker:
+                    description: The broker's node.id.
+                    format: int32
+                    type: integer
+                  claimUid:
+                    description: Uid of the claim that is deleted. Absent when the volume can follow the pod.
+                    type: string
+                  failures:
+                    description: >-
+                      Moves that have failed. After one, a move needs another free node. After three,
+                      no move follows.
+                    format: int32
+                    type: integer
+                  nodes:
+                    description: >-
+                      Up to 8 of the free nodes that the broker is meant for. The scheduler chooses
+                      the node.
+                    items:
+                      type: string
+                    type: array
+                  phase:
+                    description: |-
+                      Moving: the move is under way. Cancelled: it ended before the broker was stopped. Failed: the broker has
+                      restarted, and the brokers are spread no better.
+                    enum:
+                    - Moving
+                    - Cancelled
+                    - Failed
+                    type: string
+                  podUid:
+                    description: Uid of the pod that is deleted.
+                    type: string
+                  sharedPairs:
+                    description: >-
+                      Pairs of brokers that shared a node before the move, plus those that shared a
+                      zone.
+                    format: int64
+                    type: integer
+                required:
+                - broker
+                - failures
+                - nodes
+                - phase
+                - podUid
+                - sharedPairs
                 type: object
               replicas:
                 description: Brokers that exist, for /scale.

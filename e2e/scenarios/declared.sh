@@ -61,3 +61,6 @@ hold() { # FUNCTION ARGS...: runs a function of declared.py that goes on until `
   read -r -t 120 _ <&"${HOLDER[0]}" || fail "the client did not begin: $*"
 }
 let_go() { echo >&"${HOLDER[1]}"; wait "$holder"; }
+write_records() { seq "$2" | k exec -i "flights-${asked:-0}" -c broker -- /millrace topic produce "$1" "${@:3}" >/dev/null; } # TOPIC COUNT [OPTIONS]
+has_records() { [ "$(ask topic consume "$1" --format '%v\n' 2>/dev/null | wc -l)" = "$2" ]; } # TOPIC COUNT
+operator_metrics() { operator get --raw "/api/v1/namespaces/millrace/pods/$(operator get pods -o jsonpath='{.items[0].metadata.name}'):8080/proxy/metrics"; }

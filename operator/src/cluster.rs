@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crds::broker_cluster::BrokerCluster;
+use crds::topic::Topic;
 use k8s_openapi::api::apps::v1::StatefulSet;
+use kube::runtime::reflector::Store;
 use kube::{Api, Resource, ResourceExt};
 
 use crate::controller::Reconciler;
@@ -27,6 +29,7 @@ mod deployed;
 mod exposure;
 mod external;
 mod fallback;
+mod fault_names;
 mod level;
 mod listeners;
 mod live_config;
@@ -42,12 +45,17 @@ mod probe;
 mod quorum;
 mod rebalance;
 mod rebuild;
+mod recovery;
 mod replacement;
 mod report;
+mod retained;
 mod roll;
 mod scale_in;
+mod scheduling_gate;
 pub mod security_config;
 mod security_gate;
+pub(crate) mod single_replica;
+mod spread;
 mod storage;
 mod trouble;
 mod validated;
@@ -71,6 +79,7 @@ pub(crate) struct Brokers {
     /// The operator's own namespace, if it is known.
     namespace: Option<String>,
     applied: apply::Applied,
+    topics: Store<Parsed<Topic>>,
 }
 
 impl Reconciler for Brokers {
@@ -111,6 +120,7 @@ impl Reconciler for Brokers {
                 let written = self.desk.refuse_invalid::<BrokerCluster>(invalid).await;
                 if let Some(deployed) = set?.as_ref().map(Deployed::of) {
                     let pods = pods::list(client, &namespace, &name).await?;
+                    scheduling_gate::lift(client, &deployed, &pods, None).await?;
                     pods::place(client, &deployed, &pods).await?;
                 }
                 written.map(|()| None)
@@ -120,12 +130,18 @@ impl Reconciler for Brokers {
 }
 
 impl Brokers {
-    pub(crate) fn new(desk: Desk, image: String, namespace: Option<String>) -> Self {
+    pub(crate) fn new(
+        desk: Desk,
+        image: String,
+        namespace: Option<String>,
+        topics: Store<Parsed<Topic>>,
+    ) -> Self {
         Self {
             desk,
             image,
             namespace,
             applied: apply::Applied::default(),
+            topics,
         }
     }
 
@@ -183,6 +199,10 @@ impl Brokers {
         };
         let deployed = Deployed::of(set);
         pass.attempt(pods::place(client, &deployed, &view.pods).await);
+        let recovered = Box::pin(recovery::step(pass, &view, &deployed)).await;
+        pass.attempt(recovered);
+        let marked = retained::step(pass, &view, set).await;
+        pass.attempt(marked);
         if let Some(cluster) = cluster {
             let configured = live_config::step(pass, &view, &cluster.properties).await;
             pass.attempt(configured);
@@ -191,7 +211,13 @@ impl Brokers {
         let losses = Box::pin(loss::find(client, &view)).await;
         let losses = pass.attempt(losses);
         report::brokers(pass, &view, &deployed, losses.as_ref());
-        if let Some(losses) = losses.filter(|_| !pass.is_paused()) {
+        single_replica::report(pass, &view, &self.topics);
+        let spread = Box::pin(spread::step(pass, &view, &deployed, cluster)).await;
+        pass.attempt(spread);
+        let (held, gated) = (spread::held(pass, &view), spread::gated(pass, &view));
+        pass.attempt(scheduling_gate::lift(client, &deployed, &view.pods, gated).await);
+        if let Some(mut losses) = losses.filter(|_| !pass.is_paused()) {
+            losses.extend(held.map(|id| (id, spread::loss())));
             let rebuilt = Box::pin(rebuild::step(pass, &view, &deployed, &losses)).await;
             pass.attempt(rebuilt);
         }

@@ -109,6 +109,11 @@ pub(crate) trait Declared: Kind {
         (cluster.namespace_or(own), &cluster.name)
     }
 
+    /// The present spec has been applied completely before.
+    fn is_spec_applied(&self) -> bool {
+        self.history().applied_generation == self.meta().generation
+    }
+
     /// The key of its ownership record.
     fn owned(&self) -> Owned {
         let (vhost, name) = self.identity();

@@ -55,6 +55,11 @@ impl Note {
         }
     }
 
+    /// For a change in the brokers. `is_drift`: the spec had been applied, so another hand made the difference.
+    pub(crate) fn changed(is_drift: bool, message: String) -> Self {
+        Self::normal(if is_drift { "Corrected" } else { "Altered" }, message)
+    }
+
     pub(crate) fn about(mut self, pod: Option<&Pod>) -> Self {
         self.about = pod.map(|p| p.object_ref(&()));
         self

@@ -66,9 +66,8 @@ impl Directory {
         pods
     }
 
-    /// A client of the brokers that run now.
-    pub(crate) fn admin(&self, namespace: &str, cluster: &str) -> Result<Admin, Error> {
-        let tls = self.credentials(namespace, cluster);
+    /// The admin addresses of the brokers that run now, ready or not.
+    fn addresses(&self, namespace: &str, cluster: &str, tls: Option<&Tls>) -> Vec<String> {
         let object = self.cluster(namespace, cluster);
         let status = object.as_ref().and_then(|c| c.valid()?.status.as_ref());
         let all_have_tls = status.is_some_and(|status| status.peer_tls != Some(PeerTls::Off));
@@ -83,7 +82,25 @@ impl Directory {
         let mut addresses: Vec<(bool, String)> = staying.filter_map(address).collect();
         // Those that are ready are asked first.
         addresses.sort();
-        let addresses: Vec<String> = addresses.into_iter().map(|(_, a)| a).collect();
+        addresses.into_iter().map(|(_, a)| a).collect()
+    }
+
+    /// One client for each broker that runs now.
+    pub(crate) fn each_admin(&self, namespace: &str, cluster: &str) -> Vec<Admin> {
+        let tls = self.credentials(namespace, cluster);
+        let addresses = self.addresses(namespace, cluster, tls.as_ref());
+        let tls = tls.unwrap_or_default();
+        let client = |address: String| {
+            let tls = tls.clone();
+            Admin::with_access([address], Access { tls, login: None }).ok()
+        };
+        addresses.into_iter().filter_map(client).collect()
+    }
+
+    /// A client of the brokers that run now.
+    pub(crate) fn admin(&self, namespace: &str, cluster: &str) -> Result<Admin, Error> {
+        let tls = self.credentials(namespace, cluster);
+        let addresses = self.addresses(namespace, cluster, tls.as_ref());
         let (name, tls) = (name(namespace, cluster), tls.unwrap_or_default());
         let mut clients = lock(&self.clients);
         if let Some(client) = clients.get(&name)

@@ -87,7 +87,7 @@ impl Declared for Queue {
         let altered = altered.doing("change the queue")?;
         let note = (!altered.changes.is_empty()).then(|| {
             let message = format!("changed queue {name}: {}", altered.changes.join(", "));
-            Note::normal("Corrected", message)
+            Note::changed(self.is_spec_applied(), message)
         });
         Ok(Applied {
             is_still_absent: false,

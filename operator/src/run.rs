@@ -128,7 +128,12 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         metrics,
     };
     let (image, namespace) = (args.broker_image.clone(), args.lease_namespace.clone());
-    let brokers = cluster::Brokers::new(desk.clone(), image, namespace);
+    let brokers = cluster::Brokers::new(
+        desk.clone(),
+        image,
+        namespace,
+        resources.topics.store.clone(),
+    );
     let controllers = async {
         // Without the stores everything would look gone.
         if let Err(e) = pods.wait_until_ready().await {

@@ -2,9 +2,13 @@
 
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
+use crds::condition::Summary;
 use crds::topic::{Topic, TopicStatus};
 
-use crate::declared::{Applied, Declared, Gap, OnlyIf, Removal, Report, managed_by_its_fields};
+use crate::cluster::single_replica;
+use crate::declared::{
+    Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+};
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
@@ -18,6 +22,8 @@ pub(crate) struct Seen {
     topic: Option<admin::Topic>,
     /// The number of partitions before this reconcile added some.
     grown_from: Option<usize>,
+    /// The replication factor of a new topic in this cluster.
+    default_factor: i32,
 }
 
 impl Declared for Topic {
@@ -36,7 +42,19 @@ impl Declared for Topic {
         Ok(Seen {
             topic: found(topic).doing("describe the topic")?,
             grown_from: None,
+            default_factor: 1,
         })
+    }
+
+    async fn prepare(
+        &self,
+        seen: &mut Seen,
+        around: Surroundings<'_>,
+    ) -> Result<Option<Summary>, Error> {
+        if let Some(cluster) = around.cluster.valid() {
+            seen.default_factor = single_replica::default_factor(&cluster.spec);
+        }
+        Ok(None)
     }
 
     fn gap(&self, seen: &Seen, facts: &Facts) -> Gap {
@@ -72,7 +90,7 @@ impl Declared for Topic {
         seen.grown_from = altered.grown_from;
         let note = (!altered.changes.is_empty()).then(|| {
             let message = format!("changed topic {name}: {}", altered.changes.join(", "));
-            Note::normal("Corrected", message)
+            Note::changed(self.is_spec_applied(), message)
         });
         Ok(Applied {
             is_still_absent: false,
@@ -85,7 +103,12 @@ impl Declared for Topic {
     fn report(&self, seen: &Seen, applied: bool) -> Report<TopicStatus> {
         let before = self.status.clone().unwrap_or_default();
         match &seen.topic {
-            Some(topic) => report::of(&self.spec, before, topic, seen.grown_from, applied),
+            Some(topic) => {
+                let mut report = report::of(&self.spec, before, topic, seen.grown_from, applied);
+                let warning = single_replica::of_topic(&self.spec, topic, seen.default_factor);
+                report.findings.extend(warning);
+                report
+            }
             None => Report::absent(before, Self::NOUN),
         }
     }

@@ -71,6 +71,18 @@ groups:
           description: |
             Partitions of cluster {{ $labels.namespace }}/{{ $labels.cluster }} break a zone rule of their topic, or could be spread over more
             zones, and no move is under way. The loss of one zone may take them offline.
+      # The operator's own repair begins after rebuild.after, which is 10 minutes by default.
+      - alert: MillraceMajorityColocated
+        expr: last_over_time((max by (namespace, cluster) (millrace_cluster_majority_colocated))[2m:15s]) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/majority-colocated.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: One node or zone has a majority of {{ $labels.cluster }}
+          description: |
+            The loss of one node or zone would stop the metadata, quorum queues or partitions of cluster
+            {{ $labels.namespace }}/{{ $labels.cluster }}. Its condition MajorityColocated names the place, and says why no broker has moved.
       - alert: MillraceRebalanceStuck
         expr: |
           (

@@ -104,7 +104,7 @@ metadata:
   name: "{{ $global }}-nodes"
   labels: {{- include "millrace.labels" . | nindent 4 }}
 rules:
-  # A broker's rack is a label of its node. A local volume names its node by a label.
+  # A broker's rack is a label of its node. A local volume names its node by a label. A majority moves to a free node.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list]

@@ -79,10 +79,11 @@ pub enum RebalanceAction {
 #[serde(rename_all = "camelCase")]
 pub struct Rebuild {
     /// Auto: the operator replaces the pod, and a lost local volume too once the brokers confirm
-    /// that its data exists elsewhere. Never: the operator only reports the loss.
+    /// that its data exists elsewhere. It also replaces a volume that keeps a majority on one node or in
+    /// one zone. Never: the operator only reports both.
     #[serde(default)]
     pub policy: RebuildPolicy,
-    /// How long the node or volume has to be lost first.
+    /// How long the node or volume has to be lost first, or the majority has to last.
     #[serde(default = "ten_minutes")]
     #[x_kube(validation = Rule::new("duration(self) >= duration('10s')")
         .message("rebuild.after must be at least 10s"))]

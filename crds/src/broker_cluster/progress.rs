@@ -157,3 +157,32 @@ pub struct RebuildStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim_uid: Option<String>,
 }
+
+/// The move of a broker away from a node or a zone that has a majority. Written before the broker is stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Relocation {
+    /// The broker's node.id.
+    pub broker: i32,
+    /// Moving: the move is under way. Cancelled: it ended before the broker was stopped. Failed: the broker has
+    /// restarted, and the brokers are spread no better.
+    pub phase: RelocationPhase,
+    /// Uid of the pod that is deleted.
+    pub pod_uid: String,
+    /// Uid of the claim that is deleted. Absent when the volume can follow the pod.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim_uid: Option<String>,
+    /// Up to 8 of the free nodes that the broker is meant for. The scheduler chooses the node.
+    pub nodes: Vec<String>,
+    /// Pairs of brokers that shared a node before the move, plus those that shared a zone.
+    pub shared_pairs: i64,
+    /// Moves that have failed. After one, a move needs another free node. After three, no move follows.
+    pub failures: i32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum RelocationPhase {
+    Moving,
+    Cancelled,
+    Failed,
+}

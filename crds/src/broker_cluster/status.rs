@@ -6,7 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus, Roll, ScaleIn,
+    CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus, RecoveryStatus,
+    Relocation, Roll, ScaleIn,
 };
 use crate::quantity::Bytes;
 
@@ -20,6 +21,9 @@ pub struct BrokerClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
+    /// The id under which the brokers store their data. spec.recovery needs it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<String>,
     /// Brokers that exist, for /scale.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<i32>,
@@ -76,6 +80,10 @@ pub struct BrokerClusterStatus {
     pub rebalance: Option<RebalanceStatus>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rebuild: Option<RebuildStatus>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub relocation: Option<Relocation>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<RecoveryStatus>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -110,3 +110,7 @@ cases:
   - { name: one address and one name, create: { security: {}, listeners: { external: [{ name: out, type: LoadBalancer, routing: Sni, brokerHost: example.com, kafka: { port: 9095 } }] } }, refused: "needs a brokerHost with {id}" }
   - { name: one address without TLS, create: { listeners: { external: [{ name: out, type: LoadBalancer, routing: Sni, access: InsecurePlaintext, brokerHost: "b{id}.example.com", kafka: { port: 9095 } }] } }, refused: routing Sni needs TLS }
   - { name: plain listener with a certificate, create: { listeners: { external: [{ name: out, type: NodePort, access: InsecurePlaintext, certificate: { secretName: a }, kafka: { port: 9095 } }] } }, refused: has no certificate }
+  - { name: recovery, update: { recovery: { name: monday, clusterId: a-1, dryRun: true } } }
+  - { name: recovery without the cluster's id, update: { recovery: { name: monday } }, refused: required }
+  - { name: id of retained volumes, update: { clusterId: 0b1c5a3e-7d52-4c6f-9a10-3e8f6f1d2c44 } }
+  - { name: id with a line break, create: { clusterId: "a\nnode.id=7" }, refused: does not match }

@@ -3,7 +3,7 @@
 # `other_words` are the remaining CamelCase strings of the section's modules: events, words of Kubernetes, and conditions
 # that the modules only read.
 Every kind:
-  other_words: [BrokerCluster, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
+  other_words: [Altered, BrokerCluster, Corrected, Created, Drifted, PartitionsAdded, Reconcile, Recreated, StatefulSet, "True"]
   introduction: Every resource has `Ready`, `Available`, `Degraded` and `Progressing`. These reasons can occur on each kind.
   Ready:
     Reconciling:
@@ -38,7 +38,7 @@ BrokerCluster:
     Always, Bound, BrokerCluster, Certificate, ConfigMap, CrashLoopBackOff, CreateContainerConfigError, CreateContainerError,
     ErrImageNeverPull, ErrImagePull, ExternalDNS, ExternalIP, "False", FileSystemResizePending, ImagePullBackOff, In,
     InternalDNS, InternalIP, InvalidImageName, Issuer, Lost, Platform, PodReadyToStartContainers, PodScheduled, ResizeError,
-    Secret, StatefulSet, "True", Unschedulable, Ki, Mi, Gi, Ti, Pi, Ei]
+    DoesNotExist, Exists, Gt, Lt, NotIn, PreferNoSchedule, Secret, StatefulSet, "True", Unschedulable, Ki, Mi, Gi, Ti, Pi, Ei]
   introduction: See also [Operating a cluster](../cluster.md).
   Ready:
     meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
@@ -68,6 +68,7 @@ BrokerCluster:
         - See the [runbook](../runbooks/roll-blocked.md).
       Configuring: The operator sets changed keys of `spec.config` in the running brokers.
       ScalingIn: The operator empties and removes the brokers with the highest ids. The message says what they still have.
+      Recovering: No broker has decided on `spec.recovery` yet. The message has the last answer.
       Rebuilding: The operator replaces a broker whose node or volume is lost.
       ExpandingVolumes: The claims grow to `spec.storage.size`.
       RaisingFeatureLevel: "`spec.featureLevel` waits until every broker is up to date and ready. Security and external listeners may wait for the level."
@@ -119,6 +120,12 @@ BrokerCluster:
       VolumesLeft:
         - An earlier cluster of this name left the volumes of more brokers than `spec.replicas`.
         - Ask for as many brokers, or delete the claims to get an empty cluster.
+      VolumesOfAnotherCluster:
+        - A broker has exited, because its volume has the data of a cluster with another id. The message names the id.
+        - Set `spec.clusterId` to [go on with that data](../cluster.md#retained-volumes), or give the broker its own volume.
+      ClusterIdDiffers:
+        - "`spec.clusterId` is not the id of the cluster, and no volume is known to have it. The cluster keeps its id."
+        - Correct or remove the field.
       ScaleInRefused:
         - The brokers refuse to empty those that leave. Usually a replication factor or a zone rule would break.
         - Change the objects that the message names, or raise `spec.replicas` again.
@@ -208,6 +215,17 @@ BrokerCluster:
         - Run at least 3 brokers, and do not set `millrace.quorum.size` below 3.
     Unknown:
       BrokersUnreachable: *unreachable
+  MajorityColocated:
+    meaning: >-
+      One node or zone has a majority of the metadata voters, of a shard's members or of a partition's replicas. The condition
+      is present only while it is true. See [Spread over nodes and zones](../cluster.md#spread-over-nodes-and-zones).
+    "True":
+      OnOneNode:
+        - The loss of the named node would stop them.
+        - See the [runbook](../runbooks/majority-colocated.md).
+      InOneZone:
+        - The loss of the named zone would stop them, and the zones allow a better spread.
+        - See the [runbook](../runbooks/majority-colocated.md).
   Secured:
     meaning: It describes the running pods. The reason of `False` is the first one below that holds. See [Security](../security.md).
     "True":
@@ -251,6 +269,9 @@ BrokerCluster:
     VolumesTooSmall:
       - "`spec.storage.size` is below the 300Mi that a broker needs to accept records."
       - Raise the size.
+    SingleReplica:
+      - The named topics have one replica, and new topics get more. A `Topic` without `spec.replicationFactor` has this condition too.
+      - Set `spec.replicationFactor` of the `Topic`, or run `millrace topic replicas`. The value 1 in a `Topic` ends the warning too.
 
 Every kind but BrokerCluster:
   other_words: [PartitionsAdded]
@@ -412,6 +433,7 @@ Exchange:
         - See `Ready` and `Drifted`.
 
 ConsumerGroup:
+  other_words: [Dead]
   Ready:
     "True":
       Observed: The group exists. The message has its state and its number of members.
@@ -452,7 +474,7 @@ ConsumerGroup:
         - The lag is above `spec.slo.maxLagRecords`.
         - See the [runbook](../runbooks/lag-records-above-slo.md).
     Unknown:
-      NothingCommitted: The group has committed nothing on `spec.topics` yet.
+      NothingCommitted: The group has no commit, and the brokers measure no partition of `spec.topics` yet. The topics may not exist.
       CoordinatorOffline: *no-coordinator
       UnderMinInSync: *no-commits
   RetentionSafe:

@@ -75,7 +75,7 @@ descriptions:
   millrace_share_waiting_dead_letters: Records of a share group whose dead letter is not written yet.
   millrace_transactions_ended_total: Transactions that this broker's coordinators have ended. The outcome is `committed`, `aborted`, `fenced` or `timed_out`.
   millrace_group_overtaken_records: Deleted records between the group's committed offsets and the log start offsets. It returns to 0 when the group commits past them.
-  millrace_group_partitions_uncommitted: Assigned partitions on which the group has never committed. They have no lag series.
+  millrace_group_partitions_uncommitted: Assigned partitions on which the group has never committed. Only those of declared topics have lag series.
   millrace_kafka_quota_throttle_ms_total: Throttle time that a quota imposed, in milliseconds. The labels name the quota and its entity.
   millrace_kafka_quota_throttled_total: Requests and connections that exceeded a quota.
   millrace_kafka_read_ahead_bytes_total: Bytes of fetch responses that the broker read ahead for consumers that catch up.
@@ -143,6 +143,7 @@ descriptions:
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.
   MillraceLagTimeAboveSLO: A group's lag on a declared topic exceeds `spec.slo.maxLagTime` of its `ConsumerGroup`.
   MillraceMessagesUnroutable: AMQP messages were routed to no queue in the last 10 minutes.
+  MillraceMajorityColocated: One node or zone has a majority of the metadata voters, of a shard or of a partition.
   MillraceNoController: A cluster has no active controller, or more than one.
   MillraceNoOperator: No operator leads.
   MillraceOperatorNoLeader: The operators of a release run, and none of them leads.
@@ -197,6 +198,10 @@ operator:
     type: gauge
     labels: [cluster, namespace]
     meaning: 1 while the condition CertificatesHealthy has the reason Unusable.
+  millrace_cluster_majority_colocated:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: 1 while the cluster has the condition MajorityColocated.
   millrace_cluster_roll_healthy:
     type: gauge
     labels: [cluster, namespace]

@@ -110,14 +110,12 @@ pub(super) async fn apply(
         .put(client, &budget, "apply the PodDisruptionBudget")
         .await?;
     if let Some(current) = current
-        && storage::is_larger(&cluster.claim_size, &Deployed::of(current))
+        && let Some(change) = change_of_claims(cluster, &Deployed::of(current))
     {
         replacement::begin(client, current, &set.object).await?;
         pass.replacing = true;
-        let message = format!(
-            "deleted the StatefulSet and kept its pods, to create it with claims of {}",
-            cluster.claim_size.0
-        );
+        let message =
+            format!("deleted the StatefulSet and kept its pods, to create it with {change}");
         pass.took(Note::normal("ReplacingStatefulSet", message))
             .await;
         return Ok(current.clone());
@@ -126,6 +124,17 @@ pub(super) async fn apply(
     changed
         .or_else(|| current.cloned())
         .ok_or(Error::Incomplete("StatefulSet"))
+}
+
+/// The change that needs a new claim template, in words.
+fn change_of_claims(cluster: &Cluster, deployed: &Deployed) -> Option<String> {
+    if storage::is_larger(&cluster.claim_size, deployed) {
+        Some(format!("claims of {}", cluster.claim_size.0))
+    } else if !deployed.cluster_id.is_empty() && deployed.cluster_id != cluster.cluster_id {
+        Some(format!("the cluster id {}", cluster.cluster_id))
+    } else {
+        None
+    }
 }
 
 /// The cluster's StatefulSet; `None` also if one of another owner has its name.

@@ -7,8 +7,8 @@ use crds::broker_cluster::{BrokerClusterStatus, RollPhase};
 use crds::condition::{AVAILABLE, DEGRADED, Finding, PAUSE, PAUSED, PROGRESSING, Summary};
 
 use super::pass::Work;
-use super::report::first_of;
-use super::{pods, roll};
+use super::report::{NO_POD, first_of};
+use super::{pods, retained, roll};
 
 #[cfg(test)]
 mod tests;
@@ -121,7 +121,9 @@ pub(super) fn degraded(observed: &Observed<'_>) -> Finding {
     let mut earlier = status.conditions.iter();
     let has_served = earlier.any(|c| c.type_ == DEGRADED && c.reason != STARTING);
     let is_complete = status.ready_replicas >= Some(observed.replicas);
-    if !has_served && !is_complete && observed.seen.is_none_or(|s| s.partitions.total == 0) {
+    let mut problems = status.brokers.iter().filter_map(|b| b.problem.as_deref());
+    let has_data = has_served || problems.any(|words| retained::id_in(words).is_some());
+    if !has_data && !is_complete && observed.seen.is_none_or(|s| s.partitions.total == 0) {
         let message = "the brokers are starting for the first time".to_owned();
         return finding(DEGRADED, Some(false), STARTING, message);
     }
@@ -195,6 +197,7 @@ pub(super) fn degraded(observed: &Observed<'_>) -> Finding {
 fn down(observed: &Observed<'_>) -> Vec<(i32, String)> {
     let describe = |id: i32| {
         let pod = observed.status.brokers.iter().find(|b| b.id == id);
+        let pod = pod.filter(|broker| broker.problem.as_deref() != Some(NO_POD));
         let registered = observed.seen.map(|s| s.brokers.iter().find(|b| b.id == id));
         let is_fenced = registered.flatten().is_some_and(|broker| broker.fenced);
         let state = match pod {

@@ -15,8 +15,8 @@ use super::security_gate::{self, Gate};
 use super::validated::{self, Cluster};
 use super::view::View;
 use super::{
-    Brokers, apply, config, fallback, live_config, made, peer_tls, quorum, scale_in, storage,
-    volumes,
+    Brokers, apply, config, fallback, live_config, made, peer_tls, quorum, retained, scale_in,
+    spread, storage, volumes,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -54,6 +54,11 @@ pub(super) async fn run(
     if let (Some(made), Some(seen)) = (&mut made, &view.seen) {
         made.candidates = quorum::remaining(made.candidates, object.spec.replicas, &seen.voters);
     }
+    if let Some(made) = &mut made
+        && let Err(refusal) = retained::adopt(made, object.spec.cluster_id.as_deref(), view)
+    {
+        pass.fault(refusal);
+    }
     let mut cluster = validated::validate(&object, &brokers.image, made)?;
     if cluster.pod.user_ids.is_none() {
         cluster.pod.user_ids = Some(match &before {
@@ -65,6 +70,7 @@ pub(super) async fn run(
         cluster.restart = cluster.restart.or_else(|| before.restart.clone());
     }
     cluster.requires_peer_tls = peer_tls::is_required(before.as_ref(), pass.status.peer_tls, view);
+    cluster.gates_pods = spread::needs_gate(&pass.status, view);
     check(client, pass, view, &cluster, before.as_ref()).await?;
     if let Some(before) = &before {
         let grown = storage::grow(pass, view, before).await;

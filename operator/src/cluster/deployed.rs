@@ -3,14 +3,18 @@
 
 use crds::broker_cluster::{Resources, UserIds};
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
 use super::build::{
     CLUSTER_ID, EQUIVALENT_TARGETS, RESOURCES, RESTART, USER_IDS, config_map, statefulset, tls,
 };
-use super::storage;
+use super::{scheduling_gate, storage};
 use crate::directory::KAFKA_TLS_PORT;
+
+/// `kubectl rollout restart` sets this annotation in the pod template.
+const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Deployed {
@@ -43,11 +47,21 @@ pub(super) struct Deployed {
     pub(super) claim_size: Option<Quantity>,
     pub(super) user_ids: UserIds,
     pub(super) restart: Option<String>,
+    /// The time of the last `kubectl rollout restart`.
+    pub(super) restarted_at: Option<String>,
+    /// New pods get the [scheduling gate](scheduling_gate).
+    pub(super) gates_pods: bool,
     /// `spec.resources` as it was written; `None` if the StatefulSet does not record it.
     pub(super) resources: Option<Option<Resources>>,
 }
 
 impl Deployed {
+    /// Whether `pod` is older than a `kubectl rollout restart`. With `OnDelete`, Kubernetes restarts nothing for it.
+    pub(super) fn awaits_rollout(&self, pod: &Pod) -> bool {
+        let asked = self.restarted_at.as_ref();
+        asked.is_some_and(|at| pod.annotations().get(RESTARTED_AT) != Some(at))
+    }
+
     pub(super) fn of(set: &StatefulSet) -> Self {
         let spec = set.spec.clone().unwrap_or_default();
         let annotation = |key: &str| set.annotations().get(key).map(String::as_str);
@@ -95,6 +109,8 @@ impl Deployed {
                 Some("Platform") => UserIds::Platform,
                 _ => UserIds::Fixed,
             },
+            restarted_at: (of_pods.as_ref()).and_then(|all| all.get(RESTARTED_AT).cloned()),
+            gates_pods: scheduling_gate::is_in(&pod),
             restart: of_pods.and_then(|mut all| all.remove(RESTART)),
             resources: annotation(RESOURCES).and_then(|text| serde_json::from_str(text).ok()),
         }

@@ -16,7 +16,7 @@ mod tests;
 
 const HOSTNAME: &str = "kubernetes.io/hostname";
 /// On a claim: the node that the scheduler chose for its first pod.
-const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+pub(super) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 
 /// By broker id.
 pub(super) type Losses = BTreeMap<i32, Loss>;

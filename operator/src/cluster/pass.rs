@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crds::broker_cluster::{BrokerCluster, BrokerClusterStatus};
 use crds::condition::{self, Finding, Summary};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
@@ -84,6 +85,20 @@ impl<'a> Pass<'a> {
         });
     }
 
+    /// The condition `kind` before this reconcile.
+    pub(super) fn condition(&self, kind: &str) -> Option<&Condition> {
+        self.status.conditions.iter().find(|c| c.type_ == kind)
+    }
+
+    /// Repeats the warning `kind`, if it is present and this reconcile cannot judge it.
+    pub(super) fn keep_warning(&mut self, kind: &'static str) {
+        let kept = self.condition(kind).map(|before| Finding {
+            reason: before.reason.clone(),
+            ..Finding::warning(kind, before.message.clone())
+        });
+        self.findings.extend(kept);
+    }
+
     /// Logs a step that has been taken, and makes it an event.
     pub(super) async fn took(&mut self, note: Note) {
         tracing::info!(
@@ -102,9 +117,11 @@ impl<'a> Pass<'a> {
         let faults: Vec<Summary> = self.faults.iter().map(Error::summary).collect();
         let paused = self.is_paused();
         let observed = self.state.is_some();
-        let summary = conditions::summary(faults, self.state, &self.work, paused);
+        let summary = conditions::summary(faults, self.state.take(), &self.work, paused);
         if !observed {
             self.findings.extend(conditions::unobserved(&self.status));
+            self.keep_warning(condition::MAJORITY_COLOCATED);
+            self.keep_warning(condition::SINGLE_REPLICA);
         }
         let is_degraded = |f: &Finding| f.kind == condition::DEGRADED && f.holds == Some(true);
         let degraded = self.findings.iter().any(is_degraded);

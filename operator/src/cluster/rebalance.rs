@@ -99,8 +99,7 @@ fn summary(plan: &RebalancePlan) -> PlanSummary {
 fn work(moves: &admin::Rebalance) -> Option<Work> {
     let state = moves.run.as_ref().map(|run| run.state);
     let message = if moves.moves_left > 0 || state == Some(RebalanceState::Running) {
-        let (left, bytes) = (moves.moves_left, moves.bytes_left);
-        format!("{left} moves of about {bytes} bytes are left")
+        moves_left(count(moves.moves_left), count(moves.bytes_left))
     } else if state == Some(RebalanceState::Waiting) {
         "a rebalance begins after millrace.rebalance.delay.ms".to_owned()
     } else {
@@ -111,4 +110,27 @@ fn work(moves: &admin::Rebalance) -> Option<Work> {
         message,
         required: false,
     })
+}
+
+/// Shards and votes move too, and the brokers know no size of those.
+fn moves_left(moves: i64, bytes: i64) -> String {
+    let size = match bytes {
+        0 => String::new(),
+        bytes => format!(" of about {bytes} bytes"),
+    };
+    match moves {
+        1 => format!("1 move{size} is left"),
+        moves => format!("{moves} moves{size} are left"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn moves_without_bytes_name_no_size() {
+        assert_eq!(moves_left(5, 0), "5 moves are left");
+        assert_eq!(moves_left(1, 70), "1 move of about 70 bytes is left");
+    }
 }

@@ -7,7 +7,7 @@ use super::deployed::Deployed;
 use super::loss::Losses;
 use super::pass::Pass;
 use super::view::View;
-use super::{pods, storage};
+use super::{pods, spread, storage};
 use crate::desk::Note;
 use crate::directory::is_ready;
 use crate::error::Error;
@@ -97,7 +97,7 @@ fn observe(pass: &Pass<'_>, view: &View, losses: &Losses, id: i32) -> Broker {
     });
     let wait = if settings.policy == RebuildPolicy::Never {
         Some("spec.rebuild.policy is Never".to_owned())
-    } else if lost_ms < settings.after.as_millis() {
+    } else if lost_ms < settings.after.as_millis() && spread::held(pass, view) != Some(id) {
         Some(format!("it is rebuilt after {}", settings.after))
     } else if view
         .seen

@@ -11,12 +11,15 @@ use super::deployed::Deployed;
 use super::loss::Losses;
 use super::pass::Pass;
 use super::view::View;
-use super::{conditions, exposure, pods, quorum, roll, trouble};
+use super::{conditions, exposure, fault_names, pods, quorum, roll, trouble};
 use crate::directory::is_ready;
 use crate::error::API_SERVER_REFUSED;
 
 /// Items of a list that a message shows.
 const SHOWN_MAX: usize = 8;
+
+/// The problem of a broker whose pod does not exist.
+pub(super) const NO_POD: &str = "it has no pod";
 
 /// `losses` is absent if the nodes or volumes could not be read. Each broker then keeps its `lostSince`.
 pub(super) fn brokers(
@@ -45,12 +48,13 @@ pub(super) fn brokers(
         })
     };
     let mut brokers: Vec<BrokerStatus> = view.pods.iter().filter_map(broker).collect();
-    brokers.sort_by_key(|broker| broker.id);
     let count = |n: usize| i32::try_from(n).unwrap_or(i32::MAX);
     let service = format!("{}.{}.svc", deployed.name, deployed.namespace);
     status.replicas = Some(count(brokers.len()));
     status.ready_replicas = Some(count(brokers.iter().filter(|b| b.ready).count()));
+    add_missing(&mut brokers, &deployed.name, deployed.replicas);
     status.brokers = brokers;
+    status.cluster_id = Some(deployed.cluster_id.clone()).filter(|id| !id.is_empty());
     status.selector = Some(deployed.selector.clone());
     status.image.clone_from(&deployed.image);
     status.kafka_bootstrap = deployed.kafka_port.map(|port| format!("{service}:{port}"));
@@ -63,6 +67,23 @@ pub(super) fn brokers(
     });
 }
 
+/// Adds the brokers without a pod, and sorts all by id.
+fn add_missing(brokers: &mut Vec<BrokerStatus>, cluster: &str, replicas: i32) {
+    for id in 0..replicas {
+        if brokers.iter().all(|broker| broker.id != id) {
+            brokers.push(BrokerStatus {
+                id,
+                pod: format!("{cluster}-{id}"),
+                zone: None,
+                ready: false,
+                problem: Some(NO_POD.to_owned()),
+                lost_since: None,
+            });
+        }
+    }
+    brokers.sort_by_key(|broker| broker.id);
+}
+
 /// Sums up the brokers after all steps. `refusal` is why the API server does not create a missing pod.
 pub(super) fn state(
     pass: &mut Pass<'_>,
@@ -71,11 +92,13 @@ pub(super) fn state(
     refusal: Option<String>,
 ) {
     let (seen, status) = (view.seen.as_ref(), &pass.status);
+    let topics = view.topics.as_deref().unwrap_or_default();
+    let health = (view.health.clone()).map(|health| fault_names::users_first(health, topics));
     let observed = conditions::Observed {
         status,
         replicas: deployed.replicas,
         seen,
-        health: view.health.as_ref(),
+        health: health.as_ref(),
         moving: !pass.work.is_empty(),
     };
     let findings = [
@@ -151,4 +174,23 @@ pub(super) fn first_of(items: &[String], separator: &str) -> String {
 /// A number as a status holds it.
 pub(super) fn count(n: impl TryInto<i64>) -> i64 {
     n.try_into().unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_broker_without_a_pod_is_listed() {
+        let mut brokers =
+            serde_json::from_value(json!([{ "id": 1, "pod": "main-1", "ready": true }])).unwrap();
+        add_missing(&mut brokers, "main", 2);
+        let listed: Vec<_> = brokers
+            .iter()
+            .map(|b| (&*b.pod, b.problem.as_deref()))
+            .collect();
+        assert_eq!(listed, [("main-0", Some(NO_POD)), ("main-1", None)]);
+    }
 }

@@ -5,12 +5,13 @@ use crds::broker_cluster::{
     APPROVE_RESTART, Restart, Roll, RollPhase, ScaleInPhase, UpdateStrategy,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::deployed::Deployed;
 use super::pass::Pass;
 use super::view::View;
-use super::{peer_tls, pods, storage};
+use super::{peer_tls, pods, spread, storage};
 use crate::desk::Note;
 use crate::error::{Doing, Error};
 use crate::roller::{self, Brokers, Next, World};
@@ -22,6 +23,9 @@ mod tests;
 pub(super) const BLOCKED: &str = "RollBlocked";
 /// Life of a permit; a restart that takes longer asks again.
 const PERMIT_MS: u64 = 10 * 60 * 1000;
+
+/// For this long a roll waits for new brokers without counting as blocked.
+const GROWTH_SECONDS: i64 = 300;
 
 /// Takes at most one step, and writes `status.roll`. `applied`: the StatefulSet is made from the spec.
 pub(super) async fn step(
@@ -80,8 +84,31 @@ pub(super) async fn step(
         Next::Blocked { why } => (roll.phase, roll.waiting_for) = (RollPhase::Blocked, why),
         action => act(pass, view, deployed, &holder, action, &mut roll).await?,
     }
+    let is_growing = view
+        .seen
+        .as_ref()
+        .is_some_and(|seen| is_growing(seen, &pods, deployed.replicas));
+    if roll.phase == RollPhase::Blocked && is_growing && is_short_wait(before.as_ref(), pass.now) {
+        roll.phase = RollPhase::Rolling;
+    }
     conclude(pass, before.as_ref(), roll).await;
     Ok(())
+}
+
+/// Whether new brokers are joining, and no pod is broken.
+fn is_growing(seen: &api::admin::Cluster, pods: &[roller::Pod], replicas: i32) -> bool {
+    let is_ready = |id: i32| pods.iter().any(|pod| pod.broker == id && pod.ready);
+    let has_joined = |id: i32| {
+        let mut brokers = seen.brokers.iter();
+        brokers.any(|broker| broker.id == id && (broker.replicas > 0 || is_ready(id)))
+    };
+    (!seen.growing.is_empty() || !(0..replicas).all(has_joined))
+        && pods.iter().all(|pod| !pod.broken)
+}
+
+fn is_short_wait(before: Option<&Roll>, now: Timestamp) -> bool {
+    let since = before.and_then(|roll| roll.waiting_since.as_ref());
+    since.is_none_or(|since| now.as_second() - since.0.as_second() < GROWTH_SECONDS)
 }
 
 /// The pods as the roller is to see them: a pod's target says whether it needs a restart.
@@ -96,6 +123,8 @@ fn brokers_pods(pass: &Pass<'_>, view: &View, deployed: &Deployed) -> Vec<roller
         let claim = view.claim(id);
         if claim.is_some_and(|claim| storage::needs_restart(claim, real, pass.now))
             || peer_tls::needs_restart(real, view.answers.get(&id))
+            || deployed.awaits_rollout(real)
+            || spread::moving(&pass.status, &pod.uid).is_some()
         {
             pod.target.clear();
         }
@@ -201,9 +230,19 @@ async fn act(
             },
             _,
         ) => {
+            let relocation = spread::moving(&pass.status, &uid);
+            if relocation.is_some_and(|r| r.claim_uid.is_some())
+                && !(deployed.gates_pods && deployed.in_use)
+            {
+                roll.waiting_for = vec![format!("the successor of {pod} gets a scheduling gate")];
+                pass.more = true;
+                return Ok(());
+            }
+            let purpose =
+                relocation.map_or("apply the current spec", |_| "move it to another node");
             let deleted = pods::delete(&pass.desk.client, deployed, &pod, uid, resource_version);
             if deleted.await? {
-                let message = format!("deleted {pod} to apply the current spec");
+                let message = format!("deleted {pod} to {purpose}");
                 let note = Note::normal("RestartingBroker", message);
                 let pod = view.pods.iter().find(|p| p.name_any() == pod);
                 pass.took(note.about(pod)).await;

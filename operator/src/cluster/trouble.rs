@@ -3,6 +3,8 @@
 
 use k8s_openapi::api::core::v1::{ContainerState, ContainerStatus, Pod};
 
+use super::retained;
+
 #[cfg(test)]
 mod tests;
 
@@ -49,6 +51,13 @@ pub(super) fn of(pod: &Pod, users: Option<&str>) -> Option<Trouble> {
     })
 }
 
+/// Whether the broker has failed, and waits for the kubelet to start it again.
+pub(super) fn has_crashed(pod: &Pod) -> bool {
+    let statuses = pod.status.iter();
+    let mut containers = statuses.flat_map(|s| s.container_statuses.iter().flatten());
+    containers.any(|c| c.state.as_ref().is_some_and(|s| s.running.is_none()) && ended(c).is_some())
+}
+
 fn of_container(container: &ContainerStatus) -> Option<Trouble> {
     let waiting = container.state.as_ref().and_then(|s| s.waiting.as_ref());
     let reason = waiting.and_then(|w| w.reason.as_deref());
@@ -66,10 +75,12 @@ fn of_container(container: &ContainerStatus) -> Option<Trouble> {
             broken(format!("its container cannot be created: {}", said()))
         }
         // Between two attempts it runs for a moment, which is no better.
-        _ => Trouble {
-            words: ended(container)?,
-            broken: reason == Some("CrashLoopBackOff"),
-        },
+        _ => {
+            let words = ended(container)?;
+            // The volume of another cluster fails every attempt of this pod.
+            let broken = reason == Some("CrashLoopBackOff") || retained::id_in(&words).is_some();
+            Trouble { words, broken }
+        }
     })
 }
 

@@ -14,7 +14,7 @@ use kube::ResourceExt;
 
 use super::listeners::{self, Listener};
 use super::made::Made;
-use super::{external, quorum, security_config};
+use super::{external, quorum, security_config, single_replica};
 use crate::plan::Refusal;
 
 #[cfg(test)]
@@ -57,6 +57,8 @@ pub(super) struct Cluster {
     pub(super) internal_tls: BTreeMap<String, String>,
     /// A new pod refuses brokers without TLS from its start.
     pub(super) requires_peer_tls: bool,
+    /// New pods get the scheduling gate.
+    pub(super) gates_pods: bool,
     /// Users file of the AMQP listener.
     pub(super) users: Option<UsersSecret>,
     /// The brokers' configuration but for what differs from broker to broker.
@@ -92,7 +94,7 @@ pub(super) fn validate(
     }
     let uid = cluster.uid().unwrap_or_default();
     let made = made.unwrap_or_else(|| Made {
-        cluster_id: uid.clone(),
+        cluster_id: spec.cluster_id.clone().unwrap_or_else(|| uid.clone()),
         voters: quorum::voters(spec.replicas),
         candidates: quorum::voters(spec.replicas),
         brokers: 0,
@@ -133,6 +135,7 @@ pub(super) fn validate(
         needs_admin_login: security_config::needs_admin_login(spec),
         internal_tls: security_config::of(spec),
         requires_peer_tls: false,
+        gates_pods: false,
         users: spec.amqp.as_ref().map(|a| a.users_secret.clone()),
         properties: BTreeMap::new(),
         pod: template.pod.unwrap_or_default(),
@@ -243,9 +246,7 @@ pub(super) fn check_config_key(key: &str, value: &Argument) -> Result<(), Refusa
 fn properties(cluster: &BrokerCluster, v: &Cluster) -> BTreeMap<String, String> {
     let spec = &cluster.spec;
     let defaults = spec.defaults.clone().unwrap_or_default();
-    let rf = defaults
-        .replication_factor
-        .unwrap_or_else(|| v.replicas.min(3));
+    let rf = single_replica::default_factor(spec);
     let min = defaults.min_in_sync.unwrap_or_else(|| (rf - 1).max(1));
     let mut properties: BTreeMap<String, String> = spec
         .config

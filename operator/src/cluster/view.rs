@@ -28,6 +28,9 @@ pub(super) struct View {
     pub(super) seen: Option<admin::Cluster>,
     /// Absent also for brokers of release 0.1.0.
     pub(super) health: Option<admin::Health>,
+    /// Absent if the brokers did not list them.
+    pub(super) topics: Option<Vec<admin::Topic>>,
+    pub(super) shards: Option<Vec<admin::Shard>>,
     /// The certificates that each broker uses.
     pub(super) answers: probe::Answers,
 }
@@ -39,10 +42,13 @@ impl View {
         let tls = desk.directory.credentials(&namespace, &name);
         let answers = probe::all(&desk.directory.pods(&namespace, &name), tls.as_ref()).await;
         let (mut admin, mut seen, mut health) = (None, None, None);
+        let (mut topics, mut shards) = (None, None);
         if let Ok(client) = desk.directory.admin(&namespace, &name)
             && let Ok(cluster) = client.cluster().await
         {
             health = client.health().await.ok();
+            topics = client.topics().await.ok();
+            shards = client.shards().await.ok();
             (admin, seen) = (Some(client), Some(cluster));
         }
         let labelled = ListParams::default().labels(&format!("{CLUSTER_LABEL}={name}"));
@@ -61,6 +67,8 @@ impl View {
             admin,
             seen,
             health,
+            topics,
+            shards,
             answers,
         })
     }

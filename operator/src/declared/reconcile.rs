@@ -328,7 +328,7 @@ impl<K: Declared> Declarer<K> {
             self.desk.publish_once(object, note).await;
         }
         for note in applied.notes {
-            self.desk.publish(object, note).await;
+            self.desk.publish_once(object, note).await;
         }
         let stalled = refused(&applied.refusals).map(Cause::stalled);
         let mut outcome = Outcome::of(object.report(&change.seen, true), stalled);

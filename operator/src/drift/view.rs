@@ -28,6 +28,7 @@ type Key = (String, String);
 pub(super) struct Snapshot {
     /// Hash of the brokers' states and the controller. An absent object may be waiting for those.
     brokers: u64,
+    broker_count: usize,
     /// Hash of the rest of a BrokerCluster's status.
     health: u64,
     topics: HashMap<String, u64>,
@@ -46,6 +47,7 @@ impl Snapshot {
         let state = |b: &admin::Broker| (b.id, b.epoch, b.fenced, b.draining);
         let brokers: Vec<_> = cluster.brokers.iter().map(state).collect();
         self.brokers = hash((brokers, cluster.controller));
+        self.broker_count = cluster.brokers.len();
         let counts = &cluster.partitions;
         self.health = hash((
             &cluster.voters,
@@ -66,7 +68,9 @@ impl Snapshot {
                 let factor = (p.replication_factor, p.factor_pending);
                 (factor, p.moving > 0, p.misplaced, &p.zones)
             });
-            let view = hash((&topic.id, settings, partitions, placement));
+            // The warning about a single replica depends on the size of the cluster.
+            let size = (topic.replication_factor() == 1).then_some(self.broker_count);
+            let view = hash((&topic.id, settings, partitions, placement, size));
             (topic.name.clone(), view)
         };
         self.topics = topics.iter().map(entry).collect();

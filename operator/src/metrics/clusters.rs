@@ -5,6 +5,7 @@ use std::fmt;
 use crds::broker_cluster::{
     BrokerCluster, BrokerClusterStatus, CERTIFICATES_HEALTHY, Roll, RollPhase,
 };
+use crds::condition::MAJORITY_COLOCATED;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::gauge::ConstGauge;
@@ -24,11 +25,12 @@ struct Figures {
     roll_waiting_seconds: i64,
     roll_is_healthy: bool,
     has_certificate_problem: bool,
+    has_colocated_majority: bool,
 }
 
 type Value = fn(&Figures) -> i64;
 
-const GAUGES: [(&str, &str, Value); 6] = [
+const GAUGES: [(&str, &str, Value); 7] = [
     (
         "millrace_cluster_brokers_wanted",
         "Brokers that should run now",
@@ -58,6 +60,11 @@ const GAUGES: [(&str, &str, Value); 6] = [
         "millrace_cluster_certificate_problem",
         "1 while a certificate, or a Secret that should hold one, cannot be used",
         |figures| figures.has_certificate_problem.into(),
+    ),
+    (
+        "millrace_cluster_majority_colocated",
+        "1 while one node or zone has a majority of the voters, of a shard or of a partition",
+        |figures| figures.has_colocated_majority.into(),
     ),
 ];
 
@@ -102,6 +109,7 @@ fn figures(replicas: i32, status: &BrokerClusterStatus, now: i64) -> Figures {
             && active.is_some_and(|roll| explains_every_absence(roll, status)),
         has_certificate_problem: (status.conditions.iter())
             .any(|c| c.type_ == CERTIFICATES_HEALTHY && c.reason == "Unusable"),
+        has_colocated_majority: (status.conditions.iter()).any(|c| c.type_ == MAJORITY_COLOCATED),
     }
 }
 

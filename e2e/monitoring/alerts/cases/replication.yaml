@@ -159,3 +159,21 @@ MillraceRebalanceStuck:
     millrace_rebalance_bytes_left{$main}: 9000x17 | 9000x5
     millrace_rebalance_moves_started_total{$main}: 4x17 | 4x5
     firing: [15, 25]
+
+MillraceMajorityColocated:
+  labels: $main
+  fires:
+    millrace_cluster_majority_colocated{$main}: 0 1x20
+    firing: [16, 21]
+  # The operator moves a broker after ten minutes.
+  quiet:
+    millrace_cluster_majority_colocated{$main}: 0 1x11 0x8
+  recovers:
+    millrace_cluster_majority_colocated{$main}: 1x17 0x2
+    firing: [15, 17]
+  leader moves:
+    millrace_cluster_majority_colocated{$main}: 1x7 | 1x11
+    firing: [15, 20]
+  pod replaced:
+    millrace_cluster_majority_colocated{$main}: 1x7 | 1x10
+    firing: [15, 20]

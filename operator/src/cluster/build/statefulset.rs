@@ -29,8 +29,8 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::ResourceExt;
 use serde_json::json;
 
-use super::super::listeners;
 use super::super::validated::USERS_DIR;
+use super::super::{listeners, scheduling_gate};
 use super::{
     CANDIDATES, Cluster, EQUIVALENT_TARGETS, PLACED, RACK, RESOURCES, RESTART, TARGET, USER_IDS,
     config_map, fingerprint, label_selector, labels, made, metadata, security, selector, tls,
@@ -64,6 +64,7 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
         tls::add(cluster, pod);
         list_brokers(cluster, pod);
         await_verdict(cluster, pod);
+        scheduling_gate::set(pod, cluster.gates_pods);
     }
     let mut meta = metadata(cluster, cluster.name.clone());
     let mut annotations = made(cluster);
@@ -126,6 +127,7 @@ pub(in crate::cluster) fn keep_pods(
         spec.template = current.template.clone();
         if let Some(pod) = &mut spec.template.spec {
             list_brokers(cluster, pod);
+            scheduling_gate::set(pod, cluster.gates_pods);
         }
     }
 }

@@ -171,3 +171,16 @@ fn a_broker_that_is_down_is_no_progress() {
     assert_eq!(progressing(&waiting, &[], false).holds, Some(true));
     assert_eq!(progressing(&waiting, &[], true).holds, Some(false));
 }
+
+#[test]
+fn brokers_on_the_volumes_of_another_cluster_do_not_start_for_the_first_time() {
+    let [_, degraded] = judged(|world| {
+        all_down(world);
+        let problem =
+            "it ended with code 1: the data directory belongs to cluster.id old, not new; give";
+        world["status"]["brokers"] =
+            json!([{ "id": 0, "pod": "main-0", "ready": false, "problem": problem }]);
+        world["status"]["conditions"] = json!([]);
+    });
+    assert!(degraded.starts_with("true BrokersDown"), "{degraded}");
+}

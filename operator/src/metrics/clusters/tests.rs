@@ -58,7 +58,15 @@ fn a_wait_counts_only_in_a_roll_under_way_and_ends_its_health() {
             roll_waiting_seconds: waiting,
             roll_is_healthy: healthy,
             has_certificate_problem: false,
+            has_colocated_majority: false,
         };
         assert_eq!(figures(1, &status(phase, None, "yyy"), now), expected);
     }
+}
+
+#[test]
+fn the_warning_about_a_majority_is_a_series() {
+    let warning = json!({ "type": MAJORITY_COLOCATED, "status": "True", "reason": "OnOneNode", "message": "", "lastTransitionTime": "2030-01-01T00:00:00Z" });
+    let status = serde_json::from_value(json!({ "conditions": [warning] })).unwrap();
+    assert!(figures(3, &status, 0).has_colocated_majority);
 }
