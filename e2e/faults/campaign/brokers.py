@@ -15,6 +15,7 @@ import uuid
 
 from disk import Disk
 from environment import Environment, host
+from tls import Tls
 
 KAFKA, AMQP, ADMIN, PEER = 9092, 5672, 9644, 7644
 USER, PASSWORD = "campaign", "campaign"
@@ -101,7 +102,13 @@ class Brokers:
         self.environment = Environment(directory, self.network.subnet, count)
         self.processes: dict[int, subprocess.Popen] = {}
         self.disks: dict[int, Disk] = {}
+        self.tls: Tls | None = None
         self.deaths = 0
+        # Each broker and status of an exit that no signal caused.
+        self.exits: list[tuple[int, int]] = []
+        # These brokers are not started again. A start and a change of the set exclude each other.
+        self.held: set[int] = set()
+        self.holding = threading.Lock()
         self.downtime_s = lambda: 0.0
         # Who is dead stays so while somebody holds it.
         self.no_start = threading.Lock()
@@ -134,6 +141,16 @@ class Brokers:
                 # Whatever an hour of records takes is read again in that time.
                 f"millrace.log.scrub.bytes.per.second={1 << 30}", f"log.retention.check.interval.ms={SCRUB_S * 1000}", ""]))
 
+    def add_keys(self, keys) -> None:
+        """The last of two equal keys wins."""
+        for broker in range(self.count):
+            with open(self.config(broker), "a") as config:
+                print(*keys, sep="\n", file=config)
+
+    def secure(self) -> None:
+        self.tls = Tls(self.directory, self.network.addresses)
+        self.add_keys(self.tls.broker_keys())
+
     def data(self, broker: int) -> pathlib.Path:
         return self.directory / "data" / f"broker-{broker}"
 
@@ -143,10 +160,10 @@ class Brokers:
     def log(self, broker: int) -> pathlib.Path:
         return self.directory / f"broker-{broker}.log"
 
-    def start(self) -> None:
+    def start(self, within_s: float = START_S) -> None:
         self.guarding.clear()
         self.guard.start()
-        wait_for("a controller and all brokers are up", START_S, self.whole)
+        wait_for("a controller and all brokers are up", within_s, self.whole)
 
     def launch(self, broker: int) -> None:
         if broker in self.disks:
@@ -166,11 +183,15 @@ class Brokers:
                 if process.poll() is None:
                     continue
                 if broker not in due:
+                    if process.returncode >= 0:
+                        self.exits.append((broker, process.returncode))
                     self.deaths += 1
                     due[broker] = time.monotonic() + self.downtime_s()
                 elif time.monotonic() >= due[broker] and not self.no_start.locked():
-                    del due[broker]
-                    self.launch(broker)
+                    with self.holding:
+                        if broker not in self.held:
+                            del due[broker]
+                            self.launch(broker)
         # Here, since the brokers end with the thread that started them.
         for process in self.processes.values():
             with contextlib.suppress(ProcessLookupError):
@@ -200,9 +221,20 @@ class Brokers:
     def bootstrap(self) -> str:
         return ",".join(f"{a}:{KAFKA}" for a in self.network.addresses)
 
+    def kafka(self) -> dict:
+        """The settings with which librdkafka reaches the cluster."""
+        return {"bootstrap.servers": self.bootstrap(), **(self.tls.kafka_settings() if self.tls else {})}
+
     def amqp(self, broker: int) -> str:
-        return (f"amqp://{USER}:{PASSWORD}@{self.network.addresses[broker]}:{AMQP}/"
-                "?heartbeat=5&blocked_connection_timeout=5&socket_timeout=3&stack_timeout=5")
+        scheme, more = ("amqps", "&" + self.tls.amqp_query()) if self.tls else ("amqp", "")
+        return (f"{scheme}://{USER}:{PASSWORD}@{self.network.addresses[broker]}:{AMQP}/"
+                f"?heartbeat=5&blocked_connection_timeout=5&socket_timeout=3&stack_timeout=5{more}")
+
+    def admin(self, broker: int) -> str:
+        return f"{'https' if self.tls else 'http'}://{self.network.addresses[broker]}:{ADMIN}"
+
+    def open(self, request, timeout_s: float):
+        return urllib.request.urlopen(request, timeout=timeout_s, context=self.tls.context if self.tls else None)
 
     def described(self) -> dict | None:
         """The cluster as the first broker that answers has it."""
@@ -216,10 +248,10 @@ class Brokers:
 
     def asked(self, path: str, method: str = "GET") -> dict | None:
         """What the first broker that answers says there."""
-        for address in self.network.addresses:
+        for broker in range(self.count):
             try:
-                request = urllib.request.Request(f"http://{address}:{ADMIN}/v1/{path}", method=method)
-                with urllib.request.urlopen(request, timeout=2) as answer:
+                request = urllib.request.Request(f"{self.admin(broker)}/v1/{path}", method=method)
+                with self.open(request, 2) as answer:
                     return json.loads(answer.read() or "{}")
             except (OSError, ValueError, http.client.HTTPException):
                 continue
@@ -227,7 +259,7 @@ class Brokers:
 
     def ready(self, broker: int) -> bool:
         try:
-            with urllib.request.urlopen(f"http://{self.network.addresses[broker]}:{ADMIN}/readyz", timeout=2):
+            with self.open(f"{self.admin(broker)}/readyz", 2):
                 return True
         except (OSError, http.client.HTTPException):
             return False

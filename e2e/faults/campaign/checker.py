@@ -7,7 +7,12 @@ import collections
 import sys
 
 from counts import Counts, Moment
+from health import Agreement
 from held import HeldCopies
+from losses import Losses
+from outcomes import Outcomes
+from revival import Revival
+from space import excess_bytes
 
 # A record is its producer and number in one integer; 0 is an offset of which nothing was heard.
 NUMBER_BITS = 40
@@ -72,6 +77,8 @@ class Checker:
         self.taken_as_new = collections.defaultdict(set)
         self.counts = Counts()
         self.held = HeldCopies()
+        self.losses, self.outcomes = Losses(), Outcomes()
+        self.agreement, self.revival = Agreement(0), Revival(0)
         self.retained: dict[str, set] = {}
         self.events = collections.Counter()
 
@@ -165,6 +172,44 @@ class Checker:
     def on_unsettle(self, queue):
         self.settled[queue].clear()
 
+    def on_wipe(self, queue):
+        self.losses.wiped(queue, self.published.get(queue, 0))
+
+    def on_copy(self, queue):
+        self.losses.copied(queue, self.confirmed[queue], self.settled[queue])
+
+    def on_revert(self, queue):
+        self.settled[queue] &= self.losses.reverted(queue, self.published.get(queue, 0))
+
+    def on_salvage(self, queue, lost_max):
+        self.losses.salvaged(queue, self.published.get(queue, 0), int(lost_max))
+
+    def on_use(self, *words):
+        self.outcomes.take(*words)
+
+    def on_watch(self, grace_s, patience_s):
+        self.agreement, self.revival = Agreement(float(grace_s)), Revival(float(patience_s))
+
+    def on_served(self, at, *subjects):
+        self.agreement.served(float(at), list(subjects))
+        self.revival.served(float(at), list(subjects))
+
+    def on_report(self, at, broker, route, *states):
+        self.agreement.reported(float(at), broker, route, dict(state.split("=") for state in states))
+
+    def on_suspend(self):
+        self.agreement.suspend()
+
+    def on_resume(self, at):
+        self.agreement.resume(float(at))
+
+    def on_expect(self, at, cause, *subjects):
+        self.revival.expect(float(at), cause, list(subjects))
+
+    def on_usage(self, cause, broker, used, live):
+        if excess_bytes(int(used), int(live)):
+            self.found.add("disk use stays above its bound", f"broker {broker} after {cause}: {used} bytes for {live} live ones")
+
     def on_finish(self, queue, n):
         self.finished[queue].add(int(n))
 
@@ -198,7 +243,7 @@ class Checker:
         for partition in self.known.keys() | self.final.keys() | self.somewhere.keys():
             self.finish_partition(partition)
         for queue, numbers in self.confirmed.items():
-            for n in sorted(numbers - self.delivered[queue] - self.finished[queue]):
+            for n in self.losses.unexcused(queue, numbers - self.delivered[queue] - self.finished[queue]):
                 self.found.add("a confirmed message was lost", f"{queue}: {n}")
         for queue, retained in self.retained.items():
             # What is left in the end is acknowledged as it is delivered.
@@ -210,7 +255,7 @@ class Checker:
             for before, n in zip(numbers, numbers[1:]):
                 if n < before:
                     self.found.add("messages out of order", f"{queue}: {worker} got {n} behind {before}")
-        for rule, what in self.counts.wrong():
+        for rule, what in (*self.counts.wrong(), *self.outcomes.wrong(), *self.agreement.wrong(), *self.revival.wrong()):
             self.found.add(rule, what)
         if not self.events["ack"] or not self.events["final"]:
             self.found.add("nothing to judge", f"{self.events['ack']} acknowledged, {self.events['final']} in the end")

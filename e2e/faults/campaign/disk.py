@@ -5,6 +5,7 @@ import errno
 import fcntl
 import os
 import pathlib
+import shutil
 import struct
 import subprocess
 
@@ -32,13 +33,15 @@ class Disk:
         subprocess.run(["umount", self.directory], check=True)
 
     @contextlib.contextmanager
-    def full(self):
-        """Not a block is left meanwhile, but for those that the broker frees."""
+    def full(self, free_bytes: int = 0):
+        """Only `free_bytes` are left meanwhile, and the blocks that the broker frees."""
         ballast = self.directory / "ballast"
         try:
             with open(ballast, "wb") as file:
                 size, step = 0, SIZE_BYTES // 8
-                while step >= BLOCK_BYTES:
+                if free_bytes:
+                    os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.directory).free - free_bytes)
+                while step >= BLOCK_BYTES and not free_bytes:
                     try:
                         os.posix_fallocate(file.fileno(), size, step)
                         size += step

@@ -32,6 +32,9 @@ class Faults:
         self.publishing = [c for c in clients if isinstance(c, Publishing)]
         # Longest time without an acknowledgement of any partition, by fault.
         self.gaps: dict[str, list[float]] = {}
+        # While two faults overlap, the first spares the broker that the second has as its victim.
+        self.spared: int | None = None
+        self.victim: int | None = None
         brokers.downtime_s = lambda: dice.choice([0, 0.2, 1, 3])
 
     # What befalls whom.
@@ -137,11 +140,11 @@ class Faults:
 
     def member_wavers(self):
         """Each change is called off somewhere on its way."""
-        broker = self.anybody()
+        broker, shards = self.member()
         for change in (LEAVE, JOIN) * 3:
-            self.shards.begin(change, broker)
+            self.shards.begin(change, broker, shards)
             time.sleep(self.dice.uniform(0, 0.8))
-        self.shards.await_members(list(range(self.brokers.count)))
+        self.shards.await_members(shards)
 
     def slow_syncs(self) -> None:
         """Every sync of every broker takes 2 s, later also less. The controller dies; leaders are elected and it registers again."""
@@ -188,19 +191,26 @@ class Faults:
         wait_for(f"brokers {brokers} are dead", self.LASTS_S, lambda: self.brokers.deaths >= deaths + len(brokers))
         wait_for(f"brokers {brokers} are ready again ({self.name})", within_s, lambda: all(map(self.brokers.ready, brokers)))
 
-    def leave_and_join(self, meanwhile) -> None:
-        broker = self.anybody()
-        for change, members in ((LEAVE, self.others(broker)), (JOIN, list(range(self.brokers.count)))):
-            self.shards.begin(change, broker)
+    def member(self) -> tuple[int, dict[int, list[int]]]:
+        """A member of some shard, and the members of each of its shards."""
+        shards = self.shards.members()
+        broker = self.dice.choice(sorted({broker for members in shards.values() for broker in members}))
+        return broker, {shard: members for shard, members in shards.items() if broker in members}
+
+    def leave_and_join(self, meanwhile, member=None) -> None:
+        broker, shards = member or self.member()
+        without = {shard: [b for b in members if b != broker] for shard, members in shards.items()}
+        for change, members in ((LEAVE, without), (JOIN, shards)):
+            self.shards.begin(change, broker, shards)
             meanwhile()
             self.shards.await_members(members)
 
     def lose_disk(self, broker: int, then) -> None:
-        deaths = self.brokers.deaths
+        process = self.brokers.processes[broker]
         with self.brokers.no_start:
             self.brokers.disks[broker].cut_power()
             then()
-            wait_for(f"broker {broker} has stopped without its disk", self.LASTS_S, lambda: self.brokers.deaths > deaths)
+            wait_for(f"broker {broker} has stopped without its disk", self.LASTS_S, lambda: process.poll() is not None)
             # Time for what it has answered to be written down.
             time.sleep(1)
             for queue in (queue for queue, kind in WORKED.items() if kind == "classic"):
@@ -236,8 +246,10 @@ class Faults:
             begin()
             began = time.monotonic()
             # The others take over meanwhile. The classic queue may not: it lives on one broker.
-            wait_for(f"every partition acknowledges while the fault lasts ({self.name})", self.LASTS_S,
-                     lambda: self.oldest_ack() > began + 0.2)
+            # Two faults may leave no majority.
+            if self.spared is None and self.victim is None:
+                wait_for(f"every partition acknowledges while the fault lasts ({self.name})", max(self.LASTS_S, self.heal_s / 3),
+                         lambda: self.oldest_ack() > began + 0.2)
             time.sleep(max(0.0, self.LASTS_S - (time.monotonic() - began)))
         finally:
             self.brokers.network.heal()
@@ -247,11 +259,13 @@ class Faults:
 
     def leader(self) -> int:
         """The leader of the topic's first partition."""
+        if self.victim is not None:
+            return self.victim
         found: list[int] = []
 
         def asked() -> bool:
             try:
-                admin = AdminClient({"bootstrap.servers": self.brokers.bootstrap(), "log_level": 0})
+                admin = AdminClient({**self.brokers.kafka(), "log_level": 0})
                 leader = admin.list_topics(TOPIC, timeout=5).topics[TOPIC].partitions[0].leader
             except (confluent_kafka.KafkaException, KeyError):
                 return False
@@ -259,44 +273,50 @@ class Faults:
             return leader >= 0
 
         wait_for("somebody leads the first partition", self.heal_s, asked)
-        return found[-1]
+        return self.unless_spared(found[-1])
 
     def controller(self) -> int:
+        if self.victim is not None:
+            return self.victim
         described: list = []
         wait_for("somebody is the controller", self.heal_s,
                  lambda: described.append(self.brokers.described()) or (described[-1] and described[-1]["controller"] is not None))
-        return described[-1]["controller"]
+        return self.unless_spared(described[-1]["controller"])
+
+    def unless_spared(self, broker: int) -> int:
+        return self.other(broker) if broker == self.spared else broker
 
     def anybody(self) -> int:
-        return self.dice.randrange(self.brokers.count)
+        return self.unless_spared(self.dice.randrange(self.brokers.count))
 
     def others(self, broker: int) -> list[int]:
         return [b for b in range(self.brokers.count) if b != broker]
 
     def other(self, broker: int) -> int:
-        return self.dice.choice(self.others(broker))
+        return self.dice.choice([b for b in self.others(broker) if b != self.spared])
 
-    def inject(self, name: str) -> None:
+    def inject(self, name: str, act, await_service) -> None:
         for p in self.producing:
             p.measure()
         began, self.name = time.monotonic(), name
         self.history.add("fault", name)
-        getattr(self, name)()
+        act()
         ended = time.monotonic()
         # Served again: an acknowledgement of every partition and of every queue that is newer than the fault.
-        wait_for(f"every partition acknowledges again after {name}", self.heal_s,
-                 lambda: self.oldest_ack() > ended or self.fatal())
-        kafka = time.monotonic()
-        for p in self.publishing:
-            wait_for(f"{p.queue} confirms again after {name}", self.heal_s, lambda p=p: p.last_ack > ended)
-        amqp = time.monotonic()
+        try:
+            await_service()
+        except Failure:
+            # A client's fatal error is the better explanation.
+            if not self.fatal():
+                raise
+        served = time.monotonic()
         wait_for(f"all replicas are in sync after {name}", self.heal_s, self.brokers.whole)
         self.shards.compare()
         self.history.add("heal")
         gap = max(max(p.gap) for p in self.producing)
         self.gaps.setdefault(name, []).append(gap)
-        print(f"{name:<20} {ended - began:5.1f} s; longest without an acknowledgement {gap:5.2f} s; all partitions "
-              f"{kafka - ended:+5.1f} s, all queues {amqp - ended:+5.1f} s, in sync {time.monotonic() - ended:+5.1f} s; "
+        print(f"{name:<20} {ended - began:5.1f} s; longest without an acknowledgement {gap:5.2f} s; everything serves "
+              f"{served - ended:+5.1f} s, in sync {time.monotonic() - ended:+5.1f} s; "
               f"{sum(p.acknowledged for p in self.producing)} records, "
               f"{', '.join(f'{p.confirmed} {p.queue}' for p in self.publishing)}", flush=True)
         if self.fatal():

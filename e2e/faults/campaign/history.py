@@ -19,8 +19,18 @@
     retains QUEUE / retained QUEUE N     the queue has x-retain; what it has retained in the end
     fault NAME / heal                    a fault begins; everything serves again
     pause BROKER                         the fault stops that broker
+    wipe QUEUE                           the broker of a classic queue has lost its disk
+    copy QUEUE / revert QUEUE            that disk is about to be copied; the copy has replaced it
+    salvage QUEUE LOST                   the queue was salvaged, and its report admits at most so many lost messages
+    use NAME EVENT ...                   an event of the mixed load: see outcomes.py
+    watch GRACE PATIENCE                 the limits of health.py and revival.py, in seconds
+    served TIME SUBJECT...               these partitions, queues and uses have served a client since the last such event
+    report TIME BROKER ROUTE SUBJECT=STATE...  the broker calls these subjects up or down
+    suspend / resume TIME                a full or slow disk holds clients up meanwhile
+    expect TIME CAUSE SUBJECT...         these subjects must serve again
+    usage CAUSE BROKER USED LIVE         the bytes on a disk after a drain, and the live ones
 
-An event is written after what it tells has happened, but for `send`, `publish`, `leave`, `finish` and `pause`, which are
+An event is written after what it tells has happened, but for `send`, `publish`, `leave`, `finish`, `pause` and `copy`, which are
 written before."""
 
 import collections

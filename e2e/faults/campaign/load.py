@@ -37,6 +37,7 @@ DELIVERY_TIMEOUT_S = 120
 IN_FLIGHT_MAX = 2000
 PADDING = b" " + b"x" * 200
 TURN_S = 0.01
+SILENCES_MAX = 10
 
 
 class Client(threading.Thread):
@@ -58,9 +59,9 @@ class Client(threading.Thread):
 class Producing(Client):
     """An idempotent producer with acks=all: numbered records to every partition, `rate` a second."""
 
-    def __init__(self, brokers: Brokers, history: History, id: int, rate: float):
+    def __init__(self, brokers: Brokers, history: History, id: int, rate: float, timeout_ms: int = 1000):
         super().__init__(brokers, history)
-        self.id, self.rate = id, rate
+        self.id, self.rate, self.timeout_ms = id, rate, timeout_ms
         self.sent, self.acknowledged, self.refused = 0, 0, collections.Counter()
         self.last_ack = [time.monotonic()] * PARTITIONS
         # Longest time between two acknowledgements of a partition since `measure`.
@@ -96,12 +97,12 @@ class Producing(Client):
 
     def work(self) -> None:
         producer = confluent_kafka.Producer({
-            "bootstrap.servers": self.brokers.bootstrap(), "enable.idempotence": True, "acks": "all", "linger.ms": 2,
+            **self.brokers.kafka(), "enable.idempotence": True, "acks": "all", "linger.ms": 2,
             "delivery.timeout.ms": DELIVERY_TIMEOUT_S * 1000, "debug": "eos,metadata", "reconnect.backoff.max.ms": 500,
             # By default it keeps to brokers that lead something, and asks nobody else while one of those hangs.
             "enable.sparse.connections": False,
             # A broker that hangs does not hang up: give up on what it was sent.
-            "socket.timeout.ms": 1000, "request.timeout.ms": 1000,
+            "socket.timeout.ms": self.timeout_ms, "request.timeout.ms": self.timeout_ms,
             "error_cb": lambda e: self.fatal.append(str(e)) if e.fatal() else None}, logger=self.logger())
         began = time.monotonic()
         while not self.ended.is_set():
@@ -121,7 +122,7 @@ class Producing(Client):
 
 def consumer(brokers: Brokers, **more) -> confluent_kafka.Consumer:
     return confluent_kafka.Consumer({
-        "bootstrap.servers": brokers.bootstrap(), "group.id": "campaign", "enable.auto.commit": False,
+        **brokers.kafka(), "group.id": "campaign", "enable.auto.commit": False,
         "check.crcs": True, "auto.offset.reset": "error", "log_level": 0, "reconnect.backoff.max.ms": 500,
         "socket.timeout.ms": 5000, **more})
 
@@ -176,9 +177,9 @@ class Observing(Client):
 class Publishing(Client):
     """Numbered persistent messages, one confirm awaited at a time; each goes to the next broker after a failure."""
 
-    def __init__(self, brokers: Brokers, history: History, queue: str):
+    def __init__(self, brokers: Brokers, history: History, queue: str, pause_s: float = TURN_S):
         super().__init__(brokers, history)
-        self.queue = queue
+        self.queue, self.pause_s = queue, pause_s
         self.confirmed, self.sent, self.failures = 0, 0, collections.Counter()
         self.last_ack = time.monotonic()
 
@@ -199,7 +200,7 @@ class Publishing(Client):
             channel.confirm_delivery()
             twins = [TWINS[self.queue]] if self.queue in TWINS else []
             properties = pika.BasicProperties(delivery_mode=2, headers={"CC": twins} if twins else None)
-            while not self.ended.wait(TURN_S):
+            while not self.ended.wait(self.pause_s):
                 self.sent += 1
                 for queue in (self.queue, *twins):
                     self.history.add("publish", queue, self.sent)
@@ -296,9 +297,13 @@ def drain(brokers: Brokers, history: History, queue: str) -> int:
     connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(0)))
     channel = connection.channel()
     channel.basic_qos(prefetch_count=500)
-    taken = 0
+    taken, silences = 0, 0
     for method, _, body in channel.consume(queue, inactivity_timeout=3):
         if method is None:
+            # A slow queue still has ready messages.
+            silences += 1
+            if silences < SILENCES_MAX and channel.queue_declare(queue, passive=True).method.message_count:
+                continue
             break
         history.add("deliver", queue, int(body))
         taken += 1

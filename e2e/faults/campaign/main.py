@@ -1,6 +1,6 @@
 """crash [--seconds 120] [--seed N] [--faults NAME,NAME]: brokers die, hang and are cut off under load; nothing is lost.
 
-Runs three brokers, each in a network of its own; idempotent producers, readers, publishers with confirms on quorum and
+Runs three or five brokers, each in a network of its own; idempotent producers, readers, publishers with confirms on quorum and
 classic queues, and workers on half of those, which write down what they do and see. Meanwhile brokers are killed (SIGKILL), stopped (SIGSTOP) and cut off
 from each other in one direction or both, their disks change bits, fill up, fail and lose power, and they leave and join the shards
 of the quorum queues. Syncs and DNS lookups turn slow, and clocks step. In the end everything is killed once more, started,
@@ -12,7 +12,11 @@ and read back. Fails when
 - replicas differ in a byte, or the members of a shard in their state at one index,
 - the cluster does not serve while a minority is faulty, or again within --heal seconds of a fault,
 - a TTL freezes after a step of the clock, or ends early by a short one,
-- a broker does not start by itself from what its death left, or does not find and mend what its disk changed."""
+- a broker does not start by itself from what its death left, or does not find and mend what its disk changed,
+- a broker's health report disagrees with what the clients saw, or its disk use stays above the bound after a drain,
+- a use of --mixed has a wrong result, or a broker panics.
+
+Disks are also lost, restored from old copies and filled by a backlog. Brokers are removed and rebalanced, and topics and queues deleted."""
 
 import argparse
 import os
@@ -31,16 +35,20 @@ from confluent_kafka.admin import AdminClient, NewTopic
 import checker
 import faults
 import replicas
-from brokers import Brokers, Failure, wait_for
+import schedule
+from brokers import START_S, Brokers, Failure, wait_for
 from history import History
+from injector import Injector, broker_keys
 from load import (DELIVERY_TIMEOUT_S, PARTITIONS, PRODUCERS, QUEUES, READERS, RETAINING, SEGMENT_S, TOPIC, TWINS, WORKED,
                   WORKERS, Observing, Producing, Publishing, Reading, Working, drain, read_retained, read_to_the_end)
 
+EVERY = [*faults.EVERY, *schedule.DISASTERS, *schedule.CHANGES]
+
 
 def prepare(brokers: Brokers, retain: bool) -> None:
-    admin = AdminClient({"bootstrap.servers": brokers.bootstrap()})
+    admin = AdminClient(brokers.kafka())
     config = {"min.insync.replicas": "2", "segment.ms": str(SEGMENT_S * 1000)}
-    new = NewTopic(TOPIC, PARTITIONS, brokers.count, config=config)
+    new = NewTopic(TOPIC, PARTITIONS, min(brokers.count, 3), config=config)
     admin.create_topics([new])[TOPIC].result(20)
     connection = pika.BlockingConnection(pika.URLParameters(brokers.amqp(0)))
     for queue, kind in {**QUEUES, **WORKED, **dict.fromkeys(TWINS.values(), "classic")}.items():
@@ -50,25 +58,28 @@ def prepare(brokers: Brokers, retain: bool) -> None:
 
 
 def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list[str]:
-    brokers.start()
+    brokers.start(max(START_S, a.heal))
     prepare(brokers, a.retain)
-    producing = [Producing(brokers, history, i, a.rate / PRODUCERS) for i in range(PRODUCERS)]
-    publishing = [Publishing(brokers, history, q) for q in (*QUEUES, *WORKED)]
+    producing = [Producing(brokers, history, i, a.rate / PRODUCERS, int(max(1, a.heal / 30) * 1000)) for i in range(PRODUCERS)]
+    publishing = [Publishing(brokers, history, q, min(0.1, max(0.01, 15 / a.rate))) for q in (*QUEUES, *WORKED)]
     working = [Working(brokers, history, f"worker-{i}", q, random.Random(dice.random())) for q in WORKED for i in range(WORKERS)]
     reading = [Reading(brokers, history, f"reader-{i}", f"zone-{i}", random.Random(dice.random())) for i in range(READERS)]
     clients = [*producing, *publishing, *working, *reading, Observing(brokers, history)]
     for client in clients:
         client.start()
     inflicted = faults.Faults(brokers, history, clients, a.heal, dice)
-    until = time.monotonic() + a.seconds
+    injector = Injector(inflicted, a)
     try:
-        wait_for("every partition acknowledges", a.heal, lambda: all(p.acknowledged > PARTITIONS for p in producing))
+        injector.start()
+        until = time.monotonic() + a.seconds
         turn: list[str] = []
         while time.monotonic() < until or set(inflicted.gaps) != set(a.faults):
             # Every fault once before any comes again, in an order of its own each time.
             turn = turn or dice.sample(a.faults, len(a.faults))
-            inflicted.inject(turn.pop())
+            injector.inject(turn.pop())
+        injector.finish()
     finally:
+        injector.stop()
         for client in clients:
             client.ended.set()
         for client in clients:
@@ -79,21 +90,24 @@ def campaign(brokers: Brokers, history: History, a, dice: random.Random) -> list
     deaths = brokers.deaths
     wait_for("all brokers are dead", 5, lambda: brokers.deaths >= deaths + brokers.count)
     wait_for("everything serves again after the last death", a.heal, brokers.whole)
+    wait_for("all brokers are ready after the last death", a.heal, lambda: all(map(brokers.ready, range(brokers.count))))
     found = read_to_the_end(brokers, history)
     delivered = {queue: drain(brokers, history, queue) for queue in (*QUEUES, *WORKED, *TWINS.values())}
     if a.retain:
         history.add("retains", RETAINING)
         read_retained(brokers, history)
+    injector.read_back()
     wait_for("all replicas are in sync after the last death", a.heal, brokers.whole)
+    placed = injector.comparable_partitions()
     brokers.stop()
     history.close()
     tell(producing, publishing, working, found, delivered, inflicted, brokers)
     wrong, events = checker.check(history.path)
     print(f"judged: {dict(sorted(events.items()))}")
-    differing, compared = replicas.differences(brokers.directory / "data")
+    differing, compared = replicas.differences(brokers.directory / "data", placed)
     print(f"{compared} partitions compared byte by byte over {brokers.count} brokers, "
           f"members of shards found equal {inflicted.shards.compared} times")
-    return wrong + differing + ([] if compared else ["no partition was compared"])
+    return wrong + differing + injector.panics() + ([] if compared else ["no partition was compared"])
 
 
 def tell(producing, publishing, working, found, delivered, inflicted, brokers) -> None:
@@ -116,14 +130,23 @@ def arguments() -> argparse.Namespace:
     p = argparse.ArgumentParser(prog="crash", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--seconds", type=float, default=120, help="no new fault after this time, once each has come")
     p.add_argument("--seed", type=int, default=int(time.time()))
-    p.add_argument("--faults", default=faults.EVERY, type=lambda names: names.split(","),
-                   help="of " + ", ".join(faults.EVERY))
+    p.add_argument("--faults", type=lambda names: names.split(","), help="of " + ", ".join(EVERY))
     p.add_argument("--rate", type=float, default=1500, help="records a second")
     p.add_argument("--heal", type=float, default=30, help="seconds within which everything must serve again")
     p.add_argument("--retain", action="store_true", help="a quorum queue retains what is acknowledged, and must have all of it")
+    p.add_argument("--brokers", type=int, choices=(3, 5), default=3)
+    p.add_argument("--tls", action="store_true", help="TLS between the brokers and for all clients")
+    p.add_argument("--overlap", type=float, default=0, metavar="SHARE", help="share of the faults that get a second one, from 0 to 1")
+    p.add_argument("--mixed", action="store_true", help="adds transactions, a share group, retries, parked keys, a ledger, a stream and a fed queue")
+    p.add_argument("--backlog-mib", type=int, default=192, help="size of the backlog that fills the disks")
+    p.add_argument("--config", action="append", default=[], metavar="KEY=VALUE", help="a further key for all brokers")
     a = p.parse_args()
-    if unknown := set(a.faults) - set(faults.EVERY):
+    possible = schedule.possible(EVERY, a.brokers)
+    a.faults = a.faults or possible
+    if unknown := set(a.faults) - set(EVERY):
         p.error(f"no fault is called {', '.join(sorted(unknown))}")
+    if impossible := set(a.faults) - set(possible):
+        p.error(f"{', '.join(sorted(impossible))} needs --brokers 5")
     return a
 
 
@@ -133,15 +156,19 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     print(f"seed {a.seed}, {a.seconds:.0f} s", flush=True)
     directory = pathlib.Path(tempfile.mkdtemp(prefix="crash-"))
-    brokers = Brokers(os.environ["MILLRACE"], directory, 3)
+    brokers = Brokers(os.environ["MILLRACE"], directory, a.brokers)
     history = History(directory / "history")
     try:
         brokers.network.up()
-        brokers.configure(own_disks=any(name in faults.OF_DISKS for name in a.faults))
+        brokers.configure(own_disks=any(name in (*faults.OF_DISKS, "backlog_fills_disks") for name in a.faults))
+        brokers.add_keys(broker_keys(brokers, a))
+        if a.tls:
+            brokers.secure()
         wrong = campaign(brokers, history, a, random.Random(a.seed))
     except Failure as e:
         wrong = [str(e)]
     finally:
+        history.close()
         try:
             brokers.stop()
         except Failure as e:

@@ -10,16 +10,20 @@ CHUNK = 1 << 20
 LENGTH_AT, LENGTH_BYTES, UNCHECKED_BYTES = 8, 4, 21
 
 
-def differences(data: pathlib.Path) -> tuple[list[str], int]:
-    """What differs, and how many partitions were compared. The brokers must have stopped."""
+def differences(data: pathlib.Path, placed: dict[str, list[int]] | None = None) -> tuple[list[str], int]:
+    """What differs, and how many partitions were compared. The brokers must have stopped.
+
+    With `placed`, only the partitions with those directory names are compared, each on its brokers."""
     replicas = collections.defaultdict(lambda: collections.defaultdict(list))
     for log in sorted(data.glob("broker-*/partitions/*/*.log")):
-        replicas[log.parent.name][log.relative_to(data).parts[0]].append(log)
+        if placed is None or log.parent.name in placed:
+            replicas[log.parent.name][log.relative_to(data).parts[0]].append(log)
     wrong = []
     # Every broker has a replica of everything; one that has no file has no record.
     brokers = [directory.name for directory in data.glob("broker-*") if directory.is_dir()]
     for partition, by_broker in replicas.items():
-        digests = {broker: digest(by_broker[broker]) for broker in brokers}
+        holders = brokers if placed is None else [f"broker-{broker}" for broker in placed[partition]]
+        digests = {broker: digest(by_broker[broker]) for broker in holders}
         if len(set(digests.values())) > 1:
             sizes = {broker: size for broker, (_, size) in digests.items()}
             wrong.append(f"replicas of {partition} differ: bytes {sizes}")

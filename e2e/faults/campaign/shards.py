@@ -15,17 +15,22 @@ class Shards:
                  lambda: self.ids.extend(s["id"] for s in brokers.asked("shards") or [] if s["queues"]) or self.ids)
         self.compared = 0
 
-    def begin(self, change: str, broker: int) -> None:
-        for shard in self.ids:
+    def members(self) -> dict[int, list[int]]:
+        found: list[dict] = []
+        wait_for("the shards are listed", self.heal_s, lambda: found.extend(self.brokers.asked("shards") or []) or found)
+        return {s["id"]: sorted(s["members"]) for s in found if s["id"] in self.ids}
+
+    def begin(self, change: str, broker: int, shards) -> None:
+        for shard in shards:
             wait_for(f"shard {shard} takes {change} of member {broker}", self.heal_s,
                      lambda: self.brokers.asked(f"shards/{shard}/members/{broker}", change) is not None)
 
-    def await_members(self, members: list[int]) -> None:
+    def await_members(self, members: dict[int, list[int]]) -> None:
         def settled() -> list[int]:
             return [s["id"] for s in self.brokers.asked("shards") or []
-                    if sorted(s["members"]) == members and s["joining"] is None and s["leaving"] is None]
+                    if sorted(s["members"]) == members.get(s["id"]) and s["joining"] is None and s["leaving"] is None]
 
-        wait_for(f"the members of the shards are {members}", self.heal_s, lambda: set(self.ids) <= set(settled()))
+        wait_for(f"the members of the shards are {members}", self.heal_s, lambda: set(members) <= set(settled()))
 
     def compare(self) -> None:
         for shard in self.ids:
@@ -38,4 +43,4 @@ class Shards:
         digests = [member["digest"] for member in told["members"] if member["digest"]]
         if len(set(digests)) > 1:
             raise Failure(f"members of a shard differ at one index: {told}")
-        return len(digests) == self.brokers.count
+        return len(digests) == len(told["members"]) >= min(self.brokers.count, 3)
