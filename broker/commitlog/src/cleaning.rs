@@ -2,7 +2,8 @@
 //!
 //! A *pass* goes through the closed segments from the oldest on, in steps. Each step replaces consecutive segments by
 //! one, and is installed like a compaction: [`Log::begin_cleaning`], [`Cleaning::run`] on any thread, and
-//! [`Log::finish_cleaning`]. A step needs free space for little more than one segment.
+//! [`Log::finish_cleaning`]. A step needs free space for little more than one segment, and leaves some to others. On
+//! a disk with less, `shortage` takes smaller steps.
 //!
 //! A record without a value is a *tombstone*, which voids earlier records. Because a pass keeps its order, a tombstone
 //! never goes before those records, also when a crash ends the pass. Batches must be uncompressed.
@@ -10,6 +11,8 @@
 //! [`Log::begin_cleaning`]: crate::Log::begin_cleaning
 //! [`Log::finish_cleaning`]: crate::Log::finish_cleaning
 
+mod reserve;
+mod shortage;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +37,8 @@ use crate::{
     segment::{Segment, scan},
 };
 
+pub use reserve::Reserve;
+
 /// The records that must stay.
 pub trait Needed {
     /// Whether any record at these offsets must stay.
@@ -52,6 +57,7 @@ pub struct Cleaning {
     pub(crate) index_interval_bytes: u64,
     pub(crate) descriptors: Arc<Descriptors>,
     pub(crate) generation: u64,
+    pub(crate) reserve: Option<Reserve>,
 }
 
 /// A step that has run, and is not installed yet.
@@ -71,7 +77,23 @@ pub(crate) enum Change {
     Delete(Arc<Segment>),
 }
 
+/// Whether a new segment keeps the tombstones of the old ones.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tombstones {
+    Stay,
+    Go,
+}
+
 impl Cleaning {
+    /// The step may remove `reserve` if the disk has no other room. The caller fills it again.
+    #[must_use]
+    pub fn with_reserve(self, reserve: Reserve) -> Self {
+        Self {
+            reserve: Some(reserve),
+            ..self
+        }
+    }
+
     /// Writes the new segment. Returns `None` after `stop` was set.
     ///
     /// # Errors
@@ -86,14 +108,15 @@ impl Cleaning {
             stop,
         };
         let mut outcome = step.rewrite();
+        if outcome.as_ref().is_err_and(Error::is_out_of_space) {
+            install::abandon(&self.shared.dir)?;
+            outcome = match step.make_room() {
+                Ok(None) if !stop.load(Ordering::Relaxed) => outcome,
+                made => made,
+            };
+        }
         if !matches!(outcome, Ok(Some((Change::Replace(_), _)))) {
             install::abandon(&self.shared.dir)?;
-        }
-        if outcome.as_ref().is_err_and(Error::is_out_of_space)
-            && let Some((first, _)) = self.segments.first()
-            && let Some(segment) = step.deletable()?
-        {
-            outcome = Ok(Some((Change::Delete(segment), first.base)));
         }
         for (segment, _) in &self.segments {
             segment.close();
@@ -124,6 +147,7 @@ impl Step<'_> {
             let is_stopped = self.stop.load(Ordering::Relaxed);
             return Ok((!is_stopped).then_some((Change::None, *first_end)));
         }
+        let mut claimed_bytes = self.claim_room(0, 0)?;
         let dir = &task.shared.dir;
         install::begin(dir)?;
         let interval_bytes = task.index_interval_bytes;
@@ -138,20 +162,36 @@ impl Step<'_> {
                 if begins_next_step {
                     break;
                 }
-                self.copy(segment, &mut output)?;
+                self.each_kept(segment, *end, Tombstones::Go, |header, bytes| {
+                    if output.size_bytes() + bytes.len() as u64 > claimed_bytes {
+                        claimed_bytes = self.claim_room(output.size_bytes(), bytes.len() as u64)?;
+                    }
+                    output.push(header, bytes).map(|()| true)
+                })?;
             }
             old.push(segment.clone());
             next = *end;
         }
-        if self.stop.load(Ordering::Relaxed) {
+        self.complete(old, output, next)
+    }
+
+    /// Makes `output` the replacement of `old`, unless it is the same or the step was stopped.
+    fn complete(
+        &self,
+        old: Vec<Arc<Segment>>,
+        output: Output,
+        next: Offset,
+    ) -> Result<Option<(Change, Offset)>, Error> {
+        let task = self.task;
+        let Some(last) = old.last().filter(|_| !self.stop.load(Ordering::Relaxed)) else {
             return Ok(None);
-        }
-        if old.len() == 1 && output.size_bytes() == first.size() {
+        };
+        if old.len() == 1 && output.size_bytes() == last.size() {
             return Ok(Some((Change::None, next)));
         }
-        let size = output.finish(old.last().unwrap_or(first))?;
+        let size = output.finish(last)?;
         let groups = vec![Group { old, size }];
-        install::complete(dir, &groups)?;
+        install::complete(&task.shared.dir, &groups)?;
         let compacted = Compacted {
             groups,
             clean_to: next,
@@ -189,19 +229,33 @@ impl Step<'_> {
         Ok(!has_garbage && needed_bytes >= segment.size() / 4 * 3)
     }
 
-    fn copy(&self, segment: &Arc<Segment>, output: &mut Output) -> Result<(), Error> {
+    /// Visits the batches that replace a segment, while `visit` returns true.
+    fn each_kept(
+        &self,
+        segment: &Arc<Segment>,
+        end: Offset,
+        tombstones: Tombstones,
+        mut visit: impl FnMut(&Header, &[u8]) -> Result<bool, Error>,
+    ) -> Result<(), Error> {
+        let keeps_tombstones = tombstones == Tombstones::Stay;
+        if !keeps_tombstones && !self.needed.any_in(segment.base..end) {
+            return Ok(());
+        }
         self.walk(segment, |batch| {
-            if self.needed.any_in(offsets_of(&batch.header)) {
-                let is_kept = |offset| self.is_needed(offset);
-                let kept = Kept::of(&batch.header, &batch.payload(), |r| is_kept(r.offset))?;
-                if kept.is_all() {
-                    output.push(&batch.header, &batch.bytes)?;
-                } else if !kept.is_empty() {
-                    let bytes = kept.build(kept.payload());
-                    output.push(&Header::parse(&bytes)?, &bytes)?;
-                }
+            if !keeps_tombstones && !self.needed.any_in(offsets_of(&batch.header)) {
+                return Ok(true);
             }
-            Ok(true)
+            let kept = Kept::of(&batch.header, &batch.payload(), |record| {
+                (keeps_tombstones && record.is_tombstone) || self.is_needed(record.offset)
+            })?;
+            if kept.is_all() {
+                visit(&batch.header, &batch.bytes)
+            } else if kept.is_empty() {
+                Ok(true)
+            } else {
+                let bytes = kept.build(kept.payload());
+                visit(&Header::parse(&bytes)?, &bytes)
+            }
         })
     }
 

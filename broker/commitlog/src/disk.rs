@@ -20,6 +20,12 @@ pub trait Disk: Send + Sync + Debug {
     /// When they are not to be written.
     fn reserve(&self, directory: &Path, bytes: u64) -> io::Result<()>;
 
+    /// The bytes that this process may still write to the file system of `directory`. `u64::MAX` if that is unknown.
+    fn free_bytes(&self, directory: &Path) -> u64 {
+        let stat = rustix::fs::statvfs(directory);
+        stat.map_or(u64::MAX, |stat| stat.f_bavail.saturating_mul(stat.f_frsize))
+    }
+
     /// On return all that was written to `file` is durable; its name need not be.
     ///
     /// # Errors

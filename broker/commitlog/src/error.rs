@@ -25,6 +25,9 @@ pub enum Error {
         offset: Offset,
         source: batch::Invalid,
     },
+    /// A segment file was removed, and not by the log. Nothing was cut.
+    #[error("log is damaged: the segment {path} is missing", path = .path.display())]
+    MissingSegment { path: PathBuf },
     /// The batch given to append is not one.
     #[error("not a record batch")]
     Invalid(#[from] batch::Invalid),
@@ -61,7 +64,7 @@ impl Error {
     /// Stored bytes have changed, or the disk cannot read them.
     pub fn is_damage(&self) -> bool {
         match self {
-            Self::Corrupt { .. } => true,
+            Self::Corrupt { .. } | Self::MissingSegment { .. } => true,
             Self::Io { doing, .. } => *doing == "read" && crate::reader::is_unreadable(self),
             _ => false,
         }

@@ -12,6 +12,7 @@
 //! DIR/recovery-point                  everything below this offset was synced
 //! DIR/index-point                     below this offset the active segment's indexes were synced too
 //! DIR/log-start                       first offset not deleted, when inside a segment
+//! DIR/segments                        segments that must exist, if the owner has them listed
 //! ```
 //! Written by one [`Log`]; read by any number of [`Reader`]s at the same time.
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
@@ -37,12 +38,13 @@ mod recovery;
 mod salvage;
 mod scrub;
 mod segment;
+mod segment_list;
 mod sync;
 mod tail;
 
 pub use buffers::Buffers;
 pub use checkpoint::seal_of;
-pub use cleaning::{Cleaned, Cleaning, Needed};
+pub use cleaning::{Cleaned, Cleaning, Needed, Reserve};
 pub use compaction::{Codec, Compacted, Compaction, Means, Policy};
 pub use config::{Config, Resources, Shutdown};
 pub use data_dir::{DataDir, LockError};

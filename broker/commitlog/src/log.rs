@@ -4,6 +4,7 @@ mod append;
 mod compact;
 pub(crate) mod deleted;
 pub(crate) mod files;
+mod listing;
 mod mend;
 mod patch;
 mod reclaim;
@@ -23,7 +24,7 @@ use model::Offset;
 
 use crate::{
     Config, Error, Reader, Recovered, SyncTask, checkpoint, descriptors::Closable, reader::Shared,
-    recovery, segment::Segment, sync::Asked,
+    recovery, segment::Segment, segment_list::SegmentList, sync::Asked,
 };
 
 /// A log opened for writing. Dropping it loses nothing that was written, but only [`Self::close`]
@@ -56,6 +57,7 @@ pub struct Log {
     to_retire: VecDeque<Arc<Segment>>,
     /// The log is poisoned until [`Self::mend`] completes it.
     unfinished_truncation: Option<truncate::Truncation>,
+    listed: SegmentList,
 }
 
 impl Log {
@@ -67,8 +69,10 @@ impl Log {
     ///
     /// # Errors
     /// [`Error::Corrupt`] when bytes that were synced are damaged: nothing is cut then.
+    /// [`Error::MissingSegment`], see [`Self::list_segments`].
     pub fn open(dir: &Path, config: Config) -> Result<(Self, Recovered), Error> {
-        let (shared, recovered) = recovery::open(dir, &config)?;
+        let listed = SegmentList::load(dir)?;
+        let (shared, recovered) = recovery::open(dir, &config, &listed)?;
         let active = shared
             .snapshot()
             .pop()
@@ -95,7 +99,12 @@ impl Log {
             compacted_to: compacted_to.unwrap_or(Offset(0)),
             to_retire: VecDeque::new(),
             unfinished_truncation: None,
+            listed,
         };
+        if log.listed.last() > Some(log.active.base) {
+            // Recovery has cut listed segments off.
+            log.unlist_segments()?;
+        }
         log.know_active()?;
         Ok((log, recovered))
     }

@@ -24,6 +24,7 @@ use crate::{
     log::files,
     reader::Shared,
     segment::{Segment, scan},
+    segment_list::SegmentList,
     sync::Synced,
 };
 
@@ -40,7 +41,11 @@ pub struct Recovered {
     pub(crate) changed_epochs: bool,
 }
 
-pub(crate) fn open(dir: &Path, config: &Config) -> Result<(Shared, Recovered), Error> {
+pub(crate) fn open(
+    dir: &Path,
+    config: &Config,
+    listed: &SegmentList,
+) -> Result<(Shared, Recovered), Error> {
     if !dir.exists() {
         return Ok(fresh(dir.into(), config));
     }
@@ -48,6 +53,11 @@ pub(crate) fn open(dir: &Path, config: &Config) -> Result<(Shared, Recovered), E
     let dir: Arc<Path> = dir.into();
     install::resume(&dir)?;
     let mut segments = find(&dir, config)?;
+    let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
+    if let Some(base) = listed.missing(&dir, &bases).first() {
+        let path = dir.join(files::segment(*base, "log"));
+        return Err(Error::MissingSegment { path });
+    }
     let mut recovered = Recovered {
         damaged_files: damaged_files(&dir),
         ..Recovered::default()

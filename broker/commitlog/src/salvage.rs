@@ -17,6 +17,7 @@ use model::Offset;
 use model::batch::{Batch, Header};
 
 use crate::log::files;
+use crate::segment_list::SegmentList;
 use crate::{Disk, Error, System, checkpoint};
 
 /// The unit in which a file with unreadable sectors is read.
@@ -48,7 +49,16 @@ pub fn salvage(
     is_usable: impl Fn(&Batch) -> bool,
     mut refill: impl FnMut(Range<Offset>) -> Vec<Bytes>,
 ) -> Result<Vec<Damage>, Error> {
-    let bases = segment_bases(dir).map_err(Error::io("list", dir))?;
+    let mut bases = segment_bases(dir).map_err(Error::io("list", dir))?;
+    let mut listed = SegmentList::load(dir)?;
+    for base in listed.missing(dir, &bases) {
+        // An empty file is treated as a segment that has lost all its batches.
+        let path = dir.join(files::segment(base, "log"));
+        File::create(&path).map_err(Error::io("create", path))?;
+        bases.push(base);
+    }
+    bases.sort_unstable();
+    listed.clear(&System, dir)?;
     let Some(&last_base) = bases.last() else {
         return Ok(Vec::new());
     };

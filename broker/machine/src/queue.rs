@@ -122,7 +122,12 @@ pub enum Effect {
         enqueued_ms: i64,
     },
     /// To the dead-letter exchange, if there is one; the body may go after that.
-    Died { position: u64, reason: Reason },
+    Died {
+        position: u64,
+        reason: Reason,
+        /// Bytes that limits count.
+        size: u32,
+    },
     /// Dropped by a purge.
     Purged { positions: Vec<u64> },
     /// The consumer's cancel has taken effect: nothing more is delivered to it.
@@ -677,6 +682,7 @@ impl Machine {
         effects.push(Effect::Died {
             position: message.position,
             reason,
+            size: message.size,
         });
     }
 

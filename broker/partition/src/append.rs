@@ -50,6 +50,8 @@ pub enum Acks {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     Client,
+    /// As `Client`, but not held to the topic's limits on size: a broker passes on records that the cluster has accepted.
+    Relay,
     /// A client's batch that opens a transaction in this partition.
     Opening(Verification),
     /// The batch is this marker.
@@ -60,12 +62,12 @@ pub enum Origin {
 
 impl Origin {
     pub(super) fn is_client(self) -> bool {
-        matches!(self, Self::Client | Self::Opening(_))
+        matches!(self, Self::Client | Self::Relay | Self::Opening(_))
     }
 
     pub(super) fn writer(self, batch: &Batch) -> Writer {
         match self {
-            Self::Client => Writer::Client,
+            Self::Client | Self::Relay => Writer::Client,
             Self::Opening(verification) => Writer::Opening(verification),
             Self::Marker(marker) => Writer::Marker(marker),
             Self::Coordinator => Marker::of(batch).map_or(Writer::Owner, Writer::OwnMarker),
@@ -201,8 +203,9 @@ impl Unchecked {
         let topic = settings.topic();
         let from_client = append.origin.is_client();
         let now_ms = clock::wall_ms();
+        let is_relayed = append.origin == Origin::Relay;
         let rules = Rules {
-            batch_bytes_max: if from_client {
+            batch_bytes_max: if from_client && !is_relayed {
                 topic.max_message_bytes
             } else {
                 usize::MAX
@@ -225,7 +228,10 @@ impl Unchecked {
             }),
         };
         let batch = validate::envelope(&append.batches, &rules)?;
-        let segment_bytes_max = usize::try_from(topic.segment_bytes).unwrap_or(usize::MAX);
+        let segment_bytes_max = usize::try_from(topic.segment_bytes)
+            .ok()
+            .filter(|_| !is_relayed)
+            .unwrap_or(usize::MAX);
         if batch.bytes.len() > segment_bytes_max {
             return Err(AppendError::RecordListTooLarge {
                 size: batch.bytes.len(),

@@ -19,6 +19,7 @@ mod offline;
 mod open;
 mod repair;
 mod scrubbing;
+mod stuck;
 mod turned_away;
 
 use std::{
@@ -34,6 +35,7 @@ use model::{BrokerId, TopicPartition};
 
 pub(super) use lost::watch as watch_peers;
 pub(super) use mailbox::{Job, Mailbox};
+pub(super) use stuck::Watchdog;
 
 use due::WATERMARKS_AFTER_MS;
 use hosted::Hosted;
@@ -152,6 +154,7 @@ impl Driver {
                     let _unheard = done.send(cleanly);
                     return;
                 }
+                self.mailbox.count_step();
                 self.handle(job, now_ms);
                 if self.touched.len() >= TOUCHED_MAX {
                     self.write(now_ms);
@@ -354,6 +357,7 @@ impl Driver {
             let Some(hosted) = self.hosted.get_mut(&partition) else {
                 continue;
             };
+            self.mailbox.count_step();
             hosted.write(now_ms);
             hosted.publish();
             round.gather(hosted);

@@ -205,7 +205,14 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
     };
     // Told before anything can stop it: a log that no driver heard of would count as closed.
     follower.follow(&image);
+    let watchdog = driver::Watchdog {
+        this,
+        metadata: metadata.clone(),
+        drivers: drivers.clone(),
+        timeout_ms: context.config.sync_timeout_ms,
+    };
     let following = vec![
+        runtime.spawn(watchdog.run()),
         runtime.spawn(follower.run(metadata.watch())),
         runtime.spawn(driver::watch_peers(alive, drivers.clone())),
         runtime.spawn(broker_runtime::trim::when_quiet({

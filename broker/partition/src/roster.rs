@@ -275,7 +275,7 @@ impl Follower {
     }
 }
 
-fn partitions(topic: &Topic) -> impl Iterator<Item = (TopicPartition, &Arc<Partition>)> {
+pub(super) fn partitions(topic: &Topic) -> impl Iterator<Item = (TopicPartition, &Arc<Partition>)> {
     let id = topic.id;
     (0..)
         .zip(&topic.partitions)
@@ -289,7 +289,7 @@ fn partitions(topic: &Topic) -> impl Iterator<Item = (TopicPartition, &Arc<Parti
 }
 
 /// A partition stays with its driver for the life of the process.
-fn driver_of(drivers: &[Mailbox], partition: TopicPartition) -> Option<&Mailbox> {
+pub(super) fn driver_of<T>(drivers: &[T], partition: TopicPartition) -> Option<&T> {
     let mut hasher = DefaultHasher::new();
     partition.topic.hash(&mut hasher);
     // Neighbours of a topic are spread evenly whatever its identifier.

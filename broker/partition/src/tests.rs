@@ -5,7 +5,9 @@ mod compacted;
 mod delayed;
 mod lone;
 mod nearby;
+mod oversized;
 mod replicated;
+mod stuck;
 mod timed;
 mod transactions;
 

@@ -176,7 +176,7 @@ impl Alive {
 pub struct Loss {
     /// Counts the lost connections to that peer, from 1.
     pub number: u64,
-    /// The peer closed or reset the connection, which happens when its process ends. Otherwise this broker gave up.
+    /// The connection was closed or reset, by the end of the peer's process or on the way. Otherwise this broker gave up.
     pub is_closed_by_peer: bool,
 }
 
@@ -433,6 +433,17 @@ impl Mesh {
     /// The latest lost connection to a peer. It is set before [`Mesh::alive`] changes.
     pub fn last_loss(&self, to: BrokerId) -> Option<Loss> {
         self.link(to).ok()?.last_loss()
+    }
+
+    /// Ends once a connection to the peer has been refused after `loss`. Its process has ended then.
+    pub fn refused_after(&self, to: BrokerId, loss: Loss) -> BoxFuture<'static, ()> {
+        let refusals = self.link(to).map(|link| link.refused_after());
+        Box::pin(async move {
+            if let Ok(mut refusals) = refusals {
+                // An error means that the broker is no peer any more.
+                drop(refusals.wait_for(|after| *after >= loss.number).await);
+            }
+        })
     }
 
     /// Where a peer is reached; `None` for this broker and for one that is no peer.

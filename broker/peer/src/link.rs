@@ -38,6 +38,8 @@ pub(super) struct Link {
     /// Of the process that answered last.
     incarnation: Mutex<Option<Uuid>>,
     last_loss: Mutex<Option<Loss>>,
+    /// The number of the latest loss after which the peer's host refused a connection.
+    refused_after: watch::Sender<u64>,
     next_correlation: AtomicU64,
     /// See [`super::Mesh::await_attempts`].
     attempted: watch::Sender<bool>,
@@ -65,6 +67,7 @@ impl Link {
             knocked: Notify::new(),
             incarnation: Mutex::new(None),
             last_loss: Mutex::new(None),
+            refused_after: watch::Sender::new(0),
             next_correlation: AtomicU64::new(1),
             attempted: watch::Sender::new(false),
         }
@@ -123,6 +126,10 @@ impl Link {
 
     pub(super) fn last_loss(&self) -> Option<Loss> {
         *self.last_loss.lock()
+    }
+
+    pub(super) fn refused_after(&self) -> watch::Receiver<u64> {
+        self.refused_after.subscribe()
     }
 
     fn count_loss(&self, ended: &io::Result<()>) {
@@ -205,6 +212,11 @@ impl Link {
                     }
                 }
                 Err(error) => {
+                    if error.kind() == io::ErrorKind::ConnectionRefused
+                        && let Some(loss) = self.last_loss()
+                    {
+                        self.refused_after.send_replace(loss.number);
+                    }
                     if error.kind() == io::ErrorKind::InvalidData
                         && !std::mem::replace(&mut has_warned, true)
                     {

@@ -435,7 +435,10 @@ impl Store {
     /// A sync of everything appended so far; `None` when all of it is durable.
     pub fn begin_sync(&mut self) -> Result<Option<SyncTask>, Error> {
         match &mut self.log {
-            Some(log) => Ok(log.begin_sync()?),
+            Some(log) => {
+                log.list_segments();
+                Ok(log.begin_sync()?)
+            }
             None => Ok(None),
         }
     }
@@ -456,6 +459,8 @@ impl Store {
                 let holds_some = self.live.first().is_some();
                 let marked = holds_some.then(|| log.append(&last.build())).transpose();
                 // What was settled is synced also where that finds no room.
+                log.sync()?;
+                log.list_segments();
                 log.close()?;
                 Ok(marked.map(drop)?)
             }

@@ -14,6 +14,7 @@ mod fate;
 mod held;
 mod letter;
 mod publishing;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod unconfirmed;
@@ -26,6 +27,7 @@ use tokio::sync::mpsc;
 
 pub(crate) use self::fate::is_at_least_once;
 pub(super) use self::letter::copies;
+pub(crate) use self::tally::Tally;
 use super::inflight::Permit;
 use super::links::Links;
 use super::message::{Message, Reason};

@@ -35,6 +35,7 @@ mod room;
 mod snapshot;
 pub(crate) mod source;
 mod source_lag;
+pub(crate) mod stopped;
 #[cfg(test)]
 mod tests;
 
@@ -63,7 +64,7 @@ use self::retainer::Retainer;
 use self::retention::Retention;
 use self::source::Source;
 use super::budget::Share;
-use super::dead_letter::{Publisher, is_at_least_once};
+use super::dead_letter::{Publisher, Tally, is_at_least_once};
 use super::host;
 use super::links::Links;
 use super::metrics::{Labels, Metrics};
@@ -144,8 +145,8 @@ struct Hosted {
     queue: Arc<Queue>,
     labels: Labels,
     machine: Machine,
-    /// The number of this queue's entries in [`State::letters`].
-    letters: u64,
+    /// Of this queue's entries in [`State::letters`].
+    letters: Tally,
     /// What went through since this member leads; not replicated.
     counts: Counts,
 }
@@ -153,8 +154,9 @@ struct Hosted {
 impl Hosted {
     /// With the default strategy a dead letter has left the queue, as in RabbitMQ.
     fn held_letters(&self) -> u64 {
-        if self.letters > 0 && is_at_least_once(&self.queue) {
-            self.letters
+        let letters = self.letters.volume().messages;
+        if letters > 0 && is_at_least_once(&self.queue) {
+            letters
         } else {
             0
         }

@@ -19,7 +19,7 @@ const LOOK_AGAIN_MS: i64 = 1000;
 
 /// In-sync replicas that one which is only slow leaves behind, whatever the topic asks for: a single one may have
 /// lost its disk just now, and who has resigned is not elected.
-const OTHERS_MIN: usize = 2;
+pub const OTHERS_MIN: usize = 2;
 
 /// Why a replica is out of work.
 #[derive(Debug)]

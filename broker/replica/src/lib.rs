@@ -31,7 +31,7 @@ mod watermark;
 
 pub use aborted::AbortedIndex;
 pub use deleting::NotDeleted;
-pub use fault::{Fault, advice, is_of_the_disk};
+pub use fault::{Fault, OTHERS_MIN, advice, is_of_the_disk};
 pub use local::{Effect, Local, Timing};
 pub use open::Opening;
 pub use producers::Prepared;

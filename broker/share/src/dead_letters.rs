@@ -1,8 +1,7 @@
 //! Writes dead letters (KIP-1191). A record stays `Archiving` until all in-sync replicas have its dead letter.
-//!
-//! A change of leader between that write and the next write of the state repeats the dead letter.
 
 mod letters;
+mod once;
 mod topic;
 
 use std::time::Duration;
@@ -12,6 +11,7 @@ use broker_config::effective::topic_settings;
 use tokio::time::{sleep, timeout};
 
 use self::letters::{BATCH_BYTES_MAX, Letter, Source, build, build_whole, first_letters};
+use self::once::{Outgoing, Sender};
 use self::topic::{declared, target};
 use crate::hosted::Hosted;
 use crate::originals::Originals;
@@ -51,7 +51,9 @@ enum Undeliverable {
 }
 
 /// Runs as long as the share partition is loaded.
-pub(crate) async fn forward(shares: &Shares, hosted: &Hosted) {
+pub(crate) async fn forward(shares: &Shares, hosted: &Hosted, producer: (i64, i16)) {
+    once::take_over(shares, hosted).await;
+    let mut sender = Sender::new(producer);
     let mut status = hosted.status.subscribe();
     let (mut pause, mut logged) = (PAUSE_MIN, None);
     loop {
@@ -71,22 +73,20 @@ pub(crate) async fn forward(shares: &Shares, hosted: &Hosted) {
         let Some(topic) = &settings.dead_letter_topic else {
             // The group no longer wants dead letters.
             hosted.change(|partition| partition.dead_letters_written(0..i64::MAX));
+            sender.give_up();
+            once::finish(hosted, &[]);
             continue;
         };
         let attempt = timeout(
             ATTEMPT_MAX,
-            write(shares, hosted, &settings, topic, &letters),
+            write(shares, hosted, &settings, topic, &letters, &mut sender),
         )
         .await;
         match attempt.unwrap_or(Err(Undeliverable::TimedOut)) {
-            Ok(count) => {
+            Ok(offsets) => {
                 (pause, logged) = (PAUSE_MIN, None);
-                shares.0.metrics.dead_letters.inc_by(count as u64);
-                hosted.change(|partition| {
-                    for letter in letters.iter().take(count) {
-                        partition.dead_letters_written(letter.offset..letter.offset + 1);
-                    }
-                });
+                shares.0.metrics.dead_letters.inc_by(offsets.len() as u64);
+                once::finish(hosted, &offsets);
             }
             Err(error) => {
                 shares.0.metrics.dead_letter_failures.inc();
@@ -102,14 +102,15 @@ pub(crate) async fn forward(shares: &Shares, hosted: &Hosted) {
     }
 }
 
-/// Writes one batch, and returns how many of `letters` it holds.
+/// Writes one batch, and returns the source offsets of its letters.
 async fn write(
     shares: &Shares,
     hosted: &Hosted,
     settings: &Settings,
     topic: &str,
     letters: &[Letter],
-) -> Result<usize, Undeliverable> {
+    sender: &mut Sender,
+) -> Result<Vec<i64>, Undeliverable> {
     let target = match settings.policy {
         Some(_) => declared(
             &shares.0.metadata.image(),
@@ -118,6 +119,9 @@ async fn write(
         )?,
         None => target(shares, topic, hosted.partition.partition).await?,
     };
+    if sender.awaits(target) {
+        return Ok(sender.send(shares).await?);
+    }
     let image = shares.0.metadata.image();
     let name = image
         .topics
@@ -128,6 +132,7 @@ async fn write(
         topic: &name,
         partition: hosted.partition.partition,
         group: &hosted.group,
+        producer: sender.next(),
     };
     let (covered, originals) = match settings.copies_records {
         true => {
@@ -165,8 +170,14 @@ async fn write(
         None => build(&source, letters, &originals, bytes_max, now_ms),
     };
     let Some((batch, count)) = built else {
-        return Ok(0);
+        return Ok(Vec::new());
     };
-    shares.0.leaders.append(target, batch).await?;
-    Ok(count)
+    let offsets = letters.iter().take(count).map(|letter| letter.offset);
+    let outgoing = Outgoing {
+        target,
+        batch,
+        offsets: offsets.collect(),
+    };
+    sender.prepare(shares, hosted, outgoing).await?;
+    Ok(sender.send(shares).await?)
 }

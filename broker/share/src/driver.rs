@@ -93,7 +93,7 @@ async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
     tokio::select! {
         written = writer.follow() => written,
         () = expire_locks(shares, hosted) => Ok(()),
-        () = dead_letters::forward(shares, hosted) => Ok(()),
+        () = dead_letters::forward(shares, hosted, producer) => Ok(()),
         fed = inbox::feed(shares, hosted, producer), if is_fed => fed,
         () = inbox::wanted(shares, hosted), if !is_fed => Err(Error::Unloaded),
     }

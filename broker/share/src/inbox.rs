@@ -21,6 +21,7 @@ use model::{Offset, TopicPartition};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::hosted::Hosted;
+use crate::marks::Marks;
 use crate::{Cursor, Error, Inner, Settings, Shares};
 
 /// Records and bytes of one batch of the inbox.
@@ -43,6 +44,8 @@ struct Feeder<'a> {
     inbox: (Arc<str>, TopicPartition),
     /// The next offset to read in each partition of the failure topic.
     reports: BTreeMap<TopicPartition, Offset>,
+    /// The stored marks lack a report that concerns this partition, or do not exist yet.
+    are_marks_due: bool,
     feed: Feed,
     /// The id and the epoch.
     producer: (i64, i16),
@@ -207,17 +210,35 @@ impl<'a> Feeder<'a> {
                 partition_for(inbox, hosted.partition.partition),
             ),
             reports: BTreeMap::new(),
+            are_marks_due: true,
             feed: Feed::default(),
             producer,
             sequence: 0,
             followed: None,
         };
+        let marks = hosted.look(Marks::of).ok_or(Error::Unloaded)?.reports_from;
         for partition in feeder.failure_partitions(&policy)? {
-            feeder
-                .reports
-                .insert(partition, shares.0.leaders.ends(partition).await?.end);
+            let ends = shares.0.leaders.ends(partition).await?;
+            // An earlier leader may have left reports unread that came after their commit.
+            let next = match marks.iter().find(|(marked, _)| *marked == partition) {
+                Some((_, offset)) => Offset(*offset).min(ends.end).max(ends.start),
+                None if marks.is_empty() => ends.end,
+                None => ends.start,
+            };
+            feeder.reports.insert(partition, next);
         }
+        feeder.mark_reports();
         Ok(feeder)
+    }
+
+    fn mark_reports(&mut self) {
+        if self.are_marks_due && self.shares.stores_marks() {
+            self.are_marks_due = false;
+            let places = self.reports.iter().map(|(of, next)| (*of, next.0));
+            self.hosted.change(|partition| {
+                Marks::change(partition, |marks| marks.reports_from = places.collect());
+            });
+        }
     }
 
     /// Returns when the policy no longer orders this topic.
@@ -355,8 +376,9 @@ impl<'a> Feeder<'a> {
                 }
                 next = run.next_offset();
                 run.for_each(|record| self.note(&record, settings));
+                self.reports.insert(partition, next);
+                self.mark_reports();
             }
-            self.reports.insert(partition, next);
         }
         Ok(())
     }
@@ -370,6 +392,7 @@ impl<'a> Feeder<'a> {
         else {
             return;
         };
+        self.are_marks_due = true;
         let failure = Failure {
             is_permanent: report.is_permanent,
             error: report.error,
@@ -379,17 +402,17 @@ impl<'a> Feeder<'a> {
         let is_own = |origin: &Origin| {
             *origin.topic == *self.source && origin.partition == self.hosted.partition.partition
         };
+        let is_ordered_here = facts.ordered_in == Some(self.hosted.partition.topic.to_string());
         if let Some(origin) = facts
             .origin
-            .filter(|origin| is_late && facts.ordered_in.is_some() && is_own(origin))
+            .filter(|origin| is_late && is_ordered_here && is_own(origin))
         {
-            tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
             let (key, deliveries) = (
                 settings.key(record.key.as_deref()),
                 facts.attempts.unwrap_or(0).max(0).saturating_add(1),
             );
             let now_ms = self.shares.0.clock.now_ms();
-            self.hosted.change(|partition| {
+            let was_finished = self.hosted.change(|partition| {
                 partition.fail_late(
                     (origin.offset, key),
                     deliveries,
@@ -398,6 +421,9 @@ impl<'a> Feeder<'a> {
                     now_ms,
                 )
             });
+            if was_finished == Some(true) {
+                tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
+            }
         }
     }
 

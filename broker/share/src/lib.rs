@@ -20,6 +20,7 @@ mod driver;
 mod frame;
 mod hosted;
 mod inbox;
+mod marks;
 mod metrics;
 mod offsets;
 mod originals;
@@ -28,6 +29,8 @@ mod remote;
 mod sessions;
 mod settings;
 mod state;
+#[cfg(test)]
+mod tests;
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -18,8 +18,8 @@ const SETTINGS: &[&str] = &[
     "millrace.raft.snapshot.log.bytes=2097152",
 ];
 const BODY_BYTES: usize = 250_000;
-/// Two files of the write-ahead log, the reserve for a snapshot, and small files.
-const FIXED_BYTES: u64 = 11 << 20;
+/// Two files of the write-ahead log, the reserves for a snapshot and for cleaning, and small files.
+const FIXED_BYTES: u64 = 15 << 20;
 
 fn disk_bytes(path: &Path) -> u64 {
     let own = path.metadata().map_or(0, |file| file.blocks() * 512);

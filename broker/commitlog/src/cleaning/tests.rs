@@ -1,5 +1,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod shortage;
+
 use std::{collections::BTreeSet, fs, path::Path};
 
 use model::batch::Builder;

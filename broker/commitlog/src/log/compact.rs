@@ -119,6 +119,7 @@ impl Log {
             return Err(error);
         }
         self.say_what_is_synced()?;
+        self.unlist_segments()?;
         let removed: u64 = old.clone().map(|s| s.size()).sum();
         self.forget_unsynced(|s| old.clone().any(|o| Arc::ptr_eq(o, s)));
         *left = install::commit(&dir)

@@ -9,6 +9,8 @@ pub(crate) const INDEX_POINT: &str = "index-point";
 pub(crate) const LOG_START: &str = "log-start";
 /// Below it each key of a compacted log is there once.
 pub(crate) const COMPACTED_TO: &str = "compacted-to";
+/// Base offsets of segments that must exist.
+pub(crate) const SEGMENTS: &str = "segments";
 /// Those with one sealed offset.
 pub(crate) const OFFSETS: [&str; 4] = [RECOVERY_POINT, INDEX_POINT, LOG_START, COMPACTED_TO];
 /// The files of a segment.

@@ -40,6 +40,7 @@ impl Log {
         };
         if !is_stored {
             // Without the file, recovery takes the start from the name of the first segment.
+            self.unlist_segments()?;
             let shared = self.shared();
             let synced = shared.disk.sync_directory(&shared.dir);
             synced.map_err(Error::io("sync", &*shared.dir))?;
@@ -106,6 +107,7 @@ impl Log {
             index_interval_bytes: self.config.index_interval_bytes,
             descriptors: self.config.resources.descriptors.clone(),
             generation,
+            reserve: None,
         }))
     }
 
@@ -141,6 +143,7 @@ impl Log {
         };
         drop(closed);
         self.say_what_is_synced()?;
+        self.unlist_segments()?;
         // A reader may continue from the segment before into this one.
         segment.detach()?;
         let segments = &self.shared().segments;

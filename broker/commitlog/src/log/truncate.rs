@@ -82,6 +82,7 @@ impl Log {
 
     /// Leaves the final sync to the caller.
     pub(super) fn truncate(&mut self, truncation: Truncation) -> Result<(), Error> {
+        self.unlist_segments()?;
         match truncation {
             Truncation::Cut(cut) => self.cut(&cut)?,
             Truncation::Reset(offset) => self.empty(offset)?,

@@ -20,8 +20,8 @@ pub struct Feed {
     sent: BTreeMap<i64, (i64, Option<Failure>)>,
     /// Offsets in the inbox.
     failed: BTreeSet<i64>,
-    /// Reports of earlier offsets belong to an earlier leader, or are forgotten.
-    known_from: Option<i64>,
+    /// Reports of earlier offsets are forgotten.
+    known_from: i64,
 }
 
 /// The producer id and epoch with which a share partition writes to the inbox. A later writer has a higher epoch, so its
@@ -51,7 +51,6 @@ pub fn inbox_producer(
 
 impl Feed {
     pub fn sent(&mut self, inbox_offset: i64, source_offset: i64) {
-        self.known_from.get_or_insert(inbox_offset);
         self.sent.insert(inbox_offset, (source_offset, None));
     }
 
@@ -60,13 +59,13 @@ impl Feed {
         self.sent.keys().next().copied()
     }
 
-    /// Notes a report. Returns true if its delivery has already counted as a success.
+    /// Notes a report. Returns true if its delivery has already counted as a success, or was made by an earlier leader.
     pub fn report(&mut self, inbox_offset: i64, failure: Failure) -> bool {
         if let Some((_, noted)) = self.sent.get_mut(&inbox_offset) {
             *noted = Some(failure);
             return false;
         }
-        self.known_from.is_some_and(|from| from <= inbox_offset) && self.remember(inbox_offset)
+        self.known_from <= inbox_offset && self.remember(inbox_offset)
     }
 
     /// The source offsets and outcomes of the deliveries below the group's commit.
@@ -81,8 +80,10 @@ impl Feed {
 
     fn remember(&mut self, inbox_offset: i64) -> bool {
         let is_new = self.failed.insert(inbox_offset);
-        if self.failed.len() > REMEMBERED_MAX {
-            self.known_from = self.failed.pop_first().map(|forgotten| forgotten + 1);
+        if self.failed.len() > REMEMBERED_MAX
+            && let Some(forgotten) = self.failed.pop_first()
+        {
+            self.known_from = self.known_from.max(forgotten + 1);
         }
         is_new
     }
@@ -112,8 +113,8 @@ mod tests {
         let mut feed = Feed::default();
         (0..3).for_each(|n| feed.sent(10 + n, 500 + n));
         assert_eq!(
-            [11, 11, 9].map(|offset| feed.report(offset, Failure::default())),
-            [false; 3]
+            [11, 11, 9, 9].map(|offset| feed.report(offset, Failure::default())),
+            [false, false, true, false]
         );
         assert_eq!(
             feed.decide(12),

@@ -4,6 +4,8 @@
 
 use std::ops::Range;
 
+use bytes::Bytes;
+
 use super::handling::Key;
 use super::held::{Failure, Held};
 use super::pages::{Page, Pages, Stage};
@@ -157,7 +159,8 @@ impl SharePartition {
         Ok(())
     }
 
-    /// Takes back the success of a delivery whose failure was reported after its commit.
+    /// Takes back the success of a delivery whose failure was reported after its commit. Returns false, and changes
+    /// nothing, if the record is not finished.
     pub fn fail_late(
         &mut self,
         (offset, key): (i64, Key),
@@ -165,12 +168,24 @@ impl SharePartition {
         failure: Failure,
         rules: &Rules,
         now_ms: i64,
-    ) {
-        if self.has_left_runs(offset) && self.held.pages.get(offset).is_none() {
+    ) -> bool {
+        let is_finished = self.has_left_runs(offset) && self.held.pages.get(offset).is_none();
+        if is_finished {
             self.held.now_ms = now_ms;
             self.held.insert(offset, key, deliveries);
             self.held.fail(offset, failure, rules, &mut self.tally);
         }
+        is_finished
+    }
+
+    /// Bytes that the shell stores with the state. A reset of the start offset removes them.
+    pub fn marks(&self) -> &Bytes {
+        &self.held.pages.marks
+    }
+
+    /// Needs level 10: an older build would read them as records.
+    pub fn set_marks(&mut self, marks: Bytes) {
+        self.held.pages.set_marks(marks);
     }
 
     /// The pages that have changed since the last call. The caller writes them, and then calls [`Self::end_write`].

@@ -4,6 +4,8 @@
 //! page:   record...
 //! record: slot u8, state u8, key u64, and unless the state is 0: failures i16, time i64, error length u16, error
 //! ```
+//!
+//! The last page number holds no records but the *marks*: the shell's positions in other topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +15,8 @@ use super::handling::Key;
 use crate::letter::Cause;
 
 const SLOT_BITS: u32 = 8;
+/// The number of the page of marks. It is written last, so marks are never ahead of the other pages.
+const MARKS: i64 = i64::MAX >> SLOT_BITS;
 /// Of an error text that is stored.
 pub(super) const ERROR_BYTES_MAX: usize = 512;
 
@@ -57,6 +61,7 @@ pub(super) struct Pages {
     pages: BTreeMap<i64, Vec<Entry>>,
     /// The consumer's error texts of parked and dead records.
     pub(super) errors: BTreeMap<i64, Box<str>>,
+    pub(super) marks: Bytes,
     changed: BTreeSet<i64>,
     len: usize,
     /// Rises with each change of the stored form.
@@ -66,6 +71,10 @@ pub(super) struct Pages {
 impl Page {
     pub fn number(&self) -> i64 {
         self.first >> SLOT_BITS
+    }
+
+    pub fn is_marks(&self) -> bool {
+        self.number() == MARKS
     }
 
     pub fn removal(number: i64) -> Self {
@@ -95,6 +104,10 @@ impl Pages {
     pub(super) fn load(stored: &[Page]) -> Self {
         let mut pages = Self::default();
         for page in stored {
+            if page.is_marks() {
+                pages.marks = page.bytes.clone();
+                continue;
+            }
             let mut bytes = &page.bytes[..];
             while let Some((entry, error)) = decode(&mut bytes) {
                 let offset = offset(page.number(), &entry);
@@ -172,6 +185,13 @@ impl Pages {
         self.version += 1;
     }
 
+    pub(super) fn set_marks(&mut self, marks: Bytes) {
+        if self.marks != marks {
+            self.marks = marks;
+            self.touch(MARKS << SLOT_BITS);
+        }
+    }
+
     pub(super) fn take_changed(&mut self) -> Vec<Page> {
         std::mem::take(&mut self.changed)
             .into_iter()
@@ -180,6 +200,13 @@ impl Pages {
     }
 
     fn encode(&self, number: i64) -> Page {
+        if number == MARKS {
+            return Page {
+                records: i32::from(!self.marks.is_empty()),
+                bytes: self.marks.clone(),
+                ..Page::removal(MARKS)
+            };
+        }
         let Some(entries) = self.pages.get(&number) else {
             return Page::removal(number);
         };

@@ -347,6 +347,7 @@ impl StateStore {
     fn count_held(&self, group: &GroupId, partition: TopicPartition) -> HeldCount {
         let sum = |part: fn(&Page) -> i32| {
             self.pages_of(group, partition)
+                .filter(|page| !page.is_marks())
                 .map(|page| i64::from(part(page)))
                 .sum()
         };

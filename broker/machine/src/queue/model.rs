@@ -312,7 +312,9 @@ fn said(effects: &[Effect]) -> Vec<String> {
             consumer.number
         )),
         Effect::Settled { position, .. } => Some(format!("{position}ok")),
-        Effect::Died { position, reason } => Some(format!(
+        Effect::Died {
+            position, reason, ..
+        } => Some(format!(
             "{position}!{}",
             format!("{reason:?}").to_lowercase()
         )),

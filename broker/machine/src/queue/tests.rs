@@ -149,7 +149,9 @@ fn short(effect: &Effect) -> String {
             format!("{}<{position}{again}", consumer.number)
         }
         Effect::Settled { position, .. } => format!("{position}ok"),
-        Effect::Died { position, reason } => {
+        Effect::Died {
+            position, reason, ..
+        } => {
             format!("{position}!{}", format!("{reason:?}").to_lowercase())
         }
         Effect::Purged { positions } => format!("purged{positions:?}"),

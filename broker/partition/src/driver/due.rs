@@ -48,6 +48,7 @@ impl Driver {
             self.sweep_at_ms = now_ms + self.context.config.sweep_ms;
             let mut round = Round::default();
             for hosted in self.hosted.values_mut() {
+                self.mailbox.count_step();
                 hosted.sweep(now_ms);
                 hosted.scrub(now_ms);
                 round.gather(hosted);

@@ -2,7 +2,10 @@
 
 use std::{
     collections::{BTreeSet, VecDeque},
-    sync::{Arc, atomic::AtomicBool},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -134,6 +137,8 @@ pub(crate) struct Mailbox(Arc<Queue>);
 struct Queue {
     state: Mutex<State>,
     filled: Condvar,
+    /// Pieces of work that the driver has begun.
+    steps: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -142,6 +147,8 @@ struct State {
     jobs: VecDeque<Job>,
     /// The driver is gone: jobs are dropped, and with them the answers they wait for.
     closed: bool,
+    /// The driver has work, and is not in [`Mailbox::take`].
+    is_busy: bool,
 }
 
 impl Mailbox {
@@ -165,12 +172,25 @@ impl Mailbox {
     /// All that waits; waits itself until there is something or `until` has come.
     pub(super) fn take(&self, until: Instant) -> VecDeque<Job> {
         let mut state = self.0.state.lock();
+        state.is_busy = false;
         while state.jobs.is_empty() {
             if self.0.filled.wait_until(&mut state, until).timed_out() {
                 break;
             }
         }
+        state.is_busy = true;
+        self.count_step();
         std::mem::take(&mut state.jobs)
+    }
+
+    pub(super) fn count_step(&self) {
+        self.0.steps.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// The number of the driver's present piece of work; `None` while it has none.
+    pub(super) fn step(&self) -> Option<u64> {
+        let state = self.0.state.lock();
+        (state.is_busy && !state.closed).then(|| self.0.steps.load(Ordering::Relaxed))
     }
 
     /// The driver is gone.

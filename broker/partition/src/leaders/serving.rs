@@ -7,6 +7,7 @@ use broker_metadata as metadata;
 use broker_peer::{Handler, Mesh, Service};
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use machine::metadata::{failure, image::Image};
 use model::{BrokerId, Offset, TopicPartition};
 use tokio::time::timeout;
 
@@ -50,16 +51,30 @@ impl Server {
         }
     }
 
+    /// A failed record grows by its headers, and loses its compression. If a topic of its group refused it for its
+    /// size, it would block all later records of that group.
+    async fn append(&self, replica: &Handle, batch: Bytes) -> Answer {
+        let answer = append(replica, batch.clone(), Origin::Client).await;
+        let may_exceed = matches!(answer, Answer::Refused(_))
+            // Followers must be able to fetch it.
+            && batch.len() <= self.mesh.frame_bytes_max() / 2
+            && takes_failed_records(&self.metadata.image(), replica.partition());
+        if may_exceed {
+            return append(replica, batch, Origin::Relay).await;
+        }
+        answer
+    }
+
     pub(super) async fn answer(&self, partition: TopicPartition, question: Question) -> Answer {
         let Some(replica) = self.roster.get(partition) else {
             return Answer::Again;
         };
         match question {
-            Question::Append(batch) => match append(&replica, batch).await {
+            Question::Append(batch) => match self.append(&replica, batch).await {
                 Answer::Found(_) => Answer::Appended,
                 answer => answer,
             },
-            Question::Place(batch) => append(&replica, batch).await,
+            Question::Place(batch) => self.append(&replica, batch).await,
             Question::Written => match ends(&replica) {
                 Some(_) => Answer::Found(replica.status().log_end),
                 None => Answer::Again,
@@ -169,12 +184,19 @@ impl Handler for Server {
     }
 }
 
-async fn append(replica: &Handle, batch: Bytes) -> Answer {
+fn takes_failed_records(image: &Image, partition: TopicPartition) -> bool {
+    image.topics.get(&partition.topic).is_some_and(|topic| {
+        failure::owner(image, &topic.name).is_some()
+            || failure::group_of_dead_letters(image, &topic.name).is_some()
+    })
+}
+
+async fn append(replica: &Handle, batch: Bytes, origin: Origin) -> Answer {
     let append = Append {
         batches: batch,
         acks: Acks::All,
         timeout: APPEND_TIMEOUT,
-        origin: Origin::Client,
+        origin,
     };
     match replica.append(append).await {
         Ok(appended) => Answer::Found(appended.base_offset),

@@ -9,7 +9,7 @@ mod tests;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
-use commitlog::{Cleaned, Cleaning};
+use commitlog::{Cleaned, Cleaning, Reserve};
 use machine::queue::Volume;
 use model::Offset;
 
@@ -46,6 +46,13 @@ pub struct Step {
 pub struct Outcome(Result<Option<Cleaned>, commitlog::Error>);
 
 impl Step {
+    /// See [`Cleaning::with_reserve`].
+    #[must_use]
+    pub fn with_reserve(self, reserve: Reserve) -> Self {
+        let cleaning = self.cleaning.with_reserve(reserve);
+        Self { cleaning, ..self }
+    }
+
     pub fn run(self, stop: &AtomicBool) -> Outcome {
         Outcome(self.cleaning.run(&self.live, stop))
     }
@@ -79,6 +86,7 @@ impl Store {
         };
         let first = offset(self.live.first().unwrap_or(self.next));
         log.release_before(first)?;
+        log.list_segments();
         let slack_bytes = SLACK_BYTES + busy_slack_bytes(written_bytes, SEGMENT_BYTES);
         let stored_bytes = log.size_bytes();
         if first >= log.end_offset() {
@@ -113,6 +121,7 @@ impl Store {
             return Ok(None);
         };
         let Some(cleaning) = log.begin_cleaning(&pass.left)? else {
+            log.list_segments();
             let stored_bytes = log.bytes_before(pass.left.end);
             self.reclaim.estimate = Estimate::measured(stored_bytes, pass.volume);
             return Ok(None);

@@ -55,6 +55,7 @@ impl Store {
                 // They may have been confirmed: no sync that fails later is to put them in doubt.
                 log.sync()?;
             }
+            log.list_segments();
             self.next = position(log.end_offset());
             // An older one may end the log of a life that only delivered, and crashed.
             let delivered_to = delivered_to.filter(|_| self.config.opened_after == Shutdown::Clean);

@@ -27,6 +27,12 @@ impl Error {
     /// Whether stored bytes have changed or are unreadable, so that a retry cannot help.
     pub fn is_damage(&self) -> bool {
         match self {
+            // A segment file was removed while the log was open.
+            Self::Log(commitlog::Error::Io {
+                doing: "open segment",
+                source,
+                ..
+            }) => source.kind() == std::io::ErrorKind::NotFound,
             Self::Log(error) => error.is_damage(),
             Self::Batch(_) | Self::Record(_) => true,
             Self::Remove(_) | Self::Closed | Self::Incomplete(_) => false,

@@ -6,9 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
-use super::{Driver, Input};
+use commitlog::Reserve;
+
+use super::{Context, Driver, Input};
 use crate::protocol::QueueId;
 use crate::store::reclaim::{Outcome, Step};
+
+/// In the directory of the queues, and shared by all drivers.
+const RESERVE: &str = "reserve";
 
 #[derive(Default)]
 pub(super) struct Cleaner {
@@ -88,6 +93,13 @@ impl Cleaner {
     }
 }
 
+impl Context {
+    /// Holds space for a cleaning step on a full disk.
+    fn reserve(&self) -> Reserve {
+        Reserve::at(self.dir.join(RESERVE))
+    }
+}
+
 impl Driver {
     /// Makes the next check.
     pub(super) fn reclaim(&mut self) {
@@ -97,6 +109,7 @@ impl Driver {
             if queue.reclaim() {
                 self.cleaner.add(id);
             }
+            self.context.reserve().fill();
             self.touched.insert(id);
         }
     }
@@ -107,6 +120,7 @@ impl Driver {
             && let Some(queue) = self.queues.get_mut(&id)
         {
             queue.finish_cleaning(outcome, now_ms);
+            self.context.reserve().fill();
             self.cleaner.add(id);
             self.touched.insert(id);
         }
@@ -130,6 +144,7 @@ impl Driver {
                 .drivers()
                 .get(self.context.index)
                 .cloned();
+            let step = step.with_reserve(self.context.reserve());
             if let Err(error) = self.cleaner.start(id, step, driver) {
                 tracing::warn!(queue = id, %error, "no thread can clean a queue's log; it is tried again");
             }

@@ -283,6 +283,13 @@ impl Hosted {
     ) {
         let position = self.store.next();
         let arrival = host::arrival(position, &message, self.machine.config());
+        if let Some(letters) = &self.letters
+            && letters
+                .tally
+                .refuses(&self.queue, &self.machine, (&message, arrival.size), now_ms)
+        {
+            return outbox.refuse(session, publish);
+        }
         let enqueued = self.machine.enqueue(now_ms, arrival, &mut self.effects);
         match enqueued {
             Enqueued::Accepted => {
@@ -305,6 +312,7 @@ impl Hosted {
                     self.effects.push(Effect::Died {
                         position,
                         reason: Reason::MaxLen,
+                        size: arrival.size,
                     });
                 }
                 outbox.refuse(session, publish);

@@ -233,7 +233,10 @@ impl Task {
 /// Whether it makes room for whatever comes.
 fn is_never_full(links: &Links, queue: &Queue) -> bool {
     let arguments = links.policies().arguments_of(&links.image(), queue);
-    Config::fitting(Kind::Classic, &arguments).0.overflow == Overflow::DropHead
+    let (config, _) = Config::fitting(Kind::Classic, &arguments);
+    let has_limit = config.length_max.is_some() || config.length_bytes_max.is_some();
+    let letters_can_fill_it = has_limit && config.dead_letter_exchange.is_some();
+    config.overflow == Overflow::DropHead && !letters_can_fill_it
 }
 
 /// The queue that parked messages of `source` are in, made with the first of them.

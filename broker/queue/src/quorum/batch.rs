@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use machine::queue::{Effect, Enqueued, Got};
 
 use super::command::{self, Batches, Origin};
-use super::{HELD_LETTERS_LEVEL, LEVEL_4, Last, Shard};
+use super::{HELD_LETTERS_LEVEL, LEVEL_4, Last, Shard, letters};
 use crate::browse::page;
 use crate::codec;
 use crate::host::{self, Answer, UNLIMITED_PREFETCH, Window};
@@ -152,6 +152,16 @@ impl Shard {
         let position = self.state.next;
         self.state.next += 1;
         let arrival = host::arrival(position, message, hosted.machine.config());
+        if self.state.level >= letters::LIMITED_LEVEL
+            && hosted.letters.refuses(
+                &hosted.queue,
+                &hosted.machine,
+                (message, arrival.size),
+                now_ms,
+            )
+        {
+            return false;
+        }
         let enqueued = hosted.machine.enqueue(now_ms, arrival, effects);
         let is_taken = enqueued == Enqueued::Accepted;
         if is_taken {

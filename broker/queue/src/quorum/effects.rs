@@ -65,8 +65,13 @@ impl Shard {
                 Effect::Died {
                     position,
                     reason: Reason::Expired | Reason::MaxLen,
+                    ..
                 } if self.state.retention.recalled.contains(&position) => self.release(position),
-                Effect::Died { position, reason } => self.die(id, position, reason, now_ms),
+                Effect::Died {
+                    position,
+                    reason,
+                    size,
+                } => self.die(id, position, reason, size, now_ms),
                 Effect::Cancelled { consumer } => self.push_cancelled(consumer, true),
                 Effect::TimedOut { consumer, after_ms } => {
                     if self.leading {

@@ -250,7 +250,9 @@ impl Shard {
                     }
                 }
             }
-            Effect::Died { position, reason } => {
+            Effect::Died {
+                position, reason, ..
+            } => {
                 if *reason == Reason::DeliveryLimit
                     && self.keep_unanswered(queue, *position, now_ms)
                 {

@@ -14,6 +14,9 @@ use crate::protocol::QueueId;
 /// Letters that the leader reads and publishes again with one entry.
 const RESENT_MAX: usize = 1_024;
 
+/// From this level on letters have a size, and count against the length limits of their queue.
+pub(super) const LIMITED_LEVEL: i16 = 10;
+
 /// By position. Cheap to clone.
 pub(super) type Letters = OrdMap<u64, Letter>;
 
@@ -23,11 +26,20 @@ pub(super) struct Letter {
     pub(super) reason: Reason,
     /// Milliseconds since 1970.
     pub(super) died_ms: i64,
+    /// Bytes that limits count. 0 for a letter from below [`LIMITED_LEVEL`], where snapshots have no size.
+    pub(super) size: u32,
 }
 
 impl Shard {
     /// A queue has given a message up. Without a place to go it is gone.
-    pub(super) fn die(&mut self, id: QueueId, position: u64, reason: Reason, now_ms: i64) {
+    pub(super) fn die(
+        &mut self,
+        id: QueueId,
+        position: u64,
+        reason: Reason,
+        size: u32,
+        now_ms: i64,
+    ) {
         let Some(hosted) = self.state.queues.get(&id) else {
             return;
         };
@@ -39,6 +51,11 @@ impl Shard {
             queue: id,
             reason,
             died_ms: now_ms,
+            size: if self.state.level >= LIMITED_LEVEL {
+                size
+            } else {
+                0
+            },
         };
         if passes_on && self.leading {
             self.send(position, letter, None);
@@ -46,7 +63,7 @@ impl Shard {
         if passes_on && self.state.level >= LEVEL_4 {
             self.state.letters.insert(position, letter);
             if let Some(hosted) = self.state.queues.get_mut(&id) {
-                hosted.letters += 1;
+                hosted.letters.add(reason, letter.size, now_ms);
             }
             return;
         }
@@ -99,7 +116,9 @@ impl Shard {
         for position in positions {
             if let Some(letter) = self.state.letters.remove(&position) {
                 if let Some(hosted) = self.state.queues.get_mut(&letter.queue) {
-                    hosted.letters -= 1;
+                    hosted
+                        .letters
+                        .remove(letter.reason, letter.size, letter.died_ms);
                     self.touched.insert(letter.queue);
                 }
                 self.release(position);

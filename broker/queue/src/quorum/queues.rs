@@ -7,6 +7,7 @@ use machine::queue::{Config, InvalidArgument, Kind, Machine};
 use machine::value::Table;
 
 use super::{Hosted, LEVEL_4, Shard};
+use crate::dead_letter::Tally;
 use crate::metrics::Labels;
 use crate::policies;
 use crate::protocol::QueueId;
@@ -46,7 +47,7 @@ impl Shard {
             labels: Labels::of(&queue),
             queue,
             machine: Machine::new(config, now_ms),
-            letters: 0,
+            letters: Tally::default(),
             counts: Counts::default(),
         };
         if self.leading {

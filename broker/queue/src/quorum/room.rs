@@ -1,6 +1,6 @@
 //! How much of a topic may come into a queue now. Only the leader asks, so members need not agree on it.
 
-use machine::queue::Machine;
+use machine::queue::{Machine, Volume};
 
 /// Messages that are ready in a queue of what its topic has, and bytes of them; the backlog stays in the topic.
 const READY_MAX: u64 = 2_000;
@@ -23,8 +23,8 @@ pub(crate) struct Room {
 
 impl Room {
     /// `None` while more than half of what the queue may get is ready. A recall leaves half of the queue's limits to
-    /// publishers.
-    pub(super) fn of(machine: &Machine, is_recall: bool) -> Option<Self> {
+    /// publishers. Unconfirmed dead `letters` take room too.
+    pub(super) fn of(machine: &Machine, letters: Volume, is_recall: bool) -> Option<Self> {
         let share = |limit: Option<u64>| match limit {
             Some(limit) if is_recall => limit.div_ceil(2),
             limit => limit.unwrap_or(u64::MAX),
@@ -38,6 +38,7 @@ impl Room {
             return None;
         }
         let (len, bytes) = machine.counted();
+        let (len, bytes) = (len + letters.messages, bytes + letters.bytes);
         Some(Self {
             messages: limit
                 .saturating_sub(len)

@@ -32,8 +32,9 @@ use super::body_log::{BodyLog, Shelving};
 use super::ledgers::{self, Stores};
 use super::letters::Letter;
 use super::retention::Retention;
-use super::{Hosted, LEVEL_4, Last, State, queues, source};
+use super::{Hosted, LEVEL_4, Last, State, letters, queues, source};
 use crate::codec::{self, Malformed};
+use crate::dead_letter::Tally;
 use crate::ledger::call;
 use crate::message::Message;
 use crate::metrics::Labels;
@@ -237,6 +238,9 @@ fn write_state(state: &State, layout: Layout, to: &mut dyn Write) -> io::Result<
         codec::put_uint(&mut out, letter.queue);
         out.put_u8(codec::message::reason_code(letter.reason));
         out.put_i64(letter.died_ms);
+        if state.level >= letters::LIMITED_LEVEL {
+            out.put_u32(letter.size);
+        }
     }
     let may_retain = state.level >= retention::LEVEL.0;
     if may_retain || !state.sources.is_empty() {
@@ -384,7 +388,9 @@ fn read_3(shard: ShardId, mut input: Input<'_>) -> io::Result<(State, Bodies<'_>
     }
     for letter in state.letters.values() {
         if let Some(hosted) = state.queues.get_mut(&letter.queue) {
-            hosted.letters += 1;
+            hosted
+                .letters
+                .add(letter.reason, letter.size, letter.died_ms);
         }
     }
     let bodies = match input.uint()? {
@@ -446,6 +452,11 @@ fn parse_letters(input: &mut Bytes, state: &mut State) -> Result<(), Malformed> 
             queue: codec::uint(input)?,
             reason: codec::message::reason_of(codec::byte(input)?)?,
             died_ms: input.try_get_i64().map_err(|_| Malformed)?,
+            size: if state.level >= letters::LIMITED_LEVEL {
+                input.try_get_u32().map_err(|_| Malformed)?
+            } else {
+                0
+            },
         };
         state.letters.insert(position, letter);
     }
@@ -479,7 +490,7 @@ fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malforme
         labels: Labels::of(&queue),
         queue: Arc::new(queue),
         machine,
-        letters: 0,
+        letters: Tally::default(),
         counts: Counts::default(),
     };
     state.queues.insert(hosted.queue.id, hosted);

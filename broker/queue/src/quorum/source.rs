@@ -15,6 +15,7 @@ use machine::value::Value;
 use model::TopicId;
 use uuid::Uuid;
 
+use super::letters::LIMITED_LEVEL;
 use super::room::Room;
 use super::{LEVEL_4, Shard, State};
 use crate::codec::{self, Malformed};
@@ -198,10 +199,11 @@ impl Shard {
         if !is_recall {
             topic_of(&hosted.queue)?;
         }
+        let letters = (self.state.level >= LIMITED_LEVEL).then(|| hosted.letters.volume());
         Some(Fill {
             queue: hosted.queue.clone(),
             source: self.state.sources.get(&id).cloned().unwrap_or_default(),
-            room: Room::of(&hosted.machine, is_recall),
+            room: Room::of(&hosted.machine, letters.unwrap_or_default(), is_recall),
         })
     }
 }

@@ -58,8 +58,11 @@ impl Remote {
     /// A peer does not answer any more.
     fn lost(&self, broker: BrokerId, loss: Option<Loss>) {
         self.0.links.pressure().set_other(broker, None);
-        if loss.is_some_and(|loss| !loss.is_closed_by_peer) {
-            self.suspect_consumers(broker, loss);
+        if let Some(loss) = loss {
+            self.suspect_consumers(broker, Some(loss));
+            if loss.is_closed_by_peer {
+                self.watch_for_end(broker, loss);
+            }
         } else {
             self.tell_drivers(|| Input::Gone(broker));
         }
@@ -90,14 +93,30 @@ impl Remote {
         self.0.links.spawn(async move {
             sleep(remote.0.links.config().consumer_grace).await;
             if remote.is_silent_since(broker, loss) {
-                // `Gone` also removes consumers that attached over the peer's own connection during the silence.
-                remote.tell_drivers(|| Input::Gone(broker));
-                // If the peer has returned just now, it must attach its consumers again.
-                pusher::resync(broker, remote.0.mesh.clone()).await;
+                remote.drop_consumers(broker).await;
             } else {
                 remote.tell_drivers(|| Input::GraceOver(suspicion));
             }
         });
+    }
+
+    /// A connection is also closed by a reset between two living brokers. A refusal of the next one shows that the
+    /// process has ended, and its consumers need no grace period.
+    fn watch_for_end(&self, broker: BrokerId, loss: Loss) {
+        let (remote, refused) = (self.clone(), self.0.mesh.refused_after(broker, loss));
+        self.0.links.spawn(async move {
+            tokio::select! {
+                () = refused => remote.drop_consumers(broker).await,
+                () = sleep(remote.0.links.config().consumer_grace) => {}
+            }
+        });
+    }
+
+    /// Also drops consumers that attached over the peer's own connection since the loss.
+    async fn drop_consumers(&self, broker: BrokerId) {
+        self.tell_drivers(|| Input::Gone(broker));
+        // If the peer has returned just now, it must attach its consumers again.
+        pusher::resync(broker, self.0.mesh.clone()).await;
     }
 
     fn is_silent_since(&self, broker: BrokerId, loss: Option<Loss>) -> bool {

@@ -28,6 +28,15 @@ pub(super) struct Source<'a> {
     pub(super) topic: &'a str,
     pub(super) partition: i32,
     pub(super) group: &'a str,
+    /// The id, the epoch and the sequence of the batch.
+    pub(super) producer: (i64, i16, i32),
+}
+
+impl Source<'_> {
+    fn builder(&self) -> Builder {
+        let (id, epoch, sequence) = self.producer;
+        Builder::default().producer(id, epoch, sequence)
+    }
 }
 
 pub(super) fn first_letters(due: impl Iterator<Item = DeadLetters>) -> Vec<Letter> {
@@ -53,7 +62,7 @@ pub(super) fn build(
     bytes_max: usize,
     now_ms: i64,
 ) -> Option<(Bytes, usize)> {
-    let mut builder = Builder::default();
+    let mut builder = source.builder();
     let partition = source.partition.to_string();
     for letter in letters {
         let (offset, deliveries) = (letter.offset.to_string(), letter.deliveries.to_string());
@@ -108,7 +117,7 @@ pub(super) fn build_whole(
     bytes_max: usize,
     now_ms: i64,
 ) -> Option<(Bytes, usize)> {
-    let mut builder = Builder::default();
+    let mut builder = source.builder();
     for letter in letters {
         let facts = Facts {
             origin: Some(Origin {
@@ -148,6 +157,7 @@ mod tests {
         topic: "orders",
         partition: 2,
         group: "billing",
+        producer: (1, 0, 0),
     };
 
     fn letters(offsets: std::ops::Range<i64>) -> Vec<Letter> {

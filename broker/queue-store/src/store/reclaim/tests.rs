@@ -1,4 +1,4 @@
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -136,4 +136,26 @@ fn a_message_that_is_settled_during_a_step_stays_settled() {
     assert!(queue.store.begin_step().unwrap().is_none());
     assert!(queue.stored_bytes() < 1_000);
     assert_eq!(Queue::open(dir.path()).held, queue.held);
+}
+
+#[test]
+fn a_segment_that_is_removed_from_a_cleaned_log_is_damage_until_the_salvage() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut queue = Queue::open(dir.path());
+    let positions: Vec<u64> = (0..96).map(|_| queue.put(1 << 20)).collect();
+    // Cleaning leaves gaps between the segments.
+    for at in positions.into_iter().filter(|at| at % 31 >= 9) {
+        queue.settle(at);
+    }
+    assert!(queue.reclaim(|_| ()) > 1);
+    queue.store.log = None;
+    assert_eq!(Queue::open(dir.path()).held.len(), queue.held.len());
+
+    std::fs::remove_file(dir.path().join(format!("{:020}.log", 31))).unwrap();
+    let config = machine::queue::Config::new(machine::queue::Kind::Classic);
+    let mut store = Store::new(queue.store.config.clone());
+    assert!(store.open(&config, drop).unwrap_err().is_damage());
+    let damages = store.salvage(1).unwrap();
+    assert_eq!(damages[0].offsets, Offset(31)..Offset(62));
+    assert_eq!(Queue::open(dir.path()).held.len(), queue.held.len() - 9);
 }

@@ -128,7 +128,7 @@ impl Arriving {
             for died in state.letters {
                 let new = || Box::new(Letters::new(context.links.budget()));
                 let letters = hosted.letters.get_or_insert_with(new);
-                letters.add(died.position, died.reason, died.at_ms);
+                letters.add(died);
             }
         }
         for broker in self.gone {

@@ -3,7 +3,7 @@
 use machine::queue::{Effect, Outcome};
 
 use super::Hosted;
-use super::letters::Letters;
+use super::letters::{Died, Letters};
 use crate::classic::Context;
 use crate::dead_letter::NO_EXCHANGE;
 use crate::host;
@@ -72,12 +72,19 @@ impl Hosted {
                         self.store.settle(position);
                     }
                 }
-                Effect::Died { position, reason } => {
+                Effect::Died {
+                    position,
+                    reason,
+                    size,
+                } => {
                     if self.machine.config().passes_on(reason) {
                         let new = || Box::new(Letters::new(context.links.budget()));
-                        self.letters
-                            .get_or_insert_with(new)
-                            .add(position, reason, now_ms);
+                        self.letters.get_or_insert_with(new).add(Died {
+                            position,
+                            reason,
+                            at_ms: now_ms,
+                            size,
+                        });
                     } else {
                         context.metrics.dropped(&self.labels, reason, NO_EXCHANGE);
                         self.store.settle(position);

@@ -8,7 +8,7 @@ use machine::queue::Reason;
 
 use super::Hosted;
 use crate::budget::Budget;
-use crate::dead_letter::{Dead, Publisher};
+use crate::dead_letter::{Dead, Publisher, Tally};
 use crate::inflight::Inflight;
 
 /// Bytes of dead letters of one queue that are under way.
@@ -20,6 +20,7 @@ pub(super) struct Letters {
     waiting: VecDeque<Died>,
     sent: BTreeMap<u64, Died>,
     under_way: Arc<Inflight>,
+    pub(super) tally: Tally,
 }
 
 #[derive(Clone, Copy)]
@@ -27,6 +28,8 @@ pub(super) struct Died {
     pub(super) position: u64,
     pub(super) reason: Reason,
     pub(super) at_ms: i64,
+    /// Bytes that limits count. A move does not carry it.
+    pub(super) size: u32,
 }
 
 impl Letters {
@@ -35,15 +38,13 @@ impl Letters {
             waiting: VecDeque::new(),
             sent: BTreeMap::new(),
             under_way: Arc::new(Inflight::new(UNDER_WAY_BYTES_MAX, budget.clone())),
+            tally: Tally::default(),
         }
     }
 
-    pub(super) fn add(&mut self, position: u64, reason: Reason, at_ms: i64) {
-        self.waiting.push_back(Died {
-            position,
-            reason,
-            at_ms,
-        });
+    pub(super) fn add(&mut self, died: Died) {
+        self.tally.add(died.reason, died.size, died.at_ms);
+        self.waiting.push_back(died);
     }
 
     pub(super) fn len(&self) -> u64 {
@@ -93,6 +94,7 @@ impl Hosted {
                 letters.waiting = VecDeque::new();
             }
             let Some(message) = message else {
+                letters.tally.remove(died.reason, died.size, died.at_ms);
                 self.report_lost(died.position);
                 self.store.settle(died.position);
                 continue;
@@ -115,8 +117,10 @@ impl Hosted {
 
     /// A dead letter is safe where it went.
     pub(in crate::classic) fn buried(&mut self, position: u64) {
-        let letters = self.letters.as_mut();
-        if letters.is_some_and(|letters| letters.sent.remove(&position).is_some()) {
+        if let Some(letters) = &mut self.letters
+            && let Some(died) = letters.sent.remove(&position)
+        {
+            letters.tally.remove(died.reason, died.size, died.at_ms);
             self.store.settle(position);
         }
     }

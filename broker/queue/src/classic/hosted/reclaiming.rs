@@ -46,6 +46,7 @@ impl Hosted {
         if let Err(error) = self.store.reclaim(volume) {
             self.report_unreclaimed(&error);
         }
+        self.retry_at_once();
         self.store.has_pass()
     }
 
@@ -57,7 +58,7 @@ impl Hosted {
 
     pub(in crate::classic) fn finish_cleaning(&mut self, outcome: reclaim::Outcome, now_ms: i64) {
         match self.store.finish_step(outcome) {
-            Ok(()) => {}
+            Ok(()) => self.retry_at_once(),
             Err(error) if self.store.is_broken() => self.fail(&error, now_ms),
             Err(error) => {
                 self.report_unreclaimed(&error);
@@ -68,6 +69,13 @@ impl Hosted {
                 };
                 self.reclaim_at_ms = now_ms.saturating_add(delay_ms);
             }
+        }
+    }
+
+    /// The freed space may end an outage. Blocked publishers resume soon, and must not find the queue waiting.
+    fn retry_at_once(&mut self) {
+        if let Some(outage) = &mut self.outage {
+            outage.retry_at_ms = 0;
         }
     }
 

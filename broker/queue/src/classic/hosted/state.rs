@@ -41,6 +41,7 @@ pub(super) fn decode(mut input: &[u8], config: Config) -> Result<State, Malforme
             position: uint(&mut input)?,
             reason: message::reason_of(byte(&mut input)?)?,
             at_ms: input.try_get_i64().map_err(|_| Malformed)?,
+            size: 0,
         });
     }
     Ok(State {

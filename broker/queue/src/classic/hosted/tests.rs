@@ -10,6 +10,7 @@ use model::BrokerId;
 
 use super::Hosted;
 use crate::classic::{Context, Suspicion};
+use crate::dead_letter::Publisher;
 use crate::links::Links;
 use crate::moving::MoveError;
 use crate::outbox::Outbox;
@@ -126,4 +127,47 @@ fn a_get_passes_over_a_message_that_has_lost_its_body() {
     assert_eq!(text(&delivered.message), "kept");
     assert_eq!(get(&mut hosted, &context), Reply::Got(None));
     assert_eq!(hosted.machine.unacked_len(), 1, "the one that was given");
+}
+
+#[tokio::test]
+async fn overdue_dead_letters_fill_the_length_limit_until_they_are_confirmed() {
+    use machine::value::{Table, Value};
+
+    let dir = tempfile::tempdir().unwrap();
+    let context = context(dir.path());
+    let arguments = Table::from([
+        ("x-max-length".to_owned(), Value::Int(1)),
+        (
+            "x-dead-letter-exchange".to_owned(),
+            Value::String("full".to_owned()),
+        ),
+    ]);
+    let queue = Arc::new(Queue {
+        arguments: arguments.into(),
+        ..Queue::clone(&queue())
+    });
+    let mut hosted = Hosted::open(queue, dir.path().join("1"), &Image::default(), &context, 0);
+    let takes = |hosted: &mut Hosted, now_ms| {
+        let (before, mut outbox) = (hosted.store.next(), Outbox::default());
+        let publish = Op::Publish {
+            first: 1,
+            messages: (&transient("m")).into(),
+            copies: None,
+        };
+        hosted.take(SESSION, publish, now_ms, &context, &mut outbox);
+        hosted.settle_effects(now_ms, &context, &mut outbox);
+        hosted.store.next() > before
+    };
+    let taken = [0, 0, 0, 60_000].map(|now_ms| takes(&mut hosted, now_ms));
+    assert_eq!(taken, [true, true, true, false]);
+    let (metrics, settled) = (context.metrics.clone(), Box::new(|_| ()));
+    hosted.send_letters(
+        60_000,
+        &Publisher::start(&context.links, metrics, settled, None),
+    );
+    for position in [0, 1] {
+        assert!(!takes(&mut hosted, 60_000));
+        hosted.buried(position);
+    }
+    assert!(takes(&mut hosted, 60_000));
 }

@@ -61,7 +61,8 @@ fn files(dir: &Path) -> BTreeMap<u64, (PathBuf, u64)> {
 }
 
 fn stored_bytes(broker: &Broker) -> usize {
-    let files = files(&broker.dir.path().join("queues"));
+    let mut files = files(&broker.dir.path().join("queues"));
+    files.retain(|_, (path, _)| !path.ends_with("reserve"));
     usize::try_from(files.values().map(|(_, bytes)| bytes).sum::<u64>()).unwrap()
 }
 

@@ -27,7 +27,9 @@ fn queue(ready: u64, delayed: u64) -> Machine {
 
 /// How many messages of that size one command brings.
 fn taken(machine: &Machine, is_recall: bool, bytes: usize) -> usize {
-    let rooms = std::iter::successors(Room::of(machine, is_recall), |room| room.after(bytes));
+    let rooms = std::iter::successors(Room::of(machine, Volume::default(), is_recall), |room| {
+        room.after(bytes)
+    });
     rooms.skip(1).count()
 }
 
@@ -43,4 +45,16 @@ fn a_message_beyond_the_share_of_bytes_comes_only_into_an_empty_queue() {
     assert_eq!(taken(&queue(1, 0), true, 2_000), 2);
     assert_eq!(taken(&queue(1, 0), true, 9_000), 0);
     assert_eq!(taken(&queue(0, 0), true, 9_000), 1);
+}
+
+#[test]
+fn unconfirmed_dead_letters_take_room_too() {
+    let fits = |messages, bytes| {
+        let room = Room::of(&queue(0, 0), Volume { messages, bytes }, false);
+        room.and_then(|room| room.after(100)).is_some()
+    };
+    assert_eq!(
+        [fits(19, 9_900), fits(20, 0), fits(1, 9_901)],
+        [true, false, false]
+    );
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use machine::metadata::image::{Queue, QueueKind};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use crate::classic::{Input, Suspicion};
@@ -194,4 +195,66 @@ async fn an_earlier_grace_period_does_not_drop_a_consumer_that_was_resumed() {
     assert_eq!(stats.consumers, 2);
     tell(Input::GraceOver, 2);
     assert_eq!(case.near.bodies(1).await, ["held"]);
+}
+
+impl Holding {
+    /// A client of the home. Its consumer is cancelled after the home has told its drivers of the next loss.
+    fn witness(&self) -> (Client, impl Sized + use<>) {
+        let (mut witness, home) = (self.home.client(), self.other.mesh.this_broker());
+        let attaching = witness.session.attach(ConsumeRequest {
+            channel: witness.channel,
+            queue: Arc::new(Queue {
+                kind: QueueKind::Classic { home },
+                ..Queue::clone(&self.queue)
+            }),
+            no_ack: false,
+            exclusive: false,
+            prefetch: 1,
+            priority: 0,
+            timeout_ms: None,
+        });
+        (witness, attaching)
+    }
+
+    /// Leads the home's connection to the other broker through a relay, and closes it there. Returns the relay's listener.
+    async fn close_on_the_way(&mut self) -> TcpListener {
+        let other = self.other.mesh.this_broker();
+        let address = self.home.mesh.address(other).unwrap();
+        let (mut witness, _attaching) = self.witness();
+        let relay = self.home.disconnect_from(&self.other).await;
+        witness.hear(|of| !of.cancelled.is_empty()).await;
+        let (mut near, _) = relay.accept().await.unwrap();
+        let mut far = TcpStream::connect((address.host, address.port))
+            .await
+            .unwrap();
+        let mut alive = self.home.mesh.alive();
+        tokio::select! {
+            _ = tokio::io::copy_bidirectional(&mut near, &mut far) => panic!("the connection has ended"),
+            _ = alive.wait_for(|alive| alive.is_alive(other)) => {}
+        }
+        let (mut witness, _attaching) = self.witness();
+        drop((near, far));
+        witness.hear(|of| !of.cancelled.is_empty()).await;
+        assert!(self.home.mesh.last_loss(other).unwrap().is_closed_by_peer);
+        relay
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reset_between_living_brokers_keeps_the_consumers_for_the_grace() {
+    let mut case = Holding::with_grace(HOUR).await;
+    let _relay = case.close_on_the_way().await;
+    let stats = case.near.session.stats(&case.queue).await.unwrap();
+    assert_eq!(stats.consumers, 2);
+    case.far.settle_all(Outcome::Ack);
+    case.home.meet(&case.other);
+    let applied = async { while case.ready_and_unacked().await != (0, 0) {} };
+    timeout(LONG, applied).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refusal_after_a_closed_connection_ends_the_grace() {
+    let mut case = Holding::with_grace(HOUR).await;
+    drop(case.close_on_the_way().await);
+    assert_eq!(timeout(LONG, case.near.bodies(1)).await.unwrap(), ["held"]);
 }
