@@ -4,6 +4,7 @@
 #![deny(unsafe_code)]
 
 pub mod config;
+pub mod dump;
 pub mod node;
 
 pub use broker_admin as admin;

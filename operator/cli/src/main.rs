@@ -56,6 +56,8 @@ enum Verb {
     Export(verb::export::Args),
     /// Turn Strimzi's and RabbitMQ's resources, and RabbitMQ's definitions, into manifests
     Convert(verb::convert::Args),
+    /// List or write out the topics and queues in the data directory of a stopped broker
+    Dump(verb::dump::Args),
     /// Show the brokers, their health, configs and disks; drain, cordon and rebalance them
     Cluster(verb::cluster::Args),
     /// Show the feature levels, and raise millrace.version
@@ -137,6 +139,7 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Check(args) => verb::check::run(&args),
         Verb::Export(args) => runtime::one_thread(verb::export::run(args)),
         Verb::Convert(args) => verb::convert::run(args),
+        Verb::Dump(args) => verb::dump::run(&args),
         Verb::Cluster(args) => runtime::one_thread(verb::cluster::run(args)),
         Verb::Feature(args) => runtime::one_thread(verb::feature::run(args)),
         Verb::Topic(args) => runtime::one_thread(verb::topic::run(args)),

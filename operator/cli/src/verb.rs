@@ -13,6 +13,7 @@ pub(crate) mod console;
 pub(crate) mod convert;
 pub(crate) mod definitions;
 pub(crate) mod dlq;
+pub(crate) mod dump;
 pub(crate) mod exchange;
 pub(crate) mod export;
 pub(crate) mod feature;

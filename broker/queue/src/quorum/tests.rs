@@ -3,6 +3,7 @@
 
 mod abandoned;
 mod backlog;
+mod dumped;
 mod held;
 mod members;
 mod reclaiming;

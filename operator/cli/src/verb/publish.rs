@@ -1,5 +1,7 @@
 //! `millrace publish`: AMQP messages through the management API. Each is confirmed before the next is sent.
 
+mod json;
+
 use std::fs::File;
 use std::io::{self, BufRead as _, IsTerminal as _, Read};
 use std::path::{Path, PathBuf};
@@ -35,6 +37,9 @@ pub(crate) struct Args {
     /// A file that is the body of one message; `-` is standard input
     #[arg(long, conflicts_with = "body")]
     file: Option<PathBuf>,
+    /// Each line is a whole message with its routing key and properties, as `dump` writes it
+    #[arg(long, conflicts_with_all = ["body", "file", "headers", "transient", "Properties"])]
+    json: bool,
     /// A header; a JSON value keeps its type; may be repeated
     #[arg(long = "header", value_name = "KEY=VALUE", value_parser = typed_key_value)]
     headers: Vec<(String, Value)>,
@@ -130,9 +135,18 @@ impl Publisher<'_> {
             note("type one message a line; Ctrl-D ends");
         }
         let (mut published, mut progress) = (0, Progress::new());
+        let bytes_max = if self.args.json {
+            json::LINE_BYTES_MAX
+        } else {
+            BODY_BYTES_MAX
+        };
         // The runtime must keep running while the input is silent, or it misses that the broker closes an idle connection.
-        while let Some(line) = tokio::task::spawn_blocking(next_line).await?? {
-            let sent = self.send(&line).await;
+        while let Some(line) = tokio::task::spawn_blocking(move || next_line(bytes_max)).await?? {
+            let sent = if self.args.json {
+                self.send_json(&line).await
+            } else {
+                self.send(&line).await
+            };
             sent.with_context(|| {
                 format!(
                     "line {} has failed, after {}",
@@ -149,6 +163,11 @@ impl Publisher<'_> {
     }
 
     async fn send(&self, body: &[u8]) -> Result<()> {
+        self.send_with("", &self.properties, body).await
+    }
+
+    /// `--queue` and `--key` come before `own_key`.
+    async fn send_with(&self, own_key: &str, properties: &Value, body: &[u8]) -> Result<()> {
         ensure!(
             body.len() as u64 <= BODY_BYTES_MAX,
             "the body has more than 16 MiB; publish it with an AMQP client"
@@ -164,10 +183,10 @@ impl Publisher<'_> {
             .as_deref()
             .filter(|name| !name.is_empty())
             .unwrap_or("amq.default");
-        let key = queue.as_deref().or(key.as_deref()).unwrap_or_default();
+        let key = queue.as_deref().or(key.as_deref()).unwrap_or(own_key);
         let request = json!({
             "routing_key": key,
-            "properties": self.properties,
+            "properties": properties,
             "payload": STANDARD.encode(body),
             "payload_encoding": "base64",
         });
@@ -189,11 +208,11 @@ impl Publisher<'_> {
 }
 
 /// Without its line break. A line that is too long is cut just above the limit.
-fn next_line() -> io::Result<Option<Vec<u8>>> {
+fn next_line(bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
     let mut line = Vec::new();
     let bytes = io::stdin()
         .lock()
-        .take(BODY_BYTES_MAX + 2)
+        .take(bytes_max + 2)
         .read_until(b'\n', &mut line)?;
     if line.pop_if(|last| *last == b'\n').is_some() {
         line.pop_if(|last| *last == b'\r');

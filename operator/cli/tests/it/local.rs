@@ -1,6 +1,7 @@
 //! `millrace local` as a user runs it: the real binary, real files, real ports.
 
 mod amqpctl;
+mod dump;
 mod edits;
 mod migration;
 mod secured;
