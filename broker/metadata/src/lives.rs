@@ -4,6 +4,7 @@
 //! outdated, and the partition would wait for the last. So the controller also fences the brokers that have restarted and not
 //! registered yet, and a broker registers only after that.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use machine::metadata::command::Command;
 use machine::metadata::recovery::{LEVEL, Request};
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use super::{Handle, Keeper, OFFER_AGAIN, SUBMIT_TIMEOUT, Unavailable};
@@ -20,9 +22,13 @@ use super::{Handle, Keeper, OFFER_AGAIN, SUBMIT_TIMEOUT, Unavailable};
 /// A broker that takes longer to answer is left to the failure detector.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(150);
 
-/// Whether this process has asked to be registered.
 #[derive(Default)]
-pub(super) struct Life(AtomicBool);
+pub(super) struct Life {
+    /// This process has asked to be registered.
+    has_asked: AtomicBool,
+    /// See [`Handle::await_recoveries`].
+    recovery: OnceLock<watch::Receiver<u64>>,
+}
 
 /// Each has a `bool` as its answer.
 #[derive(Serialize, Deserialize)]
@@ -43,9 +49,14 @@ pub(super) fn serve(metadata: &Handle, group: &Group, mesh: &Mesh) {
         let (metadata, group, mesh) = (metadata.clone(), group.clone(), asking.clone());
         async move {
             let answer = match (question, &metadata.0.keeper) {
-                (Ask::IsUnregistered, Keeper::Group { life, .. }) => !life.0.load(Ordering::SeqCst),
+                (Ask::IsUnregistered, Keeper::Group { life, .. }) => {
+                    !life.has_asked.load(Ordering::SeqCst)
+                }
                 (Ask::IsUnregistered, Keeper::Memory(_)) => false,
-                (Ask::FenceEnded, _) => fence_ended(&metadata, &group, &mesh, &[]).await.is_ok(),
+                (Ask::FenceEnded, _) => {
+                    !metadata.lacks_recovery()
+                        && fence_ended(&metadata, &group, &mesh, &[]).await.is_ok()
+                }
             };
             Some(Json::encode(&answer))
         }
@@ -106,6 +117,22 @@ pub(super) async fn fence_ended(
 }
 
 impl Handle {
+    /// As controller, this broker lets no broker register before the image has the forced recovery of that number. A
+    /// broker would otherwise serve with epochs and ids from the lost end of the log.
+    pub fn await_recoveries(&self, number: watch::Receiver<u64>) {
+        if let Keeper::Group { life, .. } = &self.0.keeper {
+            life.recovery.get_or_init(|| number);
+        }
+    }
+
+    fn lacks_recovery(&self) -> bool {
+        let Keeper::Group { life, .. } = &self.0.keeper else {
+            return false;
+        };
+        let awaited = life.recovery.get().map_or(0, |number| *number.borrow());
+        awaited > self.image().recoveries
+    }
+
     /// Waits until the controller has fenced the lives that have ended, for as long as there is no controller.
     pub(super) async fn await_fences(&self) {
         let Keeper::Group { mesh, life, .. } = &self.0.keeper else {
@@ -127,6 +154,6 @@ impl Handle {
                 Ok(false) | Err(_) => sleep(OFFER_AGAIN).await,
             }
         }
-        life.0.store(true, Ordering::SeqCst);
+        life.has_asked.store(true, Ordering::SeqCst);
     }
 }

@@ -48,12 +48,16 @@ pub(super) async fn supervise(metadata: Handle, groups: Groups) {
         let reports = groups.survey(ANSWER_TIMEOUT).await.into_iter().collect();
         let shards = changes(&image, &reports, &mut faults, Instant::now());
         if !shards.is_empty() && metadata.outage().is_none() {
-            for view in &shards {
-                tracing::info!(shard = %view.shard, view.is_leaderless, members = ?view.members, "the state of a shard has changed");
+            let observe = Request::ObserveShards {
+                shards: shards.clone(),
+            };
+            if metadata
+                .submit_as_leader(Command::Recovery(observe))
+                .await
+                .is_ok()
+            {
+                shards.iter().for_each(log);
             }
-            let _seen_again = metadata
-                .submit_as_leader(Command::Recovery(Request::ObserveShards { shards }))
-                .await;
         }
         let is_behind = image.shards.values().any(|shard| !shard.behind.is_empty());
         let pause = if is_behind && Instant::now() < quick_until {
@@ -71,6 +75,16 @@ pub(super) async fn supervise(metadata: Handle, groups: Groups) {
             () = sleep(pause) => {}
             true = registered => quick_until = Instant::now() + QUICK_FOR,
         }
+    }
+}
+
+fn log(view: &ShardView) {
+    let without_vote = view.members.iter().filter(|(.., votes)| !votes);
+    let without_vote: Vec<i32> = without_vote.map(|(id, ..)| id.0).collect();
+    if view.is_leaderless {
+        tracing::warn!(shard = %view.shard, "the shard has no leader, so its queues do not serve");
+    } else if !without_vote.is_empty() {
+        tracing::warn!(shard = %view.shard, brokers = ?without_vote, "these members of the shard do not vote");
     }
 }
 

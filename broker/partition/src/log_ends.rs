@@ -19,12 +19,5 @@ pub(super) fn serve(mesh: &Mesh, roster: Roster) {
 fn log_end(replica: &Handle, partition_epoch: i32) -> Option<LogEnd> {
     let shared = &replica.0;
     let is_current = shared.snapshot.read().partition_epoch >= partition_epoch;
-    let syncs_first = shared.settings.load().synced_only();
-    is_current.then(|| {
-        LogEnd::new(
-            shared.reader.end_offset(),
-            &shared.reader.epochs(),
-            syncs_first,
-        )
-    })
+    is_current.then(|| LogEnd::new(shared.reader.end_offset(), &shared.reader.epochs()))
 }

@@ -15,6 +15,7 @@
 pub mod arguments;
 pub mod browse;
 pub mod digest;
+pub mod dump;
 pub mod ledger;
 pub mod parked;
 pub mod protocol;
@@ -419,7 +420,9 @@ fn clean(dir: &Path, image: &Image, broker: BrokerId) -> std::io::Result<()> {
             .file_name()
             .to_str()
             .and_then(|name| name.parse().ok());
-        if id.is_some_and(|id: u64| image.has_declared(id) && !held.contains(&id)) {
+        if id.is_some_and(|id| image.skipped_queues.iter().any(|ids| ids.contains(&id))) {
+            tracing::warn!(dir = %entry.path().display(), "a forced recovery has left out this classic queue; read it with `millrace dump`, then remove the folder");
+        } else if id.is_some_and(|id: u64| image.has_declared(id) && !held.contains(&id)) {
             std::fs::remove_dir_all(entry.path())?;
         }
     }

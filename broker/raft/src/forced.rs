@@ -42,6 +42,8 @@ pub struct Forced {
     pub group: GroupId,
     /// The broker with the longest log, and its last entry. Without one the group begins anew.
     pub source: Option<(BrokerId, EntryId)>,
+    /// The source's data directory. A restored copy of it gets another id, which ends the order.
+    pub directory: Option<uuid::Uuid>,
     /// The highest term of any survivor.
     pub term: u64,
     /// Members that give up their damaged copy, each with its last entry.
@@ -74,8 +76,10 @@ impl Orders {
     /// The goal of the group's order, if it has a source and still holds.
     pub(super) async fn goal(&self, mesh: &Mesh, group: GroupId) -> Option<Goal> {
         let order = self.of(group)?;
-        let standing = network::probe(mesh, group, order.source?.0).await?;
-        Some(order.goal()).filter(|goal| goal.last == standing.last)
+        let (source, _) = order.source?;
+        let standing = network::probe(mesh, group, source).await?;
+        let is_same = source == mesh.this_broker() || mesh.incarnation(source) == order.directory;
+        Some(order.goal()).filter(|goal| is_same && goal.last == standing.last)
     }
 }
 

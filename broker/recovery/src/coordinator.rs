@@ -149,13 +149,18 @@ impl Coordinator {
             return Ok(answer(RecoveryState::StartedEarlier, report));
         }
         let source = plan::metadata_source(&survivors).ok_or(Refusal::NoMetadata)?;
+        if !plan::knows_voters(&survivors) {
+            return Err(Refusal::Undecided(format!(
+                "broker {source} is still starting; try again"
+            )));
+        }
         let Some(image) = image else {
             drop(deciding);
             return self.forward(source, request, forwards).await;
         };
         let (order, report) = plan::plan(&image, &survivors).ok_or(Refusal::MajorityAnswers)?;
         // While the metadata have their majority, any member's image will do.
-        if source != this && order.cuts_metadata() {
+        if source != this && order.cuts_metadata {
             drop(deciding);
             return self.forward(source, request, forwards).await;
         }

@@ -57,9 +57,12 @@ pub(crate) enum Verdict {
 
 impl Statement {
     fn is_left_out_by(&self, order: &Order) -> bool {
-        order.is_newer_than(self.order.as_ref())
-            && !self.is_new
-            && !order.keeps(self.history.incarnation)
+        let incarnation = self.history.incarnation;
+        let is_lost = order.lost.iter().any(|(_, lost)| *lost == incarnation);
+        is_lost
+            || (order.is_newer_than(self.order.as_ref())
+                && !self.is_new
+                && !order.keeps(incarnation))
     }
 }
 

@@ -27,6 +27,7 @@ pub(crate) struct Order {
     pub(crate) groups: Vec<Forced>,
     /// The metadata are at a level that knows of recoveries.
     pub(crate) resumes: bool,
+    pub(crate) cuts_metadata: bool,
 }
 
 impl Order {
@@ -36,12 +37,6 @@ impl Order {
 
     pub(crate) fn keeps(&self, incarnation: Uuid) -> bool {
         self.kept.iter().any(|(_, kept)| *kept == incarnation)
-    }
-
-    pub(crate) fn cuts_metadata(&self) -> bool {
-        self.groups
-            .iter()
-            .any(|order| order.group == GroupId::METADATA)
     }
 }
 
@@ -102,6 +97,7 @@ impl<'a> Copies<'a> {
         let damaged = self.0.iter().filter(|(_, report)| report.is_damaged);
         (remembering.count() * 2 <= voters.len()).then(|| Forced {
             group,
+            directory: None,
             source: self
                 .longest()
                 .and_then(|(id, report)| Some((id, report.last?))),
@@ -122,6 +118,13 @@ pub(crate) fn metadata_source(survivors: &Survivors) -> Option<BrokerId> {
     copies.longest().map(|(id, _)| id)
 }
 
+/// The source knows the voters once its metadata group has started.
+pub(crate) fn knows_voters(survivors: &Survivors) -> bool {
+    !Copies::of(survivors, GroupId::METADATA, |_| true)
+        .voters(&[])
+        .is_empty()
+}
+
 /// `image` is that of the [`metadata_source`]. The order has no number, id or name yet. `None` if every group has its majority.
 pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, RecoveryReport)> {
     let metadata = (QuorumGroup::Metadata, GroupId::METADATA, None);
@@ -140,9 +143,12 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
             shard.is_none_or(|shard| shard.is_carried_by(id))
         });
         let voters = copies.voters(shard.map_or(&[], |shard| &shard.members));
-        let Some(forced) = copies.force(group, &voters) else {
+        let Some(mut forced) = copies.force(group, &voters) else {
             continue;
         };
+        forced.directory = forced
+            .source
+            .and_then(|(id, _)| Some(survivors.get(&id)?.incarnation));
         to_start.extend(voters.into_iter().filter(|id| !survivors.contains_key(id)));
         report.groups.push(RecoveredGroup {
             group: name,
@@ -165,6 +171,10 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
     order.lost = registered
         .filter(|directory| !order.kept.contains(directory))
         .collect();
+    order.cuts_metadata = order
+        .groups
+        .iter()
+        .any(|forced| forced.group == GroupId::METADATA);
     order.resumes = image.level >= LEVEL;
     report.kept = survivors.keys().map(|id| id.0).collect();
     report.fenced = image

@@ -36,6 +36,7 @@ use crate::record::Record;
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The same while a peer has not registered, so that even a short life is seen.
 const QUICK_INTERVAL: Duration = Duration::from_millis(100);
+const QUICK_POLLS_MAX: u64 = 50;
 
 pub struct Witness {
     dir: PathBuf,
@@ -47,6 +48,10 @@ pub struct Witness {
     started_at: Position,
     is_new: bool,
     fingerprint: Option<Fingerprint>,
+    /// The life that has registered, until it is stored.
+    unstored: Mutex<Option<Life>>,
+    /// The number of the latest order that the metadata must hear of.
+    awaited: watch::Sender<u64>,
     is_registered: AtomicBool,
     is_serving: AtomicBool,
     groups: OnceLock<Groups>,
@@ -81,6 +86,10 @@ impl Witness {
                 ..History::default()
             };
             (record.fingerprint, record.stop) = (None, None);
+            record
+                .order
+                .iter_mut()
+                .for_each(|order| order.groups.clear());
         }
         Arc::new(Self {
             dir: dir.to_owned(),
@@ -90,6 +99,8 @@ impl Witness {
             started_at: storage.synced().get(),
             synced: storage.synced(),
             fingerprint: Fingerprint::of(identity),
+            unstored: Mutex::default(),
+            awaited: watch::Sender::default(),
             is_registered: AtomicBool::new(false),
             is_serving: AtomicBool::new(false),
             groups: OnceLock::new(),
@@ -116,18 +127,28 @@ impl Witness {
         })
     }
 
-    /// Notes the life that has registered. Peers hear of it only once it is durable. Blocks.
+    /// Notes the life that has registered. Peers hear of it only once it is durable; a failed write is repeated. Blocks.
     pub fn begin_life(&self, epoch: i64) -> io::Result<()> {
-        let life = Life {
+        *self.unstored.lock() = Some(Life {
             token: Uuid::new_v4().as_u64_pair().1,
             epoch,
             from: self.started_at,
+        });
+        self.store_now()
+    }
+
+    fn store_now(&self) -> io::Result<()> {
+        let mut unstored = self.unstored.lock();
+        let Some(life) = *unstored else {
+            return self.change_durably(|_| {}, || {});
         };
         let begin = |record: &mut Record| {
             record.history.begin(life);
             record.fingerprint.clone_from(&self.fingerprint);
         };
-        self.change_durably(begin, || self.is_registered.store(true, Ordering::SeqCst))
+        self.change_durably(begin, || self.is_registered.store(true, Ordering::SeqCst))?;
+        *unstored = None;
+        Ok(())
     }
 
     /// Starts a recovery. Blocks.
@@ -156,7 +177,7 @@ impl Witness {
     /// Writes the record if it has changed.
     pub fn store(self: &Arc<Self>) -> BoxFuture<'static, io::Result<()>> {
         let this = Arc::clone(self);
-        Box::pin(async move { spawn_blocking(move || this.change_durably(|_| {}, || {})).await? })
+        Box::pin(async move { spawn_blocking(move || this.store_now()).await? })
     }
 
     pub(crate) fn order(&self) -> Option<Order> {
@@ -171,6 +192,9 @@ impl Witness {
     }
 
     fn force(&self, order: &Order) {
+        if order.resumes {
+            self.awaited.send_replace(order.number);
+        }
         if let Some(groups) = self.groups.get() {
             groups.force(&order.groups);
         }
@@ -238,6 +262,15 @@ impl Witness {
             Verdict::Stop(stop) if self.stop.borrow().is_none() => {
                 record.stop =
                     matches!(stop, Stop::WentBack(_) | Stop::Fenced(_)).then(|| stop.clone());
+                // The order keeps this directory, and would not know its next id.
+                if matches!(stop, Stop::WentBack(_))
+                    && theirs
+                        .order
+                        .as_ref()
+                        .is_some_and(|order| order.is_newer_than(record.order.as_ref()))
+                {
+                    record.order.clone_from(&theirs.order);
+                }
                 self.stop.send_replace(Some(stop.clone()));
             }
             Verdict::Stop(_) | Verdict::Refuse(_) => {}
@@ -249,6 +282,7 @@ impl Witness {
     pub fn watch(self: Arc<Self>, mesh: Mesh) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let (this, mut has_failed) = (mesh.this_broker(), false);
+            let mut quick_polls = 0;
             loop {
                 let heard: Vec<(BrokerId, Statement)> =
                     mesh.ask_all(&Ask::Statement(this), INTERVAL).await;
@@ -263,7 +297,8 @@ impl Witness {
                 }
                 has_failed = stored.is_err();
                 let are_registered = heard.iter().all(|(_, theirs)| theirs.is_registered);
-                let pause = if are_registered {
+                quick_polls = if are_registered { 0 } else { quick_polls + 1 };
+                let pause = if are_registered || quick_polls > QUICK_POLLS_MAX {
                     INTERVAL
                 } else {
                     QUICK_INTERVAL
@@ -275,6 +310,7 @@ impl Witness {
 
     /// Follows this broker's lease, and tells the metadata of a forced recovery.
     pub fn follow(self: Arc<Self>, metadata: Handle) -> BoxFuture<'static, ()> {
+        metadata.await_recoveries(self.awaited.subscribe());
         Box::pin(async move {
             let lease = async {
                 loop {
@@ -288,13 +324,16 @@ impl Witness {
     }
 
     async fn resume(&self, metadata: &Handle) {
+        let mut awaited = self.awaited.subscribe();
         loop {
+            awaited.mark_unchanged();
             let image = metadata.image();
             let pending = self
                 .order()
                 .filter(|order| order.resumes && order.number > image.recoveries);
             let Some(order) = pending else {
-                sleep(INTERVAL).await;
+                // The sender lives as long as `self`.
+                let _changed = awaited.changed().await;
                 continue;
             };
             if metadata
@@ -307,7 +346,7 @@ impl Witness {
             }
             let resume = Request::Resume {
                 number: order.number,
-                is_cut: order.cuts_metadata(),
+                is_cut: order.cuts_metadata,
                 lost: order.lost,
             };
             if metadata.submit(Command::Recovery(resume)).await.is_err() {

@@ -37,6 +37,11 @@ impl World {
         }
     }
 
+    pub(crate) fn topic_configs(&self) -> Vec<(String, String)> {
+        let is_synced = self.plan.compares_logs && self.plan.promise == Promise::Synced;
+        Vec::from_iter(is_synced.then(|| ("flush.messages".to_owned(), "1".to_owned())))
+    }
+
     /// Whether the node may register now.
     pub(crate) fn await_fences(&mut self, n: NodeId) -> bool {
         let is_cut_off = self.plan.compares_logs && self.is_cut_from_quorum(n);
@@ -84,11 +89,11 @@ impl World {
         let ends = self.nodes.iter().filter(answers).filter_map(|node| {
             let local = &node.hosted.get(&place)?.local;
             let is_current = local.machine().membership().partition_epoch >= known.partition_epoch;
-            let (reader, syncs_first) = (local.reader(), self.plan.promise == Promise::Synced);
+            let reader = local.reader();
             is_current.then(|| {
                 (
                     node.broker(),
-                    LogEnd::new(reader.end_offset(), &reader.epochs(), syncs_first),
+                    LogEnd::new(reader.end_offset(), &reader.epochs()),
                 )
             })
         });

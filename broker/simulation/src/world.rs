@@ -146,7 +146,7 @@ impl World {
             name: "simulated".into(),
             id: self.topic,
             assignment,
-            configs: Vec::new(),
+            configs: self.topic_configs(),
         });
         assert!(matches!(created, Reply::TopicCreated { .. }), "{created:?}");
         for partition in self.partitions() {

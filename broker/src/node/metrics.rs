@@ -39,12 +39,19 @@ impl Collector for Place {
         if leads {
             let name = metric::QUORUMS_CRITICAL;
             let help = "Raft groups that miss a member, and lose their majority with one more";
-            let shards = image.shards.values().map(|shard| shard.members.clone());
-            let groups = shards.chain([self.0.voters()]);
-            let critical = groups.filter(|members| {
-                let up = members.iter().filter(|id| image.is_active(**id));
-                is_critical(up.count(), members.len())
-            });
+            let shards = image
+                .shards
+                .values()
+                .map(|shard| (&shard.members[..], &shard.behind[..]));
+            let voters = self.0.voters();
+            let critical = shards
+                .chain([(&voters[..], &[][..])])
+                .filter(|(members, behind)| {
+                    let up = members
+                        .iter()
+                        .filter(|id| image.is_active(**id) && !behind.contains(id));
+                    is_critical(up.count(), members.len())
+                });
             let critical = ConstGauge::new(i64::try_from(critical.count()).unwrap_or(i64::MAX));
             critical.encode(encoder.encode_descriptor(name, help, None, MetricType::Gauge)?)?;
         }
@@ -52,7 +59,10 @@ impl Collector for Place {
         let help = "Time of the latest unclean election, or 0";
         let at = ConstGauge::new(self.0.unclean_election_ms().unwrap_or(0) / 1_000);
         at.encode(encoder.encode_descriptor(name, help, None, MetricType::Gauge)?)?;
-        encode_brokers(&image, &mut encoder)?;
+        // The image of a broker that is cut off shows dead brokers as unfenced.
+        if self.0.outage().is_none() {
+            encode_brokers(&image, &mut encoder)?;
+        }
         encode_permit(&image, wall_ms(), &mut encoder)
     }
 }

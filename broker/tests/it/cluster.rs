@@ -419,7 +419,7 @@ fn broker_process() {
     let config = Config::load(Path::new(&path), &[]).unwrap();
     tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
-        .with_env_filter("info,openraft=warn")
+        .with_env_filter("info,openraft=error")
         .init();
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)

@@ -14,6 +14,8 @@ use api::admin::{Listener, RecoveryReport, RecoveryRequest};
 use api::client::Admin;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{from_value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 
 use crate::amqp_client::Client;
@@ -72,8 +74,11 @@ impl Scene {
     }
 
     async fn readiness(&self, id: usize) -> Option<String> {
-        let answer = reqwest::get(format!("http://{}/readyz", self.cluster.admin(id))).await;
-        answer.ok()?.text().await.ok()
+        let mut stream = TcpStream::connect(self.cluster.admin(id)).await.ok()?;
+        let mut answer = String::new();
+        stream.write_all(b"GET /readyz HTTP/1.0\r\n\r\n").await.ok()?;
+        stream.read_to_string(&mut answer).await.ok()?;
+        Some(answer.split_once("\r\n\r\n")?.1.to_owned())
     }
 
     async fn await_readiness(&self, id: usize, begins: &str) {

@@ -58,6 +58,7 @@ async fn the_survivor_reports_the_outage(survivor: usize, others: [usize; 2]) {
     assert!(!admin.verdict(ids[0].0).await.unwrap().may_stop);
     let metrics = cluster.node(survivor).telemetry().encode();
     assert!(metrics.contains("\nmillrace_controller_active 0\n"));
+    assert!(!metrics.contains("millrace_broker_unfenced"));
 
     for acks in [-1, 1] {
         let request = produce("t", acks, Some(batch(&["refused"])));

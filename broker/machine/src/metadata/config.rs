@@ -45,7 +45,11 @@ pub(super) fn alter(
     super::contract::protect_configs(image, &resource, &changes)?;
     check_zone_rules(image, &resource, &changes)?;
     let before_ms = delay_ms(image, &resource);
+    let synced_before = image.syncs_first(&resource);
     let reply = set(image, resource.clone(), changes)?;
+    if !synced_before && image.syncs_first(&resource) {
+        super::restarted::flush_rule_changed(image, &resource);
+    }
     if delay_ms(image, &resource) > before_ms
         && let ConfigResource::Topic(name) = &resource
         && let Some(id) = image.topic_names.get(name)

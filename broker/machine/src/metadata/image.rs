@@ -95,6 +95,9 @@ pub struct Image {
     /// The number of the last forced recovery that has taken effect here.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub recoveries: u64,
+    /// Queue ids that a forced recovery has skipped. The lost end of the log may have declared such queues.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped_queues: Vec<std::ops::Range<u64>>,
     /// See [`Image::indexes`].
     #[serde(skip)]
     pub cached: Cached,
@@ -207,6 +210,9 @@ pub struct Partition {
     /// A forced recovery has allowed one unclean election.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_loss: bool,
+    /// `flush.messages` has changed while the partition was offline or had restarted replicas. It says nothing of their logs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_new_flush_rule: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

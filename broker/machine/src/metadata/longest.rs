@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use serde::{Deserialize, Serialize};
 
-use super::image::{Image, Partition};
+use super::image::{ConfigResource, Image, Partition};
 use super::partition;
 use super::recovery::Choice;
 use super::restarted::Kept;
@@ -22,22 +22,19 @@ pub struct LogEnd {
     pub end: i64,
     /// The newest leader epochs, oldest first, each with its first offset.
     pub epochs: Vec<(i32, i64)>,
-    /// The replica syncs a record before it is acknowledged (`flush.messages=1`).
-    pub syncs_first: bool,
 }
 
 impl LogEnd {
     /// The most epochs that a replica reports.
     const EPOCHS_MAX: usize = 16;
 
-    pub fn new(end: Offset, epochs: &[(Epoch, Offset)], syncs_first: bool) -> Self {
+    pub fn new(end: Offset, epochs: &[(Epoch, Offset)]) -> Self {
         let newest = epochs
             .iter()
             .skip(epochs.len().saturating_sub(Self::EPOCHS_MAX));
         Self {
             end: end.0,
             epochs: newest.map(|(epoch, start)| (epoch.0, start.0)).collect(),
-            syncs_first,
         }
     }
 
@@ -90,8 +87,10 @@ pub fn choose(
         leader,
         is_clean,
     };
-    let is_complete = |id, log: &LogEnd| {
-        partition.counts_on(id) || (partition.kept_by(id) == Some(Kept::Synced) && log.syncs_first)
+    let topic = ConfigResource::Topic(image.topics.get(&place.topic)?.name.clone());
+    let syncs_first = image.syncs_first(&topic) && !partition.has_new_flush_rule;
+    let is_complete = |id, _: &LogEnd| {
+        partition.counts_on(id) || (partition.kept_by(id) == Some(Kept::Synced) && syncs_first)
     };
     if let Some(complete) = present.longest(is_complete) {
         return Some(choice(present.continuation(complete), true));

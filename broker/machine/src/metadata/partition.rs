@@ -256,6 +256,7 @@ pub(super) fn fresh(image: &Image, replicas: Vec<BrokerId>) -> Partition {
         moved_for: None,
         restarted: Vec::new(),
         accepts_loss: false,
+        has_new_flush_rule: false,
     }
 }
 

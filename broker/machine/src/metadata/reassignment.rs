@@ -112,7 +112,10 @@ pub(super) fn cancel(image: &mut Image, (topic, number): (TopicId, i32)) -> Resu
 
 /// Ends the move of a partition about to be written if its target is in sync.
 pub(super) fn complete(image: &Image, topic: TopicId, partition: &mut Partition) {
-    let is_in_sync = |id| partition.isr.contains(&id) && partition.kept_by(id).is_none();
+    let is_in_sync = |id| {
+        partition.isr.contains(&id)
+            && (partition.leader.is_some() || partition.kept_by(id).is_none())
+    };
     if partition.is_moving() && partition.target().all(is_in_sync) {
         let target = partition.target().collect();
         let is_planned = partition.moved_for.is_some();

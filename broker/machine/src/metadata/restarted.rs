@@ -9,7 +9,7 @@
 use model::{BrokerId, TopicId};
 use serde::{Deserialize, Serialize};
 
-use super::image::{Image, Partition};
+use super::image::{ConfigResource, Image, Partition};
 use super::{eligible, partition, recovery};
 
 /// How much of its last life's records a broker has, from the least to the most.
@@ -42,6 +42,18 @@ impl Image {
     /// Whether the controller compares logs before a restarted or lagging replica leads.
     pub fn compares_logs(&self) -> bool {
         self.level >= recovery::LEVEL && self.keeps_eligible()
+    }
+
+    /// Whether a topic has its own `flush.messages=1`. A broker's default may have been another before its restart.
+    pub(super) fn syncs_first(&self, topic: &ConfigResource) -> bool {
+        let configs = self.configs.get(topic);
+        let value = configs.and_then(|configs| configs.get("flush.messages"));
+        value.is_some_and(|value| {
+            value
+                .trim()
+                .parse()
+                .is_ok_and(|messages: i64| messages <= 1)
+        })
     }
 }
 
@@ -87,6 +99,26 @@ pub(super) fn note(image: &mut Image, id: BrokerId, kept: Kept) {
     }
 }
 
+/// A topic has got `flush.messages=1`.
+pub(super) fn flush_rule_changed(image: &mut Image, resource: &ConfigResource) {
+    let ConfigResource::Topic(name) = resource else {
+        return;
+    };
+    let topic = image
+        .topic_names
+        .get(name)
+        .and_then(|id| image.topics.get(id));
+    let Some(topic) = topic.filter(|_| image.compares_logs()).cloned() else {
+        return;
+    };
+    for (topic, number) in partition::of(&topic, |p| p.leader.is_none() || !p.restarted.is_empty())
+    {
+        partition::change(image, topic, number, |changed| {
+            changed.has_new_flush_rule = true
+        });
+    }
+}
+
 /// Ends the notes that a change outdates. `after` has its eligible replicas. `forgot` has lost its log.
 pub(super) fn carry(
     image: &Image,
@@ -97,10 +129,12 @@ pub(super) fn carry(
 ) {
     after.accepts_loss &= after.leader.is_none();
     if after.restarted.is_empty() {
+        after.has_new_flush_rule &= after.leader.is_none();
         return;
     }
     let mut restarted = std::mem::take(&mut after.restarted);
     if eligible::outdates_others(image, topic, before, after) {
+        after.has_new_flush_rule = false;
         return;
     }
     restarted.retain(|&Restarted { broker, kept }| {

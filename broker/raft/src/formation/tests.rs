@@ -175,8 +175,7 @@ fn a_goal_is_there_after_a_restart_until_it_is_reached() {
     goals.remove(group).expect("removed");
     assert_eq!(goals.get(group).expect("readable"), None);
     std::fs::write(dir.path().join("3.rejoin"), "7").expect("written");
-    let damaged = goals.get(group).expect_err("refused");
-    assert!(damaged.to_string().contains("empty the data directory"));
+    assert_eq!(goals.get(group).expect("readable"), Some(Part::Unknown));
 }
 
 #[test]

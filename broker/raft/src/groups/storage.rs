@@ -1,5 +1,6 @@
 //! A broker's Raft files before any group runs, and before the broker talks to others.
 
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use std::time::Duration;
 
 use crate::rejoin::Goals;
 use crate::snapshot::Shelf;
-use crate::wal::{self, Synced, Wal};
+use crate::wal::{self, Record, Synced, Wal};
 use crate::{Config, GroupId};
 
 pub struct Storage {
@@ -30,14 +31,34 @@ impl Storage {
             shrink_interval: Duration::from_secs(1),
         };
         let goals = Goals::new(dir);
-        let (wal, writer) = Wal::repair_and_open(&dir.join("wal"), wal_config, keep, |hurt| {
-            goals.distrust(hurt.iter().copied())
+        let mut hurt = Vec::new();
+        let (wal, writer) = Wal::repair_and_open(&dir.join("wal"), wal_config, keep, |groups| {
+            hurt.extend(groups);
+            goals.distrust(groups.iter().copied())?;
+            if !groups.is_empty() {
+                keep_copy(dir);
+            }
+            Ok(())
         })?;
+        let shelf = Arc::new(Shelf::open(&dir.join("snapshots"))?);
+        for group in hurt {
+            // The log may now end before the snapshot. A survey must see the later of the two.
+            let read = shelf
+                .get(group)?
+                .and_then(|stored| stored.read().ok()?.0.meta.last_log_id);
+            let log = wal.log(group);
+            if let Some(last) =
+                read.filter(|last| log.lock().last().is_none_or(|own| own.index < last.index))
+            {
+                log.lock().purge(last);
+                wal.write(vec![Record::purge(group, &last)], Box::new(drop));
+            }
+        }
         Ok(Self {
             dir: dir.to_owned(),
             wal,
             writer,
-            shelf: Arc::new(Shelf::open(&dir.join("snapshots"))?),
+            shelf,
             goals,
         })
     }
@@ -55,5 +76,33 @@ impl Storage {
     /// Every group keeps its log, and rejoins as if it had lost it. Blocks.
     pub fn distrust(&self) -> io::Result<()> {
         self.goals.distrust(self.wal.groups())
+    }
+}
+
+/// The repair drops a hurt group's entries behind the damage, and they may have no other copy. Only the latest copy is kept.
+fn keep_copy(dir: &Path) {
+    let copy = dir.join("wal.damaged");
+    let _absent = fs::remove_dir_all(&copy);
+    let copied = fs::create_dir(&copy).and_then(|()| {
+        for file in fs::read_dir(dir.join("wal"))? {
+            let file = file?;
+            if file
+                .path()
+                .extension()
+                .is_some_and(|extension| extension == "wal")
+            {
+                fs::copy(file.path(), copy.join(file.file_name()))?;
+            }
+        }
+        Ok(())
+    });
+    match copied {
+        Ok(()) => {
+            tracing::warn!(copy = %copy.display(), "the write-ahead log was copied before its repair; remove the copy once the cluster is healthy")
+        }
+        Err(error) => {
+            let _partial = fs::remove_dir_all(&copy);
+            tracing::warn!(%error, "the write-ahead log is repaired without a copy");
+        }
     }
 }

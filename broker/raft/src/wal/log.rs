@@ -294,6 +294,8 @@ pub(super) struct Replay {
     vote: Option<Vote>,
     purged: Option<LogId>,
     slots: BTreeMap<u64, Slot>,
+    /// The votes name more than one broker.
+    has_rivals: bool,
 }
 
 impl Replay {
@@ -314,6 +316,9 @@ impl Replay {
             }
             Kind::Vote => {
                 let vote = record.as_vote();
+                self.has_rivals |= self
+                    .vote
+                    .is_some_and(|known| known.leader_id.voted_for != vote.leader_id.voted_for);
                 if self.vote.is_none_or(|known| known <= vote) {
                     self.vote = Some(vote);
                 }
@@ -340,7 +345,7 @@ impl Replay {
     }
 
     /// The log up to its first missing entry, and whether that cuts off others. A term that changes across one of the
-    /// `holes` ends it too, because the hole may hide a truncation.
+    /// `holes` ends it too, because the hole may hide a truncation. It cannot where the only leader begins its next term.
     pub(super) fn finish(self, holes: &[Position]) -> (Log, bool) {
         let mut log = Log {
             vote: self.vote,
@@ -351,7 +356,10 @@ impl Replay {
         for slot in self.slots.into_values() {
             let is_continuous = match log.slots.back() {
                 Some(last) => {
-                    term(&last.log_id) == term(&slot.log_id) || side(last.at) == side(slot.at)
+                    let (before, after) = (term(&last.log_id), term(&slot.log_id));
+                    let is_next_term =
+                        !self.has_rivals && slot.kind == Kind::Blank && after == before + 1;
+                    before == after || is_next_term || side(last.at) == side(slot.at)
                 }
                 None => log.purged.is_some() || slot.log_id.index == 0,
             };

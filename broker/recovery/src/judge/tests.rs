@@ -53,6 +53,17 @@ fn a_recovery_admits_kept_and_new_directories_only() {
     assert_eq!(verdict(&statement(4, &[]), &survivor), Verdict::Admit);
     let fenced = Verdict::Stop(Stop::Fenced("r".to_owned()));
     assert_eq!(verdict(&statement(3, &[3]), &survivor), fenced);
+    let mut knowing = survivor.clone();
+    knowing
+        .order
+        .as_mut()
+        .expect("set")
+        .lost
+        .push((PEER, Uuid::from_u128(4)));
+    assert_eq!(
+        verdict(&statement(4, &[]), &knowing),
+        Verdict::Stop(Stop::Fenced("r".to_owned()))
+    );
     let rival = Statement {
         order: order(1, 2, &[3]),
         ..statement(3, &[3])

@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use super::super::command::{Command, Reply};
 use super::super::feature::Levels;
+use super::super::image::ConfigResource;
 use super::super::longest::{LogEnd, choose};
 use super::super::recovery::{LEVEL, Request};
 use super::super::restarted::{Kept, Left};
@@ -13,7 +14,6 @@ use super::{Cluster, brokers, manual};
 struct Scene {
     cluster: Cluster,
     topic: TopicId,
-    syncs_first: bool,
 }
 
 /// A broker, its log's end, and its leader epochs with their first offsets.
@@ -27,11 +27,7 @@ impl Scene {
         cluster.image.level = LEVEL;
         cluster.done(Command::AdoptInSyncDefault { min });
         let topic = cluster.create("t", manual(&[&[0, 1, 2]]));
-        Self {
-            cluster,
-            topic,
-            syncs_first: false,
-        }
+        Self { cluster, topic }
     }
 
     fn after_outage(min: usize, returned: &[(i32, Kept)]) -> Self {
@@ -41,6 +37,13 @@ impl Scene {
             scene.restart(*id, *kept);
         }
         scene
+    }
+
+    fn flush_each_record(&mut self) {
+        self.cluster.done(Command::AlterConfigs {
+            resource: ConfigResource::Topic("t".into()),
+            changes: vec![("flush.messages".to_owned(), Some("1".to_owned()))],
+        });
     }
 
     fn fence(&mut self, ids: &[i32]) {
@@ -74,7 +77,6 @@ impl Scene {
             let log = LogEnd {
                 end: *end,
                 epochs: epochs.to_vec(),
-                syncs_first: self.syncs_first,
             };
             (BrokerId(*id), log)
         };
@@ -118,21 +120,28 @@ fn after_a_power_loss_only_synced_acknowledgements_do_without_the_third() {
     let two = [(0, 30, ONE), (1, 20, ONE)];
     let mut scene = Scene::after_outage(2, &[(0, Kept::Synced), (1, Kept::Synced)]);
     assert_eq!(scene.elect(&two, false), None);
+    scene.flush_each_record();
+    assert_eq!(scene.elect(&two, false), None);
     scene.restart(2, Kept::Synced);
     assert_eq!(
         scene.elect(&[two[0], two[1], (2, 40, ONE)], false),
         Some((2, false))
     );
 
-    let mut scene = Scene::after_outage(2, &[(0, Kept::Synced), (1, Kept::Synced)]);
-    scene.syncs_first = true;
+    let mut scene = Scene::new(2);
+    scene.flush_each_record();
+    scene.fence(&[0, 1, 2]);
+    scene.restart(0, Kept::Synced);
+    scene.restart(1, Kept::Synced);
     assert_eq!(scene.elect(&two, false), Some((0, true)));
 }
 
 #[test]
 fn a_copy_is_not_trusted_even_where_acknowledgements_are_synced() {
-    let mut scene = Scene::after_outage(2, &[(0, Kept::Unknown)]);
-    scene.syncs_first = true;
+    let mut scene = Scene::new(2);
+    scene.flush_each_record();
+    scene.fence(&[0, 1, 2]);
+    scene.restart(0, Kept::Unknown);
     scene.restart(0, Kept::All);
     assert_eq!(scene.elect(&[(0, 30, ONE)], false), None);
 }
@@ -187,7 +196,13 @@ fn a_forced_recovery_waits_for_the_surviving_replicas_and_takes_effect_once() {
         lost: vec![(BrokerId(2), Uuid::from_u128(2))],
         is_cut: true,
     });
+    let origin = scene.cluster.image.origin;
     scene.cluster.done(resume.clone());
+    assert_ne!(
+        scene.cluster.image.origin, origin,
+        "brokers keep the logs of forgotten topics"
+    );
+    assert!(scene.cluster.image.skipped_queues[0].contains(&0));
     let epoch = scene.cluster.partition(scene.topic, 0).leader_epoch;
     assert!(epoch.0 > 10_000);
     scene.cluster.done(resume);

@@ -76,6 +76,25 @@ async fn a_damaged_entry_that_was_purged_hurts_no_group() {
 }
 
 #[tokio::test]
+async fn a_hole_does_not_cut_a_lone_member_at_its_restart() {
+    let dir = tempfile::tempdir().expect("directory");
+    with_wal(dir.path(), async |wal| {
+        append(wal, 0..3, 1, 64).await;
+        vote(wal, OTHER).await;
+        vote(wal, GROUP).await;
+        let blank = Record {
+            kind: Kind::Blank,
+            ..entry(3, 2, 0).0
+        };
+        wal.write_durably(vec![blank]).await.expect("durable");
+    })
+    .await;
+    let whole = std::fs::read(file::path(dir.path(), 1)).expect("file");
+    flip(dir.path(), &whole, 3 * entry(0, 1, 64).0.len());
+    assert_eq!(repaired(dir.path()).0.len(), 4);
+}
+
+#[tokio::test]
 async fn a_hole_that_hides_a_truncation_does_not_join_two_logs() {
     let dir = tempfile::tempdir().expect("directory");
     with_wal(dir.path(), async |wal| {
