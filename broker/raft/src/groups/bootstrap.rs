@@ -212,7 +212,8 @@ impl Guard {
             let announced = self.announced.0.lock().clone();
             match decide(this, &self.reports().await, &announced) {
                 Verdict::NewCluster if has_listened => return true,
-                Verdict::Stop(_) if self.has_other_data || self.is_forced().await => {}
+                // During a forced recovery the other voters are still copying the log.
+                Verdict::Stop(_) if self.has_other_data || self.orders.of(GROUP).is_some() => {}
                 Verdict::Stop(conflict) => {
                     self.halt.because(conflict.to_string());
                     return false;
@@ -228,13 +229,6 @@ impl Guard {
             }
             sleep(POLL_INTERVAL).await;
         }
-    }
-
-    /// Also true if this broker has taken part meanwhile, which ends the order.
-    async fn is_forced(&self) -> bool {
-        let own = async { network::probe(&self.mesh, GROUP, self.mesh.this_broker()).await };
-        self.orders.goal(&self.mesh, GROUP).await.is_some()
-            || own.await.is_some_and(|own| !has_lost_log(&own))
     }
 
     async fn reports(&self) -> BTreeMap<BrokerId, Option<Report>> {
