@@ -25,6 +25,8 @@ pub(crate) const LONG: Duration = Duration::from_secs(60);
 /// Tells the process that [`broker_process`] runs in which configuration to use.
 const CONFIG: &str = "MILLRACE_IT_CONFIG";
 
+/// Names a `millrace` for the brokers that are processes of their own, such as that of a release.
+const BINARY: &str = "MILLRACE_IT_BINARY";
 /// Peer port of broker 0; the next ones follow. Below the range that systems hand out by themselves.
 const PEER_PORT: u16 = 17_644;
 
@@ -195,14 +197,21 @@ impl Cluster {
     pub(crate) fn start_process(&mut self, id: usize) {
         let config = self.data.path().join(format!("{id}.properties"));
         std::fs::write(&config, self.properties(id)).unwrap();
-        let process = Command::new(std::env::current_exe().unwrap())
-            .args([
+        let mut command;
+        if let Some(binary) = std::env::var_os(BINARY) {
+            command = Command::new(binary);
+            command.args(["broker", "--config"]).arg(config);
+        } else {
+            command = Command::new(std::env::current_exe().unwrap());
+            command.args([
                 "--exact",
                 "cluster::broker_process",
                 "--ignored",
                 "--nocapture",
-            ])
-            .env(CONFIG, config)
+            ]);
+            command.env(CONFIG, config);
+        }
+        let process = command
             .stdout(Stdio::null())
             .stderr(std::fs::File::create(self.errors(id)).unwrap())
             .spawn()

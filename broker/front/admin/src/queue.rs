@@ -272,7 +272,14 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     let mut arguments = arguments::to_json(&queue.arguments);
     arguments.remove(QUEUE_TYPE);
     let overrides = queue.overrides.as_deref().map(arguments::to_json);
-    let is_online = |id: &i32| image.brokers.get(&BrokerId(*id)).is_some_and(|b| !b.fenced);
+    let behind = match queue.kind {
+        image::QueueKind::Quorum { shard } => image.shards.get(&shard).map(|s| &s.behind),
+        image::QueueKind::Classic { .. } | image::QueueKind::Stream { .. } => None,
+    };
+    let is_online = |id: &i32| {
+        image.brokers.get(&BrokerId(*id)).is_some_and(|b| !b.fenced)
+            && behind.is_none_or(|behind| !behind.contains(&BrokerId(*id)))
+    };
     Queue {
         overrides: overrides.unwrap_or_default(),
         online: Some(members.iter().copied().filter(is_online).collect()),

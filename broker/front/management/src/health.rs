@@ -132,7 +132,8 @@ async fn quorum_critical(_visitor: Visitor, State(api): State<Api>) -> Response 
     let shards = image.shards.values();
     let critical = shards.filter(|shard| {
         let left = shard.members.iter();
-        let left = left.filter(|id| **id != this && node::is_up(&api, **id));
+        let left =
+            left.filter(|id| **id != this && node::is_up(&api, **id) && !shard.behind.contains(id));
         shard.members.contains(&this) && left.count() * 2 <= shard.members.len()
     });
     let critical: Vec<_> = critical.map(|shard| shard.id).collect();

@@ -163,6 +163,10 @@ async fn a_shard_that_has_lost_two_disks_is_unavailable_until_it_is_recovered() 
         admin.health().await.unwrap().queues_unavailable.first[0].name,
         "work"
     );
+    assert_eq!(
+        admin.queue("/", "work").await.unwrap().online,
+        Some(vec![holder])
+    );
     let verdict = admin.verdict(holder).await.unwrap();
     assert!(
         !verdict.may_stop && verdict.quorum_critical.contains(&QuorumGroup::Shard(0)),

@@ -82,10 +82,12 @@ fn governed(queue: &Queue, policies: &Matcher) -> Value {
 
 fn placed(api: &Api, image: &Image, queue: &Queue, host: Option<BrokerId>) -> Value {
     let host = host.map(|broker| node::name(image, broker));
+    let mut behind: &[BrokerId] = &[];
     let (kind, members) = match queue.kind {
         QueueKind::Classic { .. } => return json!({ "type": "classic", "node": host }),
         QueueKind::Quorum { shard } => {
             let shard = image.shards.get(&shard);
+            behind = shard.map_or(behind, |shard| &shard.behind);
             ("quorum", shard.map(|shard| shard.members.as_slice()))
         }
         QueueKind::Stream { topic, .. } => {
@@ -95,7 +97,9 @@ fn placed(api: &Api, image: &Image, queue: &Queue, host: Option<BrokerId>) -> Va
         }
     };
     let members = members.unwrap_or_default();
-    let online = members.iter().filter(|id| node::is_up(api, **id));
+    let online = members
+        .iter()
+        .filter(|id| node::is_up(api, **id) && !behind.contains(id));
     let named = |id: &BrokerId| node::name(image, *id);
     json!({
         "type": kind,
