@@ -29,7 +29,7 @@ class Stage:
         self.afterwards: list[Callable[[], None]] = []
 
     def until(self, what: str, holds: Callable[[], object]) -> None:
-        await_zero(what, self.admin.patience_s, lambda: not holds())
+        await_zero(what, self.admin.patience_s, lambda: 0 if holds() else 1)
 
     @contextlib.contextmanager
     def away(self, brokers: Iterable[int], how: signal.Signals = signal.SIGKILL) -> Iterator[None]:
