@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::admin::CutOff;
 use crds::broker_cluster::BrokerCluster;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
@@ -67,6 +68,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     directory: directory.clone(),
                     name,
                     index: None,
+                    cut_off: None,
                     queues_digest: None,
                     access: None,
                     groups_due: Instant::now(),
@@ -89,6 +91,8 @@ struct Follower {
     name: Name,
     /// Metadata index of the snapshot.
     index: Option<u64>,
+    /// Of the broker that gave the snapshot.
+    cut_off: Option<CutOff>,
     /// Digest of the queues in the snapshot.
     queues_digest: Option<u64>,
     /// The last [`view::access`] of the cluster.
@@ -144,8 +148,10 @@ impl Follower {
             self.snapshot.set_groups(&all);
             self.groups_due = Instant::now() + GROUPS_INTERVAL;
         }
+        // Without a majority the index stands still, while partitions and queues stop serving.
+        let cluster = admin.cluster().await.doing("describe the cluster")?;
         // An index that went back is a cluster that lost its data: a change, too.
-        if self.index == Some(changes.index) && !has_new {
+        if self.index == Some(changes.index) && self.cut_off == cluster.cut_off && !has_new {
             if lists_groups {
                 let mut views = Views::new();
                 self.compare(&self.resources.groups, &groups, &mut views);
@@ -154,7 +160,6 @@ impl Follower {
             return Ok(());
         }
 
-        let cluster = admin.cluster().await.doing("describe the cluster")?;
         let brokers_changed = self.snapshot.set_cluster(&cluster);
         if !topics.is_empty() || !groups.is_empty() {
             let all = admin.topics().await.doing("list the topics")?;
@@ -185,7 +190,7 @@ impl Follower {
             self.snapshot.set_users(&all.unwrap_or_default());
         }
 
-        self.index = Some(changes.index);
+        (self.index, self.cut_off) = (Some(changes.index), cluster.cut_off);
         let (all, mut views) = (&self.resources, Views::new());
         self.compare(&all.clusters, own.as_slice(), &mut views);
         self.compare(&all.topics, &topics, &mut views);
