@@ -200,3 +200,12 @@ def check_shards(cluster):
     assert str(other) in cluster.table("shard", "grow", other, *only)[0]["MEMBERS"]
     assert len({row["DIGEST"] for row in cluster.table("shard", "verify", *only)}) == 1
     assert len(cluster.json("shard", "verify", *only)[0]["members"]) == 3
+
+
+def test_health_names_a_broker_that_refuses_writes_for_lack_of_disk_space(private_cluster, tmp_path):
+    spec = {"replicas": 1, "storage": {"size": "1Gi"}, "config": {"millrace.disk.free.limit.bytes": str(1 << 60)}}
+    manifest = tmp_path / "cluster.json"
+    manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
+    cluster = private_cluster(1, "-f", manifest)
+    assert "brokers with a full disk" in cluster.fails("cluster", "health")
+    assert cluster.json("cluster", "health", "--exit-zero")["disks_full"]["first"] == [0]

@@ -42,7 +42,7 @@ enum Verb {
         #[arg(long)]
         cancel: bool,
     },
-    /// Name the brokers, partitions and queues that are down or short of replicas; exit with 1 if there are any
+    /// Name the brokers, partitions and queues that are down, full or short of replicas; exit with 1 if there are any
     Health {
         /// Exit with 0 although the cluster is not healthy
         #[arg(long)]
@@ -189,15 +189,18 @@ pub(crate) async fn run(args: Args) -> Result<()> {
 
 /// The brokers that give no answer now. The metadata does not know of them while it has no quorum.
 pub(super) async fn unanswered(admin: &api::client::Admin) -> Vec<i32> {
+    let figures = figures(admin).await;
+    figures
+        .map(|figures| figures.unanswered)
+        .unwrap_or_default()
+}
+
+async fn figures(admin: &api::client::Admin) -> Option<api::admin::Figures> {
     // Below this level a broker may be too old for the survey.
     const SURVEY_LEVEL: i16 = 9;
     match admin.features().await {
-        Ok(features) if features.supported >= SURVEY_LEVEL => admin
-            .figures()
-            .await
-            .map(|figures| figures.unanswered)
-            .unwrap_or_default(),
-        _ => Vec::new(),
+        Ok(features) if features.supported >= SURVEY_LEVEL => admin.figures().await.ok(),
+        _ => None,
     }
 }
 
