@@ -15,8 +15,8 @@ from load import SEGMENT_S, TOPIC
 from revival import promised
 from stage import Stage, empty
 
-# The default of `millrace.disk.free.limit.bytes` on the volumes of disk.py.
-RESERVE_BYTES = 128 << 20
+# `millrace.disk.free.limit.bytes`. Producers resume only an eighth above it, which the drain of a small backlog must reach.
+RESERVE_BYTES = 16 << 20
 # A copy that is about a second older than its original may pass unnoticed.
 COPY_AGE_S = 4
 

@@ -13,7 +13,7 @@ import uses
 from admin import Admin
 from brokers import PEER, Brokers
 from changes import Changes
-from disasters import Disasters
+from disasters import RESERVE_BYTES, Disasters
 from environment import host
 from faults import Faults
 from load import PARTITIONS, SEGMENT_S, TOPIC
@@ -33,6 +33,8 @@ def broker_keys(brokers: Brokers, options: argparse.Namespace) -> list[str]:
             "millrace.rebalance.auto=false",
             # The scrub reads only closed segments.
             f"log.roll.ms={SEGMENT_S * 1000}", "log.segment.delete.delay.ms=1000"]
+    if "backlog_fills_disks" in options.faults:
+        keys.append(f"millrace.disk.free.limit.bytes={RESERVE_BYTES}")
     if options.mixed:
         keys += [*uses.BROKER_KEYS, *(f"{topic}.num.partitions=2" for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic"))]
     return [*keys, *options.config]
