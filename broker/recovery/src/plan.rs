@@ -176,11 +176,12 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
         .iter()
         .any(|forced| forced.group == GroupId::METADATA);
     order.resumes = image.level >= LEVEL;
-    report.kept = survivors.keys().map(|id| id.0).collect();
+    let has_data = |id: &&BrokerId| survivors.get(id).is_some_and(|survivor| !survivor.is_empty);
+    report.kept = survivors.keys().filter(has_data).map(|id| id.0).collect();
     report.fenced = image
         .brokers
         .keys()
-        .filter(|id| !survivors.contains_key(id))
+        .filter(|id| !has_data(id))
         .map(|id| id.0)
         .collect();
     report.to_start = to_start.iter().map(|id| id.0).collect();

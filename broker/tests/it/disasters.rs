@@ -76,7 +76,10 @@ impl Scene {
     async fn readiness(&self, id: usize) -> Option<String> {
         let mut stream = TcpStream::connect(self.cluster.admin(id)).await.ok()?;
         let mut answer = String::new();
-        stream.write_all(b"GET /readyz HTTP/1.0\r\n\r\n").await.ok()?;
+        stream
+            .write_all(b"GET /readyz HTTP/1.0\r\n\r\n")
+            .await
+            .ok()?;
         stream.read_to_string(&mut answer).await.ok()?;
         Some(answer.split_once("\r\n\r\n")?.1.to_owned())
     }

@@ -39,6 +39,9 @@ descriptions:
   GET /v1/listeners: The advertised addresses of the brokers that have TLS, SASL or several Kafka listeners.
   GET /v1/log-dirs: The disk space of each broker, and the size of each replica. `?topic` selects one topic.
   GET /v1/security: The certificates of this broker, and its state of TLS between brokers, as JSON.
+  POST /v1/recovery: >-
+    Forces a recovery from the brokers that answer, or plans one with `dry_run`. It needs `name` and `cluster_id`. A broker answers without a quorum.
+    The answer is 409 while a majority of every Raft group answers.
 
   POST /v1/brokers/{id}/drain: >-
     Moves the leaderships of partitions away from a broker. Repeat the request until `leaders` is 0. `stuck` counts the

@@ -117,7 +117,11 @@ async fn is_absent(inner: &Inner, image: &Image, id: &GroupId) -> bool {
     let name = id.clone();
     let lacks = move |state: &State| state.describe(&name).is_none();
     Runtime::<Groups>::topic(image).is_none()
-        || (inner.groups.query(id, move |groups| lacks(&groups.state)).await) == Ok(true)
+        || (inner
+            .groups
+            .query(id, move |groups| lacks(&groups.state))
+            .await)
+            == Ok(true)
 }
 
 fn absent(id: GroupId, declaration: &Declaration) -> Standing {

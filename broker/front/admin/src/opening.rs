@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tower_service::Service;
 
-use super::{Parts, gate, probe, security, whole};
+use super::{Parts, gate, probe, recovery, security, whole};
 
 /// What answers on the admin listener: at first little, then everything. Cheap to clone.
 #[derive(Clone)]
@@ -94,7 +94,7 @@ impl Opening {
         Router::new()
             .route("/healthz", get(probe::health))
             .route("/v1/security", get(security::show))
-            .route("/v1/recovery", post(super::recovery::recover))
+            .route("/v1/recovery", post(recovery::recover))
             .fallback(answer)
             .layer(axum::middleware::from_fn_with_state(
                 self.clone(),
