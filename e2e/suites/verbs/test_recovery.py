@@ -1,0 +1,35 @@
+"""`dump` and `cluster recover`."""
+
+from harness import Cluster, rows, until
+
+
+def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_path):
+    single = Cluster(tmp_path, cluster.offset + 10, 1)
+    try:
+        single.run("queue", "create", "jobs", "--type", "quorum")
+        channel = single.channel()
+        channel.confirm_delivery()
+        channel.basic_publish("", "jobs", b"kept")
+        channel.connection.close()
+        assert "still answers" in single.fails("cluster", "recover", "--dry-run")
+    finally:
+        single.stop()
+
+    directory = single.data / "broker-0"
+    assert "jobs" in single.run("dump", directory).stdout
+    assert "jobs" in str(single.json("dump", directory))
+    assert "kept" in single.run("dump", directory, "--queue", "jobs").stdout
+    (directory / "raft" / "snapshots" / "1.snapshot").write_text("no snapshot")
+
+    single = Cluster(tmp_path, cluster.offset + 10, 1)
+    try:
+        until("the damage", lambda: single.run("cluster", "recover", "--dry-run", check=False).returncode == 0)
+        plan = {row["RECOVERY"]: row["PLAN"] for row in rows(single.run("cluster", "recover", "--dry-run").stdout)}
+        assert (plan["groups forced"], plan["queues that start empty"]) == ("shard-0 starts empty", "jobs in vhost /")
+        assert "queues unavailable" in single.fails("cluster", "health")
+        assert "--cluster-id" in single.fails("cluster", "recover")
+        assert "cluster id is not" in single.fails("cluster", "recover", "--cluster-id", "another")
+        assert single.json("cluster", "recover", "--cluster-id", plan["cluster id"])["state"] == "started"
+        until("health", lambda: single.run("cluster", "health", check=False).returncode == 0)
+    finally:
+        single.stop()
