@@ -75,13 +75,16 @@ impl Tally {
             Overflow::DropHead => (0, 0),
             Overflow::RejectPublish | Overflow::RejectPublishDlx => machine.counted(),
         };
-        let is_over = |max: Option<u64>, sum| max.is_some_and(|max| sum > max);
-        let is_full = is_over(config.length_max, len + letters.messages + 1)
-            || is_over(
-                config.length_bytes_max,
-                bytes + letters.bytes + u64::from(size),
-            );
-        is_full && !has_died_in(message, queue)
+        let exceeds = |times: u64| {
+            let is_over =
+                |max: Option<u64>, sum| max.is_some_and(|max| sum > max.saturating_mul(times));
+            is_over(config.length_max, len + letters.messages + 1)
+                || is_over(
+                    config.length_bytes_max,
+                    bytes + letters.bytes + u64::from(size),
+                )
+        };
+        exceeds(1) && allowance(message, queue).is_some_and(exceeds)
     }
 
     #[inline]
@@ -97,8 +100,12 @@ impl Tally {
     }
 }
 
-/// The queues of a dead-letter cycle would otherwise refuse each other's letters for ever.
-fn has_died_in(message: &Packed, queue: &Queue) -> bool {
-    let deaths = message.unpack().deaths;
-    deaths.is_some_and(|deaths| deaths.entries.iter().any(|death| death.queue == queue.name))
+/// The multiple of the queue's limits up to which it takes the message; `None` for no limit. Publishers may fill all queues
+/// of a dead-letter cycle, which would otherwise refuse each other's letters for ever.
+fn allowance(message: &Packed, queue: &Queue) -> Option<u64> {
+    match message.unpack().deaths {
+        Some(deaths) if deaths.entries.iter().any(|death| death.queue == queue.name) => None,
+        Some(deaths) if !deaths.entries.is_empty() => Some(2),
+        _ => Some(1),
+    }
 }

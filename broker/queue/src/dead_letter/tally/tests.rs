@@ -99,5 +99,12 @@ fn a_queue_that_is_full_of_letters_takes_its_own_back() {
         letter(&dead, &"".into(), &"key".into())
     };
     assert!(!case.refuses(&died_in(&case.queue), 0));
-    assert!(case.refuses(&died_in(&queue_of(ShardId(0), 2, Table::new())), 0));
+    let foreign = died_in(&queue_of(ShardId(0), 2, Table::new()));
+    assert!(case.refuses(&message("new"), 0) && !case.refuses(&foreign, 0));
+    let twice_full = Case::new(
+        "at-least-once",
+        Overflow::RejectPublish,
+        &[Reason::Rejected; 5],
+    );
+    assert!(twice_full.refuses(&foreign, 0) && !twice_full.refuses(&died_in(&case.queue), 0));
 }
