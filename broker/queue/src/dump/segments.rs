@@ -72,11 +72,11 @@ impl Segments {
         for base in listed_bases(dir) {
             let next = files.range(base..).next().map(|(next, _)| *next);
             let first = files.keys().next().copied().unwrap_or_default();
-            let start = stored_start.unwrap_or(if dir.join("log-start").exists() {
-                first
-            } else {
-                Offset(0)
-            });
+            let start = match stored_start {
+                Some(start) => start,
+                None if dir.join("log-start").exists() => first,
+                None => Offset(0),
+            };
             if next.is_some_and(|next| next != base && next > start) {
                 files.insert(base, dir.join(format!("{:020}.log", base.0)));
             }
