@@ -51,13 +51,21 @@ func TestTheVerbsOnATopic(t *testing.T) {
 	s.same("the inbox", []any{len(inbox), string(inbox[1].Key), header(inbox[1], "trace")}, []any{2, "key-2", "trace-2"})
 	s.same("the last record of the source", number(s.read(s.name)[6]), 3)
 
-	s.await("the lag of an inbox that no member reads", func() any {
+	s.await("the lag of a source and an inbox that no member reads, and their sum", func() any {
 		var group struct {
-			Lag int `json:"lag_records"`
+			Lag        int `json:"lag_records"`
+			Partitions []struct {
+				Topic string `json:"topic"`
+				Lag   int    `json:"lag_records"`
+			} `json:"partitions"`
 		}
 		_ = decoded(&group, "group", "show", s.name)
-		return group.Lag
-	}, 2)
+		lag := map[string]int{}
+		for _, partition := range group.Partitions {
+			lag[partition.Topic] += partition.Lag
+		}
+		return []int{lag[s.name], lag[s.name+".inbox"], group.Lag}
+	}, []int{7, 2, 9})
 	s.refused("no committed offset", "group", "seek", s.name, "--to", "latest")
 
 	s.job("replay", s.dlq(), "--rate", "0.001", "--id", "slow", "--detach")
