@@ -113,16 +113,18 @@ def refusals(name: str, records: Iterable[dict[str, Any]], **configs: Any) -> li
 
 
 def read(name: str, count: int, partitions: int = 1) -> list[Any]:
-    """The first `count` records of a topic. Fails if it has more."""
+    """The first `count` records of a topic. Fails if it has more, or when records stop coming."""
     consumer = Consumer({"bootstrap.servers": KAFKA, "group.id": "unused", "enable.auto.commit": False, "log_level": 0})
     consumer.assign([TopicPartition(name, partition, OFFSET_BEGINNING) for partition in range(partitions)])
     found: list[Any] = []
 
-    def has_all() -> bool:
+    def has_more() -> bool:
+        before = len(found)
         found.extend(record for record in consumer.consume(max(1, min(50_000, count - len(found))), 0.2) if record.error() is None)
-        return len(found) >= count
+        return len(found) > before
 
-    until(f"{count} records of {name}", has_all)
+    while len(found) < count:
+        until(f"{count} records of {name}, after {len(found)}", has_more)
     ends = [consumer.get_watermark_offsets(TopicPartition(name, partition), DEADLINE_S)[1] for partition in range(partitions)]
     consumer.close()
     assert sum(ends) == count, f"{name} has {sum(ends)} records, not {count}"
