@@ -68,7 +68,7 @@ struct Committed {
     complete: i64,
 }
 
-/// What is remembered of each group on each partition.
+/// The state that the coordinator keeps for each group and partition between two measurements of lag.
 #[derive(Default)]
 struct Memory {
     committed: HashMap<(GroupId, TopicPartition), (Progress, Trend)>,
