@@ -64,7 +64,7 @@ pub enum Problem {
     },
     #[error(
         "the volume of {path} has {} MiB for this broker, which needs at least {} MiB for its write-ahead log and its free-space reserve; \
-         use a larger volume, or lower millrace.wal.file.bytes on all brokers",
+         use a larger volume, lower millrace.disk.free.limit.bytes, or lower millrace.wal.file.bytes on all brokers",
         bytes >> 20,
         needed_bytes.div_ceil(1 << 20)
     )]

@@ -6,7 +6,7 @@ import os
 import signal
 
 from confluent_kafka.admin import ConfigResource
-from harness import DEADLINE_S, rows, until
+from harness import DEADLINE_S, Cluster, rows, until
 from kafka_clients import admin_of, read, send
 
 
@@ -202,10 +202,15 @@ def check_shards(cluster):
     assert len(cluster.json("shard", "verify", *only)[0]["members"]) == 3
 
 
-def test_health_names_a_broker_that_refuses_writes_for_lack_of_disk_space(private_cluster, tmp_path):
+def test_health_names_a_broker_that_refuses_writes_for_lack_of_disk_space(cluster, tmp_path):
     spec = {"replicas": 1, "storage": {"size": "1Gi"}, "config": {"millrace.disk.free.limit.bytes": str(1 << 60)}}
     manifest = tmp_path / "cluster.json"
     manifest.write_text(json.dumps({"apiVersion": "millrace.dev/v1alpha1", "kind": "BrokerCluster", "metadata": {"name": "main"}, "spec": spec}))
-    cluster = private_cluster(1, "-f", manifest)
-    assert "brokers with a full disk" in cluster.fails("cluster", "health")
-    assert cluster.json("cluster", "health", "--exit-zero")["disks_full"]["first"] == [0]
+    # A broker without data does not start unless its reserve is free.
+    Cluster(tmp_path, cluster.offset + 10, 1).stop()
+    single = Cluster(tmp_path, cluster.offset + 10, 1, ("-f", manifest))
+    try:
+        assert "brokers with a full disk" in single.fails("cluster", "health")
+        assert single.json("cluster", "health", "--exit-zero")["disks_full"]["first"] == [0]
+    finally:
+        single.stop()

@@ -1,14 +1,15 @@
 """`dump` and `cluster recover`."""
 
+import pytest
 from harness import Cluster, rows, until
 
 
-def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_path):
+@pytest.mark.parametrize("form", ["table", "json"])
+def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_path, form):
     single = Cluster(tmp_path, cluster.offset + 10, 1)
     try:
         single.run("queue", "create", "jobs", "--type", "quorum")
         channel = single.channel()
-        channel.confirm_delivery()
         channel.basic_publish("", "jobs", b"kept")
         channel.connection.close()
         assert "still answers" in single.fails("cluster", "recover", "--dry-run")
@@ -29,7 +30,13 @@ def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_pat
         assert "queues unavailable" in single.fails("cluster", "health")
         assert "--cluster-id" in single.fails("cluster", "recover")
         assert "cluster id is not" in single.fails("cluster", "recover", "--cluster-id", "another")
-        assert single.json("cluster", "recover", "--cluster-id", plan["cluster id"])["state"] == "started"
+        recover = ("cluster", "recover", "--cluster-id", plan["cluster id"])
+        if form == "json":
+            assert single.json(*recover)["state"] == "started"
+        else:
+            started = single.run(*recover)
+            assert {row["RECOVERY"]: row["PLAN"] for row in rows(started.stdout)} == plan
+            assert "the recovery has started" in started.stderr
         until("health", lambda: single.run("cluster", "health", check=False).returncode == 0)
     finally:
         single.stop()
