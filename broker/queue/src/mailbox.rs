@@ -95,6 +95,10 @@ impl Mailbox {
         (call, receiver)
     }
 
+    pub(crate) fn last_call(&self) -> u64 {
+        self.calls.lock().last
+    }
+
     /// Who holds what the reply to that call brings, if somebody still waits for it.
     pub(crate) fn getter(&self, call: u64) -> Option<u32> {
         self.calls.lock().open.get(&call)?.getter

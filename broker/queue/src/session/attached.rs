@@ -23,6 +23,8 @@ pub(super) struct Attached {
     /// Settled positions that the shard or the remote home has not received yet, in order. A resume lists them as held.
     settling: VecDeque<u64>,
     host: Host,
+    /// The session's newest call at the last resume.
+    pub(super) resumed_after_call: u64,
     /// Its host has heard of it. Of a shard it is known when: what has not come there yet is not to be resumed,
     /// since it would be attached after that, perhaps for nobody.
     is_known: bool,
@@ -70,6 +72,7 @@ impl Attached {
             untold: Untold::default(),
             held: Ring::default(),
             settling: VecDeque::new(),
+            resumed_after_call: 0,
             host: if moves && fenced {
                 Host::First
             } else {
@@ -171,6 +174,13 @@ impl Attached {
             Host::Nobody | Host::Ended => false,
             Host::Only(host) => host == broker,
         }
+    }
+
+    /// Whether the home has answered this get before a resume that does not list its message, and so takes it back.
+    pub(super) fn is_taken_back(&self, call: u64) -> bool {
+        !self.is_replicated()
+            && matches!(self.host, Host::Nobody)
+            && call <= self.resumed_after_call
     }
 
     /// Its last event has come: a delivery that comes later was sent before that, by another host.

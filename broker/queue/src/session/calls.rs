@@ -18,6 +18,9 @@ use crate::{ConsumeError, ConsumeRequest, Error};
 /// drop the call.
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// A resume takes back the message of a get that it has crossed. A reconnect causes up to two resumes.
+const GET_REPEATS: usize = 2;
+
 /// From this level on every member of a shard changes the prefetch of a consumer that is told again.
 const CHANGES_PREFETCH: Level = Level(4);
 
@@ -157,13 +160,29 @@ impl Session {
         self.flush();
         let queue = queue.clone();
         let getter = (!no_ack).then_some(consumer.0);
-        let call = self.caller().call_for(getter, &queue, |call| Op::Get {
-            consumer: consumer.0,
-            call,
-            no_ack,
-        });
+        let (caller, asked) = (self.caller(), queue.clone());
+        let ask = move || {
+            caller.call_for(getter, &asked, |call| Op::Get {
+                consumer: consumer.0,
+                call,
+                no_ack,
+            })
+        };
+        let is_classic = matches!(queue.kind, QueueKind::Classic { .. });
+        let repeats = if is_classic && !no_ack {
+            GET_REPEATS
+        } else {
+            0
+        };
+        let call = ask();
         async move {
-            match call.answer().await {
+            let mut answer = call.answer().await;
+            for _ in 0..repeats {
+                if matches!(answer, Ok(Reply::Unavailable)) {
+                    answer = ask().answer().await;
+                }
+            }
+            match answer {
                 Ok(Reply::Got(None)) => Ok(None),
                 Ok(Reply::Got(Some((delivered, left)))) => {
                     Ok(Some((delivery(consumer, delivered), left)))

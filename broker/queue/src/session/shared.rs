@@ -98,9 +98,12 @@ impl Shared {
         let mut consumers = self.consumers.lock();
         let hosted = consumers.values_mut();
         let hosted = hosted.filter(|c| c.is_known() && is_hosted(&c.queue));
-        let requests = hosted.map(|attached| Request {
-            queue: attached.queue.id,
-            op: attached.resume(fenced),
+        let requests = hosted.map(|attached| {
+            attached.resumed_after_call = self.mailbox.last_call();
+            Request {
+                queue: attached.queue.id,
+                op: attached.resume(fenced),
+            }
         });
         requests.collect()
     }
@@ -150,7 +153,7 @@ impl Shared {
         }
         let mut is_new = false;
         let mut consumers = self.consumers.lock();
-        responses.retain(|response| match response {
+        responses.retain_mut(|response| match response {
             Response::Deliver {
                 consumer,
                 deliveries,
@@ -182,7 +185,11 @@ impl Shared {
                     && let Some(getter) = self.mailbox.getter(*call)
                     && let Some(attached) = consumers.get_mut(&getter)
                 {
-                    attached.hold([delivered.position]);
+                    if attached.is_taken_back(*call) {
+                        *reply = Reply::Unavailable;
+                    } else {
+                        attached.hold([delivered.position]);
+                    }
                 }
                 true
             }

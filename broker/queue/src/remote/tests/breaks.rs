@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 
 use crate::classic::{Input, Suspicion};
-use crate::testing::{Broker, Client, message};
+use crate::testing::{Broker, Client, message, text};
 use crate::{Config, ConsumeRequest, Outcome};
 
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -257,4 +257,29 @@ async fn a_refusal_after_a_closed_connection_ends_the_grace() {
     let mut case = Holding::with_grace(HOUR).await;
     drop(case.close_on_the_way().await);
     assert_eq!(timeout(LONG, case.near.bodies(1)).await.unwrap(), ["held"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_get_that_crosses_a_resume_does_not_give_its_message_twice() {
+    let (home, other) = Broker::pair_with(Config::default()).await;
+    let queue = home.declare("q", true, &[]).await;
+    other.declare("q", true, &[]).await;
+    let (mut client, links) = (other.client(), &other.queues.links);
+    let bodies = Vec::from_iter((0..20).map(|number| number.to_string()));
+    for body in &bodies {
+        assert!(client.put(&queue, message(body)).await);
+    }
+    for body in &bodies {
+        let got = client.session.get(client.channel, &queue, false);
+        for resumes in links
+            .sessions()
+            .iter()
+            .filter_map(|of| of.resumes_of(queue.id))
+        {
+            links.send(links.host(&queue), resumes);
+        }
+        let (delivery, _) = got.await.unwrap().unwrap();
+        assert_eq!(text(&delivery.message), *body);
+    }
+    assert!(client.get(&queue).await.is_none());
 }
