@@ -34,11 +34,16 @@ const ABSENT: &str = "Dead";
 /// Wait for a group that is no longer listed: its new coordinator may still be loading it.
 const HANDOVER: Duration = Duration::from_secs(15);
 
+/// Wait for a coordinator that leads its partition but does not answer.
+const ASK_AGAIN: Duration = Duration::from_secs(2);
+
 /// The counts of failed records are in no view that the operator watches.
 const RECOUNT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Observation {
     group: Option<admin::Group>,
+    /// The group's coordinator did not answer, so a missing `group` proves nothing.
+    is_unanswered: bool,
     offsets: Option<admin::Topic>,
     /// Those of `spec.topics` that exist.
     topics: Vec<admin::Topic>,
@@ -91,10 +96,9 @@ impl Declared for ConsumerGroup {
                 .as_ref()
                 .is_some_and(|reset| reset.request_id == status.request_id)
         };
-        let group = match brokers.group(self.id()).await {
-            // The coordinator is moving. The report asks again soon for a group that has vanished.
-            Err(error) if error.code() == Some(ErrorCode::Unavailable) => None,
-            answer => found(answer).doing("describe the group")?,
+        let (group, is_unanswered) = match brokers.group(self.id()).await {
+            Err(error) if error.code() == Some(ErrorCode::Unavailable) => (None, true),
+            answer => (found(answer).doing("describe the group")?, false),
         };
         Ok(Observation {
             reset: self
@@ -103,6 +107,7 @@ impl Declared for ConsumerGroup {
                 .and_then(|status| status.reset.clone())
                 .filter(is_asked),
             group,
+            is_unanswered,
             offsets: found(brokers.topic(OFFSETS_TOPIC).await).doing("describe a topic")?,
             failures: found(brokers.failures(self.id()).await)
                 .doing("read the group's failure policy")?,
@@ -143,14 +148,20 @@ impl Declared for ConsumerGroup {
         let health = health::of(self.id(), observation.offsets.as_ref(), &observation.topics);
         let slo = self.spec.slo.as_ref();
         // The brokers do not list a group while it has no coordinator.
-        if observation.group.is_none() && health.available == Some(false) {
+        let is_down = observation.group.is_none() && health.available == Some(false);
+        if is_down || observation.is_unanswered {
+            let health = if is_down {
+                health
+            } else {
+                health::unanswered()
+            };
             let unknown = slo.map(|_| health.cause.finding(LAG_WITHIN_SLO, None));
             return Report {
                 status: before,
                 ready: Err(health.cause.clone()),
                 health,
                 findings: unknown.into_iter().collect(),
-                again: None,
+                again: (!is_down).then_some(ASK_AGAIN),
             };
         }
         let seen = observe(&self.spec.topics, observation.group.as_ref());

@@ -427,6 +427,12 @@ impl Admin {
         self.get(&["v1", "groups"]).await
     }
 
+    /// As [`Self::groups`], but fails while a coordinator is unavailable. Release 0.2.0 leaves its groups out.
+    pub async fn every_group(&self) -> Result<Vec<GroupSummary>, Error> {
+        let query = [("complete", "true".to_owned())];
+        self.json(Method::GET, &["v1", "groups"], &query, &()).await
+    }
+
     pub async fn group(&self, id: &str) -> Result<Group, Error> {
         self.get(&["v1", "groups", id]).await
     }

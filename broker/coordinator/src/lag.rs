@@ -40,6 +40,8 @@ pub(super) use position::{
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Report {
     pub groups: Vec<Group>,
+    /// The partitions of the offsets topic that were read. One that is still loading is missing, and so are its groups.
+    pub partitions: BTreeSet<i32>,
     /// When the commits were read. `None` before the first measurement.
     pub measured_at: Option<Instant>,
 }
@@ -106,7 +108,7 @@ pub(super) async fn monitor(coordinators: Weak<Inner>) {
 }
 
 async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen) -> Report {
-    let mut standings = standings(inner).await;
+    let (mut standings, partitions) = standings(inner).await;
     let measured_at = Some(Instant::now());
     declared::add(inner, &mut standings).await;
     let image = inner.metadata.image();
@@ -144,6 +146,7 @@ async fn measure(inner: &Inner, memory: &mut Memory, seen: &mut held_back::Seen)
     held_back::name(inner, &mut groups).await;
     Report {
         groups,
+        partitions,
         measured_at,
     }
 }
@@ -157,7 +160,7 @@ async fn confirm_commits(
 ) -> HashSet<(GroupId, Ask)> {
     let mut confirmed = HashSet::new();
     if (positions.iter()).any(|(ask, position)| is_overtaken(ask.offset.0, *position)) {
-        for standing in standings(inner).await {
+        for standing in standings(inner).await.0 {
             let asks = standing.offsets.iter().filter_map(|c| question(c, image));
             confirmed.extend(asks.map(|ask| (standing.id.clone(), ask)));
         }
@@ -165,16 +168,21 @@ async fn confirm_commits(
     confirmed
 }
 
-async fn standings(inner: &Inner) -> Vec<Standing> {
+/// The groups of this broker, and the partitions of the offsets topic from which they were read.
+async fn standings(inner: &Inner) -> (Vec<Standing>, BTreeSet<i32>) {
     // A shard that is not ready is measured in a later round.
-    let (standings, _) = inner.groups.each(|groups| look(&groups.state)).await;
-    let mut standings: Vec<_> = standings.into_iter().flatten().collect();
+    let (standings, _) = inner
+        .groups
+        .each_by_partition(|groups| look(&groups.state))
+        .await;
+    let partitions = standings.keys().copied().collect();
+    let mut standings: Vec<_> = standings.into_values().flatten().collect();
     let image = inner.metadata.image();
     for standing in &mut standings {
         standing.membership = membership::of(&standing.description, &image);
     }
     share::add_start_offsets(inner, &mut standings).await;
-    standings
+    (standings, partitions)
 }
 
 fn look(state: &State) -> Vec<Standing> {

@@ -14,6 +14,7 @@ mod cluster;
 mod config;
 mod groups;
 mod lag;
+mod listing;
 mod metrics;
 mod offsets;
 mod partitions;
@@ -43,6 +44,7 @@ pub use cluster::Timeouts;
 pub use config::Config;
 pub use groups::TOPIC as OFFSETS_TOPIC;
 pub use lag::{NAME_PRODUCERS, Report};
+pub use listing::Incomplete;
 pub use metrics::is_dead_letter;
 pub use offsets::{Existing, ResetError, is_start_from};
 pub use partitions::{by_topic, of_topic};
@@ -180,11 +182,6 @@ impl Coordinators {
     /// do not answer are left out.
     pub async fn groups(&self) -> Vec<api::admin::Group> {
         remote::groups_of_all(&self.0.mesh, &self.0.metadata).await
-    }
-
-    /// As [`Self::groups`], but `None` if a serving broker does not answer.
-    pub async fn every_group(&self) -> Option<Vec<api::admin::Group>> {
-        remote::every_group(&self.0.mesh, &self.0.metadata).await
     }
 
     /// The committed offsets of a group in a topic, by partition. Empty while its coordinator does not answer.

@@ -2,7 +2,7 @@
 //! the group, the topic or the leadership it is about.
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};

@@ -11,6 +11,7 @@ use futures::future::BoxFuture;
 use model::{BrokerId, TopicId, TopicPartition};
 
 use super::lag::{Ask, Position, Positions, get_asks, get_positions, put_asks, put_positions};
+use super::listing::Listing;
 use super::{Coordinators, DeleteError, Existing, ResetError, Unavailable};
 
 /// First byte of a request.
@@ -25,6 +26,8 @@ const COMMITTED: u8 = 4;
 const RESET: u8 = 5;
 /// A commit in the group's name, in JSON.
 const COMMIT: u8 = 6;
+/// As [`GROUPS`], with the partitions of the offsets topic that they cover. Release 0.2.0 gives an empty answer.
+const LISTING: u8 = 7;
 
 /// Answers to [`DELETE`]; any other byte means that the coordinator cannot answer now.
 const DELETED: u8 = 0;
@@ -65,6 +68,11 @@ impl Handler for Server {
                 let report = self.coordinators.report();
                 let json = serde_json::to_vec(&report.groups).unwrap_or_default();
                 Box::pin(std::future::ready(Bytes::from(json)))
+            }
+            Ok(LISTING) => {
+                let report = self.coordinators.report();
+                let json = serde_json::to_vec(&(&report.groups, &report.partitions));
+                Box::pin(std::future::ready(json.unwrap_or_default().into()))
             }
             Ok(DELETE) => {
                 let coordinators = self.coordinators.clone();
@@ -131,12 +139,19 @@ pub(super) async fn groups_of_all(mesh: &Mesh, metadata: &metadata::Handle) -> V
     groups
 }
 
-/// Groups of all brokers that are not fenced. `None` if one of those does not answer.
-pub(super) async fn every_group(mesh: &Mesh, metadata: &metadata::Handle) -> Option<Vec<Group>> {
-    let image = metadata.image();
-    let serving = image.brokers.values().filter(|broker| !broker.fenced);
-    let answers = futures::future::join_all(serving.map(|broker| groups_of(mesh, broker.id))).await;
-    Some(answers.into_iter().collect::<Option<Vec<_>>>()?.concat())
+/// `None` if the broker does not answer.
+pub(super) async fn listing(mesh: &Mesh, broker: BrokerId) -> Option<Listing> {
+    let request = Bytes::from_static(&[LISTING]);
+    let json = mesh
+        .call(broker, Service::Coordinator, request)
+        .await
+        .ok()?;
+    let (groups, partitions) = if json.is_empty() {
+        (groups_of(mesh, broker).await?, None)
+    } else {
+        serde_json::from_slice(&json).ok()?
+    };
+    Some(Listing { groups, partitions })
 }
 
 async fn groups_of(mesh: &Mesh, broker: BrokerId) -> Option<Vec<Group>> {

@@ -230,15 +230,27 @@ impl<M: Machine> Runtime<M> {
         &self,
         look: impl Fn(&M) -> T + Clone + Send + 'static,
     ) -> (Vec<T>, Option<Unavailable>) {
-        let mailboxes: Vec<_> = self.0.shards.read().values().map(Slot::mailbox).collect();
-        let (mut found, mut incomplete) = (Vec::new(), None);
-        for mailbox in mailboxes {
+        let (found, incomplete) = self.each_by_partition(look).await;
+        (found.into_values().collect(), incomplete)
+    }
+
+    /// As [`Self::each`], with the partition of each machine.
+    pub(crate) async fn each_by_partition<T: Send + 'static>(
+        &self,
+        look: impl Fn(&M) -> T + Clone + Send + 'static,
+    ) -> (BTreeMap<i32, T>, Option<Unavailable>) {
+        let mailbox_of = |(partition, slot): (&i32, &Slot<M>)| (*partition, slot.mailbox());
+        let mailboxes: Vec<_> = self.0.shards.read().iter().map(mailbox_of).collect();
+        let (mut found, mut incomplete) = (BTreeMap::new(), None);
+        for (partition, mailbox) in mailboxes {
             let seen = match mailbox {
                 Ok(requests) => ask(&requests, look.clone()).await,
                 Err(unavailable) => Err(unavailable),
             };
             match seen {
-                Ok(seen) => found.push(seen),
+                Ok(seen) => {
+                    found.insert(partition, seen);
+                }
                 // The new coordinator answers for a partition that has moved.
                 Err(Unavailable::NotCoordinator) => {}
                 Err(unavailable) => incomplete = Some(unavailable),

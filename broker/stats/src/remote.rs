@@ -106,7 +106,7 @@ pub(crate) async fn group(
             Ok(answer) => Some(answer),
             // An older release can only list its groups.
             Err(Unanswered::Call(peer::Error::Refused(_))) => {
-                let groups = parts.coordinators.every_group().await?;
+                let groups = parts.coordinators.every_group().await.ok()?;
                 Some(Ok(groups.into_iter().find(|group| group.summary.id == id)))
             }
             Err(_) => None,

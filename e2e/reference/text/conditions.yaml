@@ -451,6 +451,9 @@ ConsumerGroup:
       CoordinatorOffline: &no-coordinator
         - The group's partition of `__consumer_offsets` has no leader.
         - See the [runbook](../runbooks/partition-offline.md).
+      CoordinatorUnanswered: &unanswered
+        - The group's coordinator is loading its groups, or cannot be reached. The status shows its last answer.
+        - If it lasts, run `millrace cluster health`.
       UnderMinInSync: &no-commits
         - The group's partition of `__consumer_offsets` has too few in-sync replicas, so commits fail.
         - See the [runbook](../runbooks/partition-under-min-isr.md).
@@ -458,6 +461,8 @@ ConsumerGroup:
     False, True:
       CoordinatorOffline: *no-coordinator
       UnderMinInSync: *no-commits
+    Unknown, Unknown:
+      CoordinatorUnanswered: *unanswered
     True, True:
       PartitionsOffline:
         - Partitions of `spec.topics` have no leader.
@@ -476,6 +481,7 @@ ConsumerGroup:
     Unknown:
       NothingCommitted: The group has no commit, and the brokers measure no partition of `spec.topics` yet. The topics may not exist.
       CoordinatorOffline: *no-coordinator
+      CoordinatorUnanswered: *unanswered
       UnderMinInSync: *no-commits
   RetentionSafe:
     meaning: >-

@@ -38,6 +38,12 @@ pub(super) fn of(group: &str, offsets: Option<&admin::Topic>, topics: &[admin::T
     Health::sound("the group can commit and read")
 }
 
+/// The coordinator's partition has a leader, which is loading its groups or cannot be reached.
+pub(super) fn unanswered() -> Health {
+    let message = "the group's coordinator does not answer; the status shows its last answer";
+    Health::new(None, None, Cause::new("CoordinatorUnanswered", message))
+}
+
 /// Kafka's choice of a group's partition: Java's hash of the id, without its sign.
 fn partition_of(group: &str, partitions: usize) -> usize {
     let step = |hash: i32, unit: u16| hash.wrapping_mul(31).wrapping_add(unit.into());

@@ -102,3 +102,28 @@ fn a_declared_group_without_a_client_has_lag_and_no_state() {
     };
     assert_eq!(observe(&["a".to_owned()], Some(&g)), expected);
 }
+
+#[test]
+fn a_coordinator_that_does_not_answer_is_not_taken_for_a_missing_group() {
+    let resource: ConsumerGroup = serde_json::from_value(serde_json::json!({
+        "apiVersion": "millrace.dev/v1alpha1", "kind": "ConsumerGroup", "metadata": { "name": "g" },
+        "spec": { "clusterRef": { "name": "main" }, "topics": ["a"] },
+        "status": { "state": "Stable", "members": 2 },
+    }))
+    .unwrap();
+    let observation = Observation {
+        group: None,
+        is_unanswered: true,
+        offsets: None,
+        topics: Vec::new(),
+        reset: None,
+        failures: None,
+        waits: None,
+    };
+    let report = resource.report(&observation, false);
+    assert_eq!(
+        (report.status.members, report.health.available),
+        (Some(2), None)
+    );
+    assert!(report.ready.is_err() && report.again.is_some());
+}

@@ -48,7 +48,7 @@ fn partition(partition: i32, lag: Option<(i64, f64)>) -> GroupPartition {
     }
 }
 
-fn group() -> Group {
+pub(crate) fn group() -> Group {
     Group {
         summary: GroupSummary {
             id: "g".into(),
@@ -93,7 +93,7 @@ fn series_carry_the_names_that_rules_read() {
     };
     let report = Report {
         groups: vec![group()],
-        measured_at: None,
+        ..Report::default()
     };
     let text = text(report, vec![dead]);
     for line in [

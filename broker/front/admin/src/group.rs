@@ -6,21 +6,36 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use broker_coordinator::DeleteError;
+use serde::Deserialize;
 
 use super::Api;
-use super::error::Failure;
+use super::error::{Failure, Params};
 
-pub(super) async fn list(State(api): State<Api>) -> Json<Vec<GroupSummary>> {
-    let mut groups: Vec<GroupSummary> = api
-        .parts
-        .coordinators
-        .groups()
-        .await
-        .into_iter()
-        .map(|group| group.summary)
-        .collect();
+#[derive(Deserialize)]
+pub(super) struct Listed {
+    /// Refuses the request where the list would lack the groups of a coordinator.
+    #[serde(default)]
+    complete: bool,
+}
+
+pub(super) async fn list(
+    State(api): State<Api>,
+    Params(Listed { complete }): Params<Listed>,
+) -> Result<Json<Vec<GroupSummary>>, Failure> {
+    let coordinators = &api.parts.coordinators;
+    let groups = if complete {
+        coordinators.every_group().await.map_err(|cause| {
+            let message = format!(
+                "{cause}, so the list would lack groups; try again when the cluster is healthy"
+            );
+            Failure::new(ErrorCode::Unavailable, message)
+        })?
+    } else {
+        coordinators.groups().await
+    };
+    let mut groups: Vec<GroupSummary> = groups.into_iter().map(|group| group.summary).collect();
     groups.sort_by(|a, b| a.id.cmp(&b.id));
-    Json(groups)
+    Ok(Json(groups))
 }
 
 pub(super) async fn show(

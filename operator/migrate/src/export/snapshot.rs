@@ -47,7 +47,7 @@ impl Snapshot {
             }
         }
         if options.wants(Kind::Group) {
-            let described = stream::iter(admin.groups().await?)
+            let described = stream::iter(admin.every_group().await?)
                 .map(|group| async move { or_none(admin.group(&group.id).await.map(Some)) });
             let groups: Vec<_> = described.buffered(GROUPS_AT_ONCE).try_collect().await?;
             snapshot.groups = groups.into_iter().flatten().collect();

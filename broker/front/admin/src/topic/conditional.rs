@@ -62,15 +62,18 @@ fn check_queues(image: &Image, topic: &Topic) -> Result<(), Failure> {
 }
 
 async fn check_groups(api: &Api, image: &Image, topic: &Topic) -> Result<(), Failure> {
-    let Some(offsets) = super::find(image, OFFSETS_TOPIC) else {
+    if super::find(image, OFFSETS_TOPIC).is_none() {
         return Ok(());
-    };
-    let groups = api.parts.coordinators.every_group().await;
-    let Some(groups) = groups.filter(|_| offsets.partitions.iter().all(|p| p.leader.is_some()))
-    else {
-        let message = "a group coordinator does not answer, so the topic may have consumers";
-        return Err(Failure::new(ErrorCode::Unavailable, message));
-    };
+    }
+    let groups = api
+        .parts
+        .coordinators
+        .every_group()
+        .await
+        .map_err(|cause| {
+            let message = format!("{cause}, so the topic may have consumers");
+            Failure::new(ErrorCode::Unavailable, message)
+        })?;
     // The members of a group that is rebalancing have no assignment, so its commits count too.
     let reads = |group: &&Group| {
         let assigned = group
