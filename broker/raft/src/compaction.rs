@@ -20,7 +20,7 @@ const LARGE_BYTES_MIN: u64 = 1 << 20;
 /// How much longer the log of a group with a large state may become.
 const RARELY: u64 = 4;
 
-/// A group's disk use on this broker.
+/// What a group takes on this broker's disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Footprint {
     /// Of the entries that are not purged.

@@ -120,7 +120,6 @@ impl Wal {
         for hole in &recovered.holes {
             let path = file::path(dir, hole.at.file);
             tracing::error!(path = %path.display(), byte = hole.at.offset, "the write-ahead log is damaged, and its other records are kept; check the disk");
-            hole.fill(&file::open(&path)?)?;
         }
         if let Some(last) = recovered.files.values().next_back() {
             // A crash may have come while the file was being allocated, or before its last records were synced.
@@ -161,10 +160,15 @@ impl Wal {
             Arc::clone(&stopping),
             (room, Arc::clone(&backlog), synced.clone()),
         )?;
+        let holes = recovered.holes;
         let thread = std::thread::Builder::new()
             .name("wal".to_owned())
             .spawn(move || {
-                writer.run(&waiting, &failing);
+                if writer.repair(cuts, &holes, &failing) {
+                    writer.run(&waiting, &failing);
+                } else {
+                    writer.refuse(&waiting);
+                }
                 drop(keep);
             })?;
         let wal = Self {
@@ -178,9 +182,6 @@ impl Wal {
             stopping,
             synced,
         };
-        if !cuts.is_empty() {
-            wal.write(cuts, Box::new(drop));
-        }
         Ok((wal, thread))
     }
 

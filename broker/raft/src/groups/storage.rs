@@ -1,6 +1,7 @@
 //! A broker's Raft files before any group runs, and before the broker talks to others.
 
-use std::fs;
+mod damaged_copy;
+
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -35,8 +36,10 @@ impl Storage {
         let (wal, writer) = Wal::repair_and_open(&dir.join("wal"), wal_config, keep, |groups| {
             hurt.extend(groups);
             goals.distrust(groups.iter().copied())?;
-            if !groups.is_empty() {
-                keep_copy(dir);
+            if groups.is_empty() {
+                damaged_copy::expire(dir);
+            } else {
+                damaged_copy::keep(dir);
             }
             Ok(())
         })?;
@@ -76,33 +79,5 @@ impl Storage {
     /// Every group keeps its log, and rejoins as if it had lost it. Blocks.
     pub fn distrust(&self) -> io::Result<()> {
         self.goals.distrust(self.wal.groups())
-    }
-}
-
-/// The repair drops a hurt group's entries behind the damage, and they may have no other copy. Only the latest copy is kept.
-fn keep_copy(dir: &Path) {
-    let copy = dir.join("wal.damaged");
-    let _absent = fs::remove_dir_all(&copy);
-    let copied = fs::create_dir(&copy).and_then(|()| {
-        for file in fs::read_dir(dir.join("wal"))? {
-            let file = file?;
-            if file
-                .path()
-                .extension()
-                .is_some_and(|extension| extension == "wal")
-            {
-                fs::copy(file.path(), copy.join(file.file_name()))?;
-            }
-        }
-        Ok(())
-    });
-    match copied {
-        Ok(()) => {
-            tracing::warn!(copy = %copy.display(), "the write-ahead log was copied before its repair; remove the copy once the cluster is healthy")
-        }
-        Err(error) => {
-            let _partial = fs::remove_dir_all(&copy);
-            tracing::warn!(%error, "the write-ahead log is repaired without a copy");
-        }
     }
 }

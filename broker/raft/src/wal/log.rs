@@ -345,7 +345,8 @@ impl Replay {
     }
 
     /// The log up to its first missing entry, and whether that cuts off others. A term that changes across one of the
-    /// `holes` ends it too, because the hole may hide a truncation. It cannot where the only leader begins its next term.
+    /// `holes` ends it too, because the hole may hide a truncation. It hides none if this member has voted for only one
+    /// broker, and the next entry opens the next term.
     pub(super) fn finish(self, holes: &[Position]) -> (Log, bool) {
         let mut log = Log {
             vote: self.vote,

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use self::reclaim::Shrinking;
 use super::super::GroupId;
+use super::damage::Hole;
 use super::log::Position;
 use super::record::{HEADER_BYTES, Kind, Record};
 use super::room::{Backlog, Room};
@@ -89,6 +90,29 @@ impl Writer {
         Ok(writer)
     }
 
+    /// Writes the `cuts` of the damaged groups, and only then fills the `holes`. A start that finds neither could join
+    /// entries of two logs. Returns false if the disk has failed.
+    pub(super) fn repair(
+        &mut self,
+        cuts: Vec<Record>,
+        holes: &[Hole],
+        failing: &watch::Sender<bool>,
+    ) -> bool {
+        let repaired = self.round(cuts).and_then(|()| {
+            // The cuts may have begun a new file, and freed one with a hole.
+            let files = self.files.read().clone();
+            let mut present = holes
+                .iter()
+                .filter_map(|hole| Some((hole, files.get(&hole.at.file)?)));
+            present.try_for_each(|(hole, file)| hole.fill(file))
+        });
+        if let Err(error) = &repaired {
+            tracing::error!(%error, "the repair of the write-ahead log failed; this broker stops");
+            failing.send_replace(true);
+        }
+        repaired.is_ok()
+    }
+
     /// Works until it is told to stop, all senders are gone, or the disk fails: then it refuses.
     pub(super) fn run(&mut self, waiting: &mpsc::Receiver<Request>, failing: &watch::Sender<bool>) {
         let mut going = true;
@@ -132,7 +156,7 @@ impl Writer {
     }
 
     /// Whoever waits for the backlog to shrink must hear of it, too: what he offers then is refused.
-    fn refuse(&self, waiting: &mpsc::Receiver<Request>) {
+    pub(super) fn refuse(&self, waiting: &mpsc::Receiver<Request>) {
         while let Ok(Request::Write { records, done }) = waiting.recv() {
             self.backlog.drain(bytes_of(&records));
             done(Err(stopped()));

@@ -112,5 +112,11 @@ async fn a_hole_that_hides_a_truncation_does_not_join_two_logs() {
     let each = entry(0, 1, 64).0.len();
     bytes[3 * each..4 * each + record::HEADER_BYTES].fill(0);
     std::fs::write(&path, bytes).expect("changed");
+    // This start fails before it has written the cut.
+    let impossible = Config {
+        file_bytes: usize::MAX,
+        ..config()
+    };
+    assert!(Wal::open(dir.path(), impossible, ()).is_err());
     assert_eq!(repaired(dir.path()).0, [(0, 1), (1, 1), (2, 1)].into());
 }
