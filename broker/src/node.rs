@@ -103,7 +103,7 @@ async fn note_life(data_dir: &DataDir, witness: &Arc<Witness>, epoch: i64) {
         spawn_blocking(move || witness.begin_life(epoch))
     );
     if let Ok(Err(error)) = begun {
-        tracing::warn!(%error, "this start is not stored yet; free space on the disk");
+        tracing::warn!(%error, "cannot write this start to the file `history`; free space on the disk");
     }
 }
 

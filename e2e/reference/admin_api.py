@@ -10,7 +10,7 @@ from wording import Wording
 # A route is listed under the first title whose pattern matches the start of its path.
 TITLES = {
     "Probes and metrics": r"/(?!v1/)",
-    "Cluster": r"/v1/(cluster|changes|configs|connections|features|figures|health|history|listeners|log-dirs|security)",
+    "Cluster": r"/v1/(cluster|changes|configs|connections|features|figures|health|history|listeners|log-dirs|recovery|security)",
     "Restarts": r"/v1/(pre-stop|restart-permit|brokers/.*/(drain|verdict))",
     "Rebalancing and scaling": r"/v1/(brokers|cordon|rebalance|shards)",
     "Topics and partitions": r"/v1/(topics|partitions)",

@@ -55,7 +55,7 @@ impl Note {
         }
     }
 
-    /// For a change in the brokers. `is_drift`: the spec had been applied, so another hand made the difference.
+    /// For a change in the brokers. `is_drift`: the spec had been applied, so the brokers were changed directly.
     pub(crate) fn changed(is_drift: bool, message: String) -> Self {
         Self::normal(if is_drift { "Corrected" } else { "Altered" }, message)
     }

@@ -99,7 +99,7 @@ async fn elect(
             choices.push(choice);
         }
     }
-    // Brokers tell an unclean election by its command.
+    // Clean and unclean choices go into separate commands, because brokers count unclean elections by command.
     let (clean, unclean): (Vec<_>, Vec<_>) =
         choices.into_iter().partition(|choice| choice.is_clean);
     for choices in [clean, unclean]

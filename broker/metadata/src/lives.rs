@@ -11,7 +11,7 @@ use std::time::Duration;
 use broker_peer::{Encode, Json, Mesh, Question, Service};
 use broker_raft::Group;
 use machine::metadata::command::Command;
-use machine::metadata::recovery::{LEVEL, Request};
+use machine::metadata::recovery::Request;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -86,7 +86,7 @@ pub(super) async fn fence_ended(
         return Err(Unavailable);
     }
     let image = metadata.image();
-    if image.level < LEVEL {
+    if !image.fences_together() {
         for &(id, epoch) in suspects {
             tracing::info!(broker = %id, epoch, "broker is gone: fenced");
             metadata
@@ -133,7 +133,7 @@ impl Handle {
         awaited > self.image().recoveries
     }
 
-    /// Waits until the controller has fenced the lives that have ended, for as long as there is no controller.
+    /// Waits until the controller has fenced the lives that have ended. Without a controller it waits for ever.
     pub(super) async fn await_fences(&self) {
         let Keeper::Group { mesh, life, .. } = &self.0.keeper else {
             return;

@@ -8,12 +8,15 @@ use std::time::Duration;
 use broker_raft::{GroupId, Groups, Report};
 use machine::metadata::command::Command;
 use machine::metadata::image::Image;
-use machine::metadata::recovery::{LEVEL, Request, ShardView};
+use machine::metadata::recovery::{Request, ShardView};
 use machine::metadata::shard::Shard;
 use model::{BrokerId, ShardId};
 use tokio::time::{Instant, sleep};
 
 use super::Handle;
+
+#[cfg(test)]
+mod tests;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// While a broker has just started, since its readiness waits for this.
@@ -38,7 +41,7 @@ pub(super) async fn supervise(metadata: Handle, groups: Groups) {
             quick_until = Instant::now() + QUICK_FOR;
         }
         let has_shards =
-            |image: &std::sync::Arc<Image>| image.level >= LEVEL && !image.shards.is_empty();
+            |image: &std::sync::Arc<Image>| image.observes_shards() && !image.shards.is_empty();
         if images.wait_for(has_shards).await.is_err()
             || controller.wait_for(|id| *id == this).await.is_err()
         {

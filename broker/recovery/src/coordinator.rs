@@ -10,6 +10,7 @@ use broker_peer::{Address, Encode, Json, Mesh, Question, Service};
 use broker_raft::{GroupId, Groups};
 use futures::future::BoxFuture;
 use machine::metadata::image::{Image, Listener};
+use machine::metadata::restarted::Kept;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
@@ -164,6 +165,11 @@ impl Coordinator {
             drop(deciding);
             return self.forward(source, request, forwards).await;
         }
+        if let Some(id) = request.keep.iter().find(|id| !report.kept.contains(id)) {
+            return Err(Refusal::Undecided(format!(
+                "broker {id} must be kept, but it does not answer or has no data; start it, or read the plan again"
+            )));
+        }
         if request.dry_run {
             return Ok(answer(RecoveryState::Planned, report));
         }
@@ -254,6 +260,7 @@ impl Coordinator {
                 let survivor = Survivor {
                     incarnation: statement.history.incarnation,
                     is_empty: statement.is_new && !statement.history.is_cut,
+                    kept: statement.kept.unwrap_or(Kept::All),
                     groups: reports.swap_remove(at).1,
                 };
                 survivors.insert(id, survivor);

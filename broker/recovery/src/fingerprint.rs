@@ -67,8 +67,10 @@ mod tests {
         let (file, copy) = (dir.path().join("file"), dir.path().join("copy"));
         fs::write(&file, "x").expect("written");
         fs::copy(&file, &copy).expect("copied");
-        let [before, now, copied] =
-            [&file, &file, &copy].map(|path| Fingerprint::of(path).expect("exists"));
+        let [before, now, copied] = [&file, &file, &copy].map(|path| Fingerprint {
+            boot: Some("this".to_owned()),
+            ..Fingerprint::of(path).expect("exists")
+        });
         assert_eq!(before.kept(&now), Kept::All);
         assert_eq!(before.kept(&copied), Kept::Unknown);
         let rebooted = Fingerprint {

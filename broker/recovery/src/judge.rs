@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use machine::metadata::restarted::Kept;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,9 @@ pub(crate) struct Statement {
     pub(crate) is_serving: bool,
     /// The directory has no past that a recovery could have left out.
     pub(crate) is_new: bool,
+    /// How much of its last life's data it has. `None` once this life has registered, which tells the metadata.
+    #[serde(default)]
+    pub(crate) kept: Option<Kept>,
     /// The latest forced recovery.
     pub(crate) order: Option<Order>,
     /// Its knowledge of that peer.
@@ -29,7 +33,7 @@ pub(crate) struct Statement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Stop {
     #[error(
-        "this data directory is older than broker {0} has seen it: it is a restored snapshot, a clone, or a disk that was replaced. Start the broker again: it keeps its files, and rejoins as a broker that has lost data. If a newer copy of the directory exists, start it on that one"
+        "this data directory is older than broker {0} has seen it: it is a restored snapshot, a clone or a replaced disk, or the end of its write-ahead log is damaged. Start the broker again: it keeps its files, and rejoins as a broker that has lost data. If a newer copy of the directory exists, start it on that one"
     )]
     WentBack(BrokerId),
     #[error(
@@ -64,6 +68,18 @@ impl Statement {
                 && !self.is_new
                 && !order.keeps(incarnation))
     }
+}
+
+/// As [`judge`], for a peer that has dialed this broker. It may be a clone of the cluster that was recovered elsewhere.
+/// So a broker that serves takes a recovery only from the peers at its known addresses.
+pub(crate) fn judge_caller(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {
+    let order = theirs.order.as_ref();
+    if own.is_serving && order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
+        return Verdict::Refuse(
+            "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it",
+        );
+    }
+    judge(own, peer, theirs)
 }
 
 pub(crate) fn judge(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api::admin::{PartitionName, QueueName, QuorumGroup, RecoveredGroup, RecoveryReport};
 use broker_raft::{Forced, GroupId, Report};
 use machine::metadata::image::{Image, QueueKind};
-use machine::metadata::recovery::LEVEL;
+use machine::metadata::restarted::Kept;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -24,6 +24,9 @@ pub(crate) struct Order {
     pub(crate) kept: Vec<(BrokerId, Uuid)>,
     /// The registered directories that do not.
     pub(crate) lost: Vec<(BrokerId, Uuid)>,
+    /// The directories that this broker has admitted since. They stay admitted if they lose their copy of the order.
+    #[serde(default)]
+    pub(crate) joined: Vec<(BrokerId, Uuid)>,
     pub(crate) groups: Vec<Forced>,
     /// The metadata are at a level that knows of recoveries.
     pub(crate) resumes: bool,
@@ -36,7 +39,15 @@ impl Order {
     }
 
     pub(crate) fn keeps(&self, incarnation: Uuid) -> bool {
-        self.kept.iter().any(|(_, kept)| *kept == incarnation)
+        let mut members = self.kept.iter().chain(&self.joined);
+        members.any(|(_, member)| *member == incarnation)
+    }
+
+    pub(crate) fn admit(&mut self, broker: BrokerId, incarnation: Uuid) {
+        if !self.keeps(incarnation) {
+            self.joined.retain(|(id, _)| *id != broker);
+            self.joined.push((broker, incarnation));
+        }
     }
 }
 
@@ -45,6 +56,8 @@ impl Order {
 pub(crate) struct Survivor {
     pub(crate) incarnation: Uuid,
     pub(crate) is_empty: bool,
+    /// How much of its last life's data it has. The metadata know no better, because it could not register again.
+    pub(crate) kept: Kept,
     pub(crate) groups: Vec<Report>,
 }
 
@@ -80,7 +93,7 @@ impl<'a> Copies<'a> {
         copies.max_by_key(|(id, report)| (report.last, report.voters.contains(id)))
     }
 
-    /// `known` counts where the longest log's group does not run.
+    /// The voters that the member with the longest log reports, or `known` if its group does not run.
     fn voters(&self, known: &[BrokerId]) -> Vec<BrokerId> {
         let told = self.longest().map(|(_, report)| &report.voters[..]);
         told.filter(|voters| !voters.is_empty())
@@ -175,7 +188,7 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
         .groups
         .iter()
         .any(|forced| forced.group == GroupId::METADATA);
-    order.resumes = image.level >= LEVEL;
+    order.resumes = image.has_forced_recovery();
     let has_data = |id: &&BrokerId| survivors.get(id).is_some_and(|survivor| !survivor.is_empty);
     report.kept = survivors.keys().filter(has_data).map(|id| id.0).collect();
     report.fenced = image
@@ -193,7 +206,13 @@ pub(crate) fn plan(image: &Image, survivors: &Survivors) -> Option<(Order, Recov
 
 fn count_losses(image: &Image, survivors: &Survivors, order: &Order, report: &mut RecoveryReport) {
     let has_files = |id: &BrokerId| survivors.get(id).is_some_and(|survivor| !survivor.is_empty);
-    let is_intact = |id: &BrokerId| has_files(id) && !order.lost.iter().any(|(lost, _)| lost == id);
+    let has_kept = |id: &BrokerId, least: Kept| {
+        has_files(id)
+            && survivors
+                .get(id)
+                .is_some_and(|survivor| survivor.kept >= least)
+            && !order.lost.iter().any(|(lost, _)| lost == id)
+    };
     for topic in image
         .topic_names
         .values()
@@ -204,7 +223,12 @@ fn count_losses(image: &Image, survivors: &Survivors, order: &Order, report: &mu
                 topic: topic.name.to_string(),
                 partition: number,
             };
-            if partition.isr.iter().chain(&partition.elr).any(is_intact) {
+            if partition
+                .isr
+                .iter()
+                .chain(&partition.elr)
+                .any(|id| has_kept(id, Kept::All))
+            {
                 report.partitions_kept += 1;
             } else if partition.replicas.iter().any(has_files) {
                 report.partitions_at_risk.add(name);
@@ -219,7 +243,10 @@ fn count_losses(image: &Image, survivors: &Survivors, order: &Order, report: &mu
         .flat_map(|vhost| vhost.queues.values())
     {
         let (is_whole, has_copy) = match queue.kind {
-            QueueKind::Classic { home } if queue.durable => (is_intact(&home), has_files(&home)),
+            // A classic queue syncs a message before it confirms it.
+            QueueKind::Classic { home } if queue.durable => {
+                (has_kept(&home, Kept::Synced), has_files(&home))
+            }
             QueueKind::Quorum { shard } => {
                 let forced = order
                     .groups

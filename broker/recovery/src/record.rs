@@ -39,7 +39,7 @@ impl Record {
             bytes => bytes?,
         };
         Ok(decode(&bytes).unwrap_or_else(|| {
-            tracing::error!(path = %path.display(), "the file is damaged, and is begun anew; check the disk");
+            tracing::error!(path = %path.display(), "the history file is damaged, and the broker writes a new one; check the disk");
             let mut record = Self::default();
             record.history.is_cut = true;
             record

@@ -16,8 +16,8 @@ use broker_raft::{Groups, Position, Storage, Synced};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use machine::metadata::command::Command;
-use machine::metadata::recovery::{LEVEL, Request};
-use machine::metadata::restarted::Left;
+use machine::metadata::recovery::Request;
+use machine::metadata::restarted::{Kept, Left};
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -28,7 +28,7 @@ use uuid::Uuid;
 use crate::coordinator::Ask;
 use crate::fingerprint::Fingerprint;
 use crate::history::{History, Life};
-use crate::judge::{Statement, Stop, Verdict, judge};
+use crate::judge::{Statement, Stop, Verdict, judge, judge_caller};
 use crate::plan::Order;
 use crate::record::Record;
 
@@ -48,6 +48,7 @@ pub struct Witness {
     started_at: Position,
     is_new: bool,
     fingerprint: Option<Fingerprint>,
+    has_ended_in_order: bool,
     /// The life that has registered, until it is stored.
     unstored: Mutex<Option<Life>>,
     /// The number of the latest order that the metadata must hear of.
@@ -76,6 +77,7 @@ impl Witness {
         incarnation: Uuid,
         stored: Record,
         storage: &Storage,
+        has_ended_in_order: bool,
     ) -> Arc<Self> {
         let mut record = stored.clone();
         let is_damaged = record.incarnation().is_none() && record.history.is_cut;
@@ -99,6 +101,7 @@ impl Witness {
             started_at: storage.synced().get(),
             synced: storage.synced(),
             fingerprint: Fingerprint::of(identity),
+            has_ended_in_order,
             unstored: Mutex::default(),
             awaited: watch::Sender::default(),
             is_registered: AtomicBool::new(false),
@@ -115,7 +118,7 @@ impl Witness {
         self.is_new
     }
 
-    /// The data that the last life has left, unless that life stopped in order.
+    /// The epoch of the last life, and how much of its data a crash would have left.
     pub fn left(&self) -> Option<Left> {
         let record = self.record.lock();
         Some(Left {
@@ -218,7 +221,16 @@ impl Witness {
         })
     }
 
+    /// How much of the last life's data the directory has.
+    fn kept(&self) -> Kept {
+        match self.left().map(|left| left.kept) {
+            None | Some(Kept::Synced) if self.has_ended_in_order => Kept::All,
+            kept => kept.unwrap_or(Kept::Unknown),
+        }
+    }
+
     pub(crate) fn statement_for(&self, peer: BrokerId) -> Statement {
+        let kept = self.kept();
         let record = self.record.lock();
         let is_registered = self.is_registered.load(Ordering::SeqCst);
         let end = if is_registered {
@@ -234,6 +246,7 @@ impl Witness {
             is_registered,
             is_serving: is_registered && self.is_serving.load(Ordering::Relaxed),
             is_new: self.is_new && !is_registered,
+            kept: (!is_registered).then_some(kept),
             order: record.order.clone(),
             seen: record.seen.get(&peer).cloned().unwrap_or_default(),
         }
@@ -241,6 +254,7 @@ impl Witness {
 
     /// A clone may claim a broker's id, so only the peer at the known address (`is_dialed`) is recorded.
     fn hear(&self, peer: BrokerId, theirs: &Statement, is_dialed: bool) -> Verdict {
+        let judge = if is_dialed { judge } else { judge_caller };
         let verdict = judge(&self.statement_for(peer), peer, theirs);
         let mut record = self.record.lock();
         match &verdict {
@@ -257,6 +271,9 @@ impl Witness {
                 }
                 if is_dialed && theirs.is_registered {
                     record.seen.entry(peer).or_default().update(&theirs.history);
+                    if let Some(order) = &mut record.order {
+                        order.admit(peer, theirs.history.incarnation);
+                    }
                 }
             }
             Verdict::Stop(stop) if self.stop.borrow().is_none() => {
@@ -338,7 +355,7 @@ impl Witness {
             };
             if metadata
                 .watch()
-                .wait_for(|image| image.level >= LEVEL)
+                .wait_for(|image| image.has_forced_recovery())
                 .await
                 .is_err()
             {

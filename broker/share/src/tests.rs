@@ -160,11 +160,13 @@ impl Broker {
     }
 
     async fn ask_store(&self, command: Store) -> Reply {
+        let deadline = std::time::Instant::now() + LONG;
         loop {
             match self.shares.ask_store(&self.group, command.clone()).await {
                 Ok(reply) => return reply,
-                Err(_) => tokio::task::yield_now().await,
+                Err(error) => assert!(std::time::Instant::now() < deadline, "{error:?}"),
             }
+            tokio::task::yield_now().await;
         }
     }
 
@@ -224,7 +226,8 @@ async fn the_next_leader_retries_a_record_whose_failure_was_reported_after_its_c
     let broker = Broker::start(false).await;
     let mut report = broker.records("g.inbox", 1).await.remove(0);
     let (groups, inbox) = (&broker.shares.0.groups, broker.partition("g.inbox"));
-    while !groups.commit_for("g", inbox, 1, Existing::Replace).await {}
+    let commit = async { while !groups.commit_for("g", inbox, 1, Existing::Replace).await {} };
+    tokio::time::timeout(LONG, commit).await.expect("a commit");
     broker.await_finished().await.close(Error::NotLeader);
     let source = (
         Bytes::from("millrace-source"),

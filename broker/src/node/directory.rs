@@ -47,6 +47,7 @@ pub(super) fn open(config: &Config, data_dir: &Arc<DataDir>) -> anyhow::Result<O
         identity.incarnation,
         record,
         &storage,
+        super::life::ended_in_order(data_dir).is_some(),
     );
     Ok(Opened {
         identity,

@@ -46,7 +46,7 @@ impl Trends {
     }
 }
 
-/// `None` before the first commit, and while the leader of a partition does not answer.
+/// `None` without a measured partition, and while the leader of a partition does not answer.
 pub(crate) fn lag_records(group: &Group) -> Option<u64> {
     let is_known =
         !group.partitions.is_empty() && group.partitions.iter().all(|of| of.lag_records.is_some());
@@ -60,8 +60,10 @@ fn row(group: &Group, commits: &mut Meter, lags: &mut Meter) -> GroupRow {
     let mut topics: BTreeMap<&str, (u64, u64)> = assigned.map(|of| (&*of.topic, (0, 0))).collect();
     for partition in &group.partitions {
         let (partitions, sum) = topics.entry(&partition.topic).or_default();
-        *partitions += 1;
-        *sum = sum.saturating_add(partition.committed.try_into().unwrap_or(0));
+        if let Ok(committed) = u64::try_from(partition.committed) {
+            *partitions += 1;
+            *sum = sum.saturating_add(committed);
+        }
     }
     let topics = topics.into_iter().map(|(topic, (partitions, sum))| {
         let rate = (partitions > 0)

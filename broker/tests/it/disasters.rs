@@ -2,6 +2,7 @@
 
 mod damaged;
 mod forced;
+mod groups;
 mod outages;
 mod restored;
 
@@ -226,6 +227,7 @@ impl Scene {
             name: "test".to_owned(),
             cluster_id: "it".to_owned(),
             dry_run,
+            keep: Vec::new(),
         };
         until("a recovery", async || {
             self.admin(through).recover(&request).await.ok()

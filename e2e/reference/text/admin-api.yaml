@@ -41,7 +41,7 @@ descriptions:
   GET /v1/security: The certificates of this broker, and its state of TLS between brokers, as JSON.
   POST /v1/recovery: >-
     Forces a recovery from the brokers that answer, or plans one with `dry_run`. It needs `name` and `cluster_id`. A broker answers without a quorum.
-    The answer is 409 while a majority of every Raft group answers.
+    The answer is 409 while a majority of every Raft group answers, and 503 if a broker of `keep` does not answer.
 
   POST /v1/brokers/{id}/drain: >-
     Moves the leaderships of partitions away from a broker. Repeat the request until `leaders` is 0. `stuck` counts the
@@ -93,7 +93,8 @@ descriptions:
   POST /v1/topics/{name}/search: Reads one page of the records that match a filter. It changes nothing.
   POST /v1/topics/{name}/trim: Deletes the oldest records of one partition or of all. The body can ask for a dry run.
 
-  GET /v1/groups: All groups, with their state and lag.
+  GET /v1/groups: >-
+    The groups, with their state and lag. The groups of an unavailable coordinator are left out. With `?complete=true` it answers 503 instead.
   GET /v1/groups/{id}: One group, with its members and the lag of each partition. Answers 503 while its coordinator is unavailable.
   DELETE /v1/groups/{id}: Deletes a group. Answers 409 while it has members.
   GET /v1/groups/{id}/failures: The group's policy for retries and dead letters, with the counts of failed records.

@@ -30,7 +30,8 @@ def test_the_only_copy_of_a_shard_is_read_out_and_then_given_up(cluster, tmp_pat
         assert "queues unavailable" in single.fails("cluster", "health")
         assert "--cluster-id" in single.fails("cluster", "recover")
         assert "cluster id is not" in single.fails("cluster", "recover", "--cluster-id", "another")
-        recover = ("cluster", "recover", "--cluster-id", plan["cluster id"])
+        recover = ("cluster", "recover", "--cluster-id", plan["cluster id"], "--keep", plan["brokers kept"])
+        assert "broker 7 must be kept" in single.fails(*recover, "--keep", 7)
         if form == "json":
             assert single.json(*recover)["state"] == "started"
         else:

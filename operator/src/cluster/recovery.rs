@@ -7,6 +7,7 @@ use api::admin::{RecoveryReport, RecoveryRequest, RecoveryState};
 use api::client;
 use crds::broker_cluster::{Recovery, RecoveryPhase, RecoveryStatus};
 use crds::condition::shortened;
+use futures::future::join_all;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
@@ -68,6 +69,11 @@ pub(super) async fn step(
             RecoveryPhase::Refused => pass.took(Note::warning("RecoveryRefused", message)).await,
         }
     }
+    if request.is_none()
+        && let Some(status) = &mut pass.status.recovery
+    {
+        withdraw(status, Time(pass.now));
+    }
     let Some(status) = pass.status.recovery.clone().filter(|_| !pass.is_paused()) else {
         return Ok(());
     };
@@ -85,6 +91,14 @@ pub(super) async fn step(
     Ok(())
 }
 
+/// `spec.recovery` was removed.
+fn withdraw(status: &mut RecoveryStatus, now: Time) {
+    if status.phase == RecoveryPhase::Waiting {
+        (status.phase, status.time) = (RecoveryPhase::Refused, now);
+        "the request was removed".clone_into(&mut status.message);
+    }
+}
+
 /// A dry run is planned once for each edit of the spec, so that its plan holds still.
 fn is_due(request: &Recovery, status: Option<&RecoveryStatus>, generation: Option<i64>) -> bool {
     status.is_none_or(|status| {
@@ -93,34 +107,75 @@ fn is_due(request: &Recovery, status: Option<&RecoveryStatus>, generation: Optio
     })
 }
 
-/// Asks one broker after the other, ready or not, until one decides.
-async fn ask(pass: &Pass<'_>, deployed: &Deployed, request: &Recovery) -> Outcome {
-    let request = RecoveryRequest {
-        name: request.name.clone(),
-        cluster_id: request.cluster_id.clone(),
-        dry_run: request.dry_run,
+/// Asks every broker for its plan, ready or not. Only then does one of them get the real request.
+async fn ask(pass: &Pass<'_>, deployed: &Deployed, asked: &Recovery) -> Outcome {
+    let mut request = RecoveryRequest {
+        name: asked.name.clone(),
+        cluster_id: asked.cluster_id.clone(),
+        dry_run: true,
+        keep: Vec::new(),
     };
-    let mut waiting = (RecoveryPhase::Waiting, "no broker answers".to_owned());
-    for admin in pass
-        .desk
-        .directory
-        .each_admin(&deployed.namespace, &deployed.name)
-    {
-        match outcome_of(admin.recover(&request).await) {
-            Some(outcome @ (RecoveryPhase::Waiting, _)) => waiting = outcome,
-            Some(outcome) => return outcome,
-            None => {}
+    let directory = &pass.desk.directory;
+    let admins = directory.each_admin(&deployed.namespace, &deployed.name);
+    let answers = join_all(admins.iter().map(|admin| admin.recover(&request))).await;
+    let (planner, plan) = match agreed_plan(answers, asked.dry_run) {
+        Ok(agreed) => agreed,
+        Err(outcome) => return outcome,
+    };
+    if asked.dry_run {
+        return (RecoveryPhase::Planned, plan.summary());
+    }
+    (request.dry_run, request.keep) = (false, plan.kept);
+    outcome_of(admins[planner].recover(&request).await).unwrap_or_else(unanswered)
+}
+
+/// The plan on which the brokers agree, with the index of a broker that made it.
+///
+/// A broker that is cut off sees no majority, and plans a recovery. So one refusal outweighs all plans.
+fn agreed_plan(
+    answers: Vec<Result<RecoveryReport, client::Error>>,
+    is_dry_run: bool,
+) -> Result<(usize, RecoveryReport), Outcome> {
+    let (mut plans, mut outcomes) = (Vec::new(), Vec::new());
+    for (index, answer) in answers.into_iter().enumerate() {
+        match answer {
+            Ok(report) if report.state == RecoveryState::Planned => plans.push((index, report)),
+            Ok(_) if is_dry_run => {
+                let why = "a recovery of this name has already started";
+                return Err((RecoveryPhase::Refused, why.to_owned()));
+            }
+            answer => outcomes.extend(outcome_of(answer)),
         }
     }
-    waiting
+    let with_phase = |phase| outcomes.iter().find(|outcome| outcome.0 == phase).cloned();
+    if let Some(decided) =
+        with_phase(RecoveryPhase::Started).or_else(|| with_phase(RecoveryPhase::Refused))
+    {
+        return Err(decided);
+    }
+    let mut plans = plans.into_iter();
+    let Some(first) = plans.next() else {
+        return Err(with_phase(RecoveryPhase::Waiting).unwrap_or_else(unanswered));
+    };
+    match plans.find(|(_, other)| other.kept != first.1.kept) {
+        Some((_, other)) => Err((
+            RecoveryPhase::Waiting,
+            format!(
+                "the brokers {:?} and {:?} have data and do not reach each other; repair the network, or stop one side",
+                first.1.kept, other.kept
+            ),
+        )),
+        None => Ok(first),
+    }
+}
+
+fn unanswered() -> Outcome {
+    (RecoveryPhase::Waiting, "no broker answers".to_owned())
 }
 
 /// `None` if the broker gave no answer.
 fn outcome_of(answer: Result<RecoveryReport, client::Error>) -> Option<Outcome> {
     match answer {
-        Ok(report) if report.state == RecoveryState::Planned => {
-            Some((RecoveryPhase::Planned, report.summary()))
-        }
         Ok(report) => Some((RecoveryPhase::Started, report.summary())),
         Err(client::Error::Refused { status, body }) => Some(match status {
             404 => (

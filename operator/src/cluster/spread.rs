@@ -347,8 +347,12 @@ fn rebuild_waits(pass: &Pass<'_>) -> Option<String> {
     if settings.policy == RebuildPolicy::Never {
         Some("spec.rebuild.policy is Never".to_owned())
     } else {
-        (lasted_ms < settings.after.as_millis())
-            .then(|| format!("the majority must last for {}", settings.after))
+        (lasted_ms < settings.after.as_millis()).then(|| {
+            format!(
+                "the operator first waits for spec.rebuild.after, which is {}",
+                settings.after
+            )
+        })
     }
 }
 

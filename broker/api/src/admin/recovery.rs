@@ -18,6 +18,9 @@ pub struct RecoveryRequest {
     pub cluster_id: String,
     #[serde(default)]
     pub dry_run: bool,
+    /// The brokers that the dry run has kept. The request fails if the recovery would now fence one of them.
+    #[serde(default)]
+    pub keep: Vec<i32>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -210,7 +210,7 @@ pub struct Partition {
     /// A forced recovery has allowed one unclean election.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_loss: bool,
-    /// `flush.messages` has changed while the partition was offline or had restarted replicas. It says nothing of their logs.
+    /// `flush.messages` has changed while the partition was offline or had restarted replicas. Their logs may lack acknowledged records.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_new_flush_rule: bool,
 }

@@ -14,6 +14,23 @@ use super::{PRODUCER_ID_BLOCK, broker, topology};
 
 pub const LEVEL: Level = Level(10);
 
+impl Image {
+    /// Whether the metadata log takes [`Request::Resume`].
+    pub fn has_forced_recovery(&self) -> bool {
+        self.level >= LEVEL
+    }
+
+    /// Whether the metadata log takes [`Request::ObserveShards`].
+    pub fn observes_shards(&self) -> bool {
+        self.level >= LEVEL
+    }
+
+    /// Whether the metadata log takes [`Request::Fence`].
+    pub fn fences_together(&self) -> bool {
+        self.level >= LEVEL
+    }
+}
+
 /// A forced recovery skips so many epochs and blocks of ids.
 const SKIPPED: i32 = 10_000;
 
@@ -161,7 +178,7 @@ fn skip_numbers(image: &mut Image) {
     let first = image.next_queue_id;
     image.next_queue_id += u64::from(SKIPPED.unsigned_abs()) * 100;
     image.skipped_queues.push(first..image.next_queue_id);
-    // Brokers then keep the logs of topics that the metadata have forgotten.
+    // A new origin makes brokers keep the logs of unknown topics, as they do for the logs of another cluster.
     if let Some(origin) = &mut image.origin {
         origin.at_ms += 1;
     }

@@ -136,7 +136,7 @@ impl Shard {
 
 /// A broker that has started counts for its shards once the controller has heard that it votes.
 pub(super) fn restarted(image: &mut Image, id: BrokerId) {
-    if image.level < super::recovery::LEVEL {
+    if !image.observes_shards() {
         return;
     }
     for mut shard in image.shards.clone().values().cloned() {

@@ -92,3 +92,33 @@ fn of_two_histories_the_one_without_a_lease_stops() {
         Verdict::Stop(Stop::WentBack(PEER))
     );
 }
+
+#[test]
+fn a_recovered_clone_neither_stops_nor_commands_a_serving_broker() {
+    let clone = Statement {
+        order: order(1, 1, &[1, 2]),
+        ..statement(1, &[1])
+    };
+    for incarnation in [2, 3] {
+        let mut own = statement(incarnation, &[2]);
+        assert_eq!(judge_caller(&own, PEER, &clone), judge(&own, PEER, &clone));
+        own.is_serving = true;
+        assert!(matches!(
+            judge_caller(&own, PEER, &clone),
+            Verdict::Refuse(_)
+        ));
+    }
+}
+
+#[test]
+fn a_directory_that_joined_after_a_recovery_is_admitted_without_its_copy_of_the_order() {
+    let mut order = order(1, 1, &[1]).expect("set");
+    order.admit(PEER, Uuid::from_u128(2));
+    order.admit(PEER, Uuid::from_u128(3));
+    let survivor = Statement {
+        order: Some(order),
+        ..statement(1, &[1])
+    };
+    assert_eq!(verdict(&statement(3, &[3]), &survivor), Verdict::Admit);
+    assert_ne!(verdict(&statement(2, &[2]), &survivor), Verdict::Admit);
+}

@@ -15,6 +15,7 @@ fn survivor(id: i32, last: u64, remembers: bool) -> (BrokerId, Survivor) {
     let survivor = Survivor {
         incarnation: Uuid::from_u128(id.unsigned_abs().into()),
         is_empty: false,
+        kept: Kept::All,
         groups: vec![report],
     };
     (BrokerId(id), survivor)

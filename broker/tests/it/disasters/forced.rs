@@ -19,11 +19,27 @@ async fn a_recovery_is_refused_while_a_majority_answers_and_without_the_id() {
         let request = RecoveryRequest {
             name: name.to_owned(),
             cluster_id: cluster_id.to_owned(),
-            dry_run: false,
+            ..RecoveryRequest::default()
         };
         let refused = scene.any().recover(&request).await.unwrap_err().to_string();
         assert!(refused.contains(why), "{refused}");
     }
+}
+
+#[tokio::test]
+async fn the_plan_vouches_for_no_partition_of_a_restored_survivor() {
+    let mut scene = Scene::start(3).await;
+    scene.await_health().await;
+    scene.copy(&[0]);
+    scene.write(5).await;
+    scene.kill(&[0, 1, 2]);
+    scene.restore(&[0]);
+    scene.start_brokers(&[0]);
+    let plan = scene.recover(0, true).await;
+    assert_eq!(
+        (plan.partitions_kept, plan.partitions_at_risk.count),
+        (0, 1)
+    );
 }
 
 async fn one_of_three_survives(is_restarted: bool) {

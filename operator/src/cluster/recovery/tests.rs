@@ -86,3 +86,52 @@ fn a_crashed_pod_is_deleted_once_and_only_after_the_start() {
     assert!(!is_deleted(Started, 50, json!({ "running": {} }), 101));
     assert!(!is_deleted(Started, 50, waiting(), 1000));
 }
+
+#[test]
+fn a_broker_that_is_cut_off_cannot_force_a_recovery() {
+    let report = |state, kept: &[i32]| {
+        Ok(RecoveryReport {
+            state,
+            kept: kept.to_vec(),
+            ..RecoveryReport::default()
+        })
+    };
+    let plan = |kept: &[i32]| report(RecoveryState::Planned, kept);
+    let earlier = || report(RecoveryState::StartedEarlier, &[0]);
+    let refusal = |status| {
+        let body = ErrorBody {
+            code: ErrorCode::Unknown,
+            message: String::new(),
+            field: None,
+        };
+        Err(client::Error::Refused { status, body })
+    };
+    for (answers, is_dry_run, expected) in [
+        (
+            vec![plan(&[0]), refusal(409), refusal(409)],
+            false,
+            Err(Refused),
+        ),
+        (vec![plan(&[0]), plan(&[1])], false, Err(Waiting)),
+        (vec![refusal(503), plan(&[1]), plan(&[1])], false, Ok(1)),
+        (vec![Err(client::Error::NoAddress)], false, Err(Waiting)),
+        (vec![plan(&[0]), earlier()], false, Err(Started)),
+        (vec![earlier()], true, Err(Refused)),
+    ] {
+        let agreed = agreed_plan(answers, is_dry_run);
+        assert_eq!(
+            agreed.map(|plan| plan.0).map_err(|outcome| outcome.0),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_removed_request_no_longer_waits() {
+    for (phase, expected) in [(Waiting, Refused), (Started, Started)] {
+        let mut status = after(None, &request("a", false), phase);
+        let now = status.time.clone();
+        withdraw(&mut status, now);
+        assert_eq!(status.phase, expected);
+    }
+}

@@ -11,7 +11,6 @@ use super::{SHARD_REPLICAS_MAX, SHARDS};
 use crate::metadata::command::Refusal;
 use crate::metadata::feature::Level;
 use crate::metadata::image::{Image, Queue, QueueKind};
-use crate::metadata::recovery;
 use crate::placement;
 use crate::policy::{Matcher, PARKED_FROM, Subject};
 use crate::value::Value;
@@ -95,8 +94,8 @@ fn group_size(queue: &Queue) -> Option<usize> {
     }
 }
 
-/// The shard with the fewest queues: of those that serve if there are any, of those with `size` members or more if there are any, and of these of those that
-/// `leader` should lead if there are any. The first quorum queue brings the shards into being.
+/// Chooses a shard by these rules, in order: it serves, it has `size` members or more, `leader` should lead it, and it has
+/// the fewest queues. The first quorum queue brings the shards into being.
 fn choose_shard(
     image: &mut Image,
     size: usize,
@@ -112,7 +111,7 @@ fn choose_shard(
     let chosen = image.shards.values().min_by_key(|shard| {
         let queues = indexes.queues.in_shard(shard.id);
         let is_small = shard.members.len() < size;
-        let is_down = image.level >= recovery::LEVEL && !shard.serves(image);
+        let is_down = image.observes_shards() && !shard.serves(image);
         (
             is_down,
             is_small,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use broker_peer::Mesh;
 use broker_raft::{Damage, Group, GroupId, Members, Remains, is_damage};
-use broker_runtime::clock::sleep;
+use broker_runtime::clock::{sleep, timeout};
 use futures::FutureExt as _;
 use machine::metadata::image::Image;
 use model::{BrokerId, ShardId};
@@ -25,6 +25,8 @@ use crate::remote::{Remote, pusher};
 
 /// Between two tries to erase a shard.
 const ERASE_AGAIN: Duration = Duration::from_secs(1);
+/// A stopped member with latent damage waits so long for intact copies, and then starts again.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 type Images = watch::Receiver<Arc<Image>>;
 
@@ -79,9 +81,10 @@ impl Carrier {
             let is_damaged = match self.start(members, &left).await {
                 Ok(group) => {
                     let is_damaged = self.carry(&group).await?;
+                    let is_fatal = *group.damage().borrow() >= Damage::Fatal;
                     left.cancel();
                     self.stop(group).await;
-                    is_damaged
+                    is_damaged && (is_fatal || self.is_still_replaceable().await)
                 }
                 Err(error) if is_damage(&error) => {
                     tracing::error!(shard = %id, %error, "a file of the shard is damaged; check the disk");
@@ -123,6 +126,13 @@ impl Carrier {
             true = replaceable => Some(true),
             true = damaged(Damage::Fatal) => Some(true),
         }
+    }
+
+    /// Another member with latent damage may have stopped at the same moment. Both must then serve again.
+    async fn is_still_replaceable(&self) -> bool {
+        let (groups, voters) = (&self.shards.0.groups, self.voters());
+        let confirmed = groups.await_other_copies(GroupId::shard(self.id), &voters);
+        timeout(CONFIRM_TIMEOUT, confirmed).await.is_ok()
     }
 
     fn voters(&self) -> impl Fn() -> Vec<BrokerId> + Send + Sync + use<> {

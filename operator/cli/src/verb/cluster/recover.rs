@@ -21,6 +21,9 @@ pub(super) struct Args {
         allow_hyphen_values = true
     )]
     cluster_id: Option<String>,
+    /// The brokers that the dry run has kept. The command fails if one of them no longer answers
+    #[arg(long, value_name = "BROKER", value_delimiter = ',')]
+    keep: Vec<i32>,
     /// A name for this recovery. A repeated command with the same name changes nothing [default: made from the time]
     #[arg(long)]
     name: Option<String>,
@@ -35,13 +38,22 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
         name: args.name.unwrap_or_else(|| format!("manual-{seconds}")),
         cluster_id: args.cluster_id.unwrap_or_default(),
         dry_run: args.dry_run,
+        keep: args.keep,
     };
     let report = admin.recover(&request).await?;
     show(format, &report, table)?;
+    if report.state == RecoveryState::Planned && report.queues_lost.count > 0 {
+        note(
+            "a damaged copy may still hold messages of the queues that start empty; stop its broker and save them with `millrace dump` first",
+        );
+    }
+    let kept: Vec<String> = report.kept.iter().map(i32::to_string).collect();
+    let planned = format!(
+        "nothing was changed; if no other broker has data, repeat this with --cluster-id and --keep {} in place of --dry-run",
+        kept.join(",")
+    );
     note(match report.state {
-        RecoveryState::Planned => {
-            "nothing was changed; start every broker that still has data, then repeat this with --cluster-id in place of --dry-run"
-        }
+        RecoveryState::Planned => &planned,
         RecoveryState::Started if report.to_start.is_empty() => {
             "the recovery has started; follow it with `millrace cluster health`"
         }
