@@ -23,8 +23,8 @@ pub(super) struct Attached {
     /// Settled positions that the shard or the remote home has not received yet, in order. A resume lists them as held.
     settling: VecDeque<u64>,
     host: Host,
-    /// The session's newest call at the last resume.
-    pub(super) resumed_after_call: u64,
+    /// The session's newest call at the last resume, until the host has answered that resume.
+    pub(super) resumed_after_call: Option<u64>,
     /// Its host has heard of it. Of a shard it is known when: what has not come there yet is not to be resumed,
     /// since it would be attached after that, perhaps for nobody.
     is_known: bool,
@@ -72,7 +72,7 @@ impl Attached {
             untold: Untold::default(),
             held: Ring::default(),
             settling: VecDeque::new(),
-            resumed_after_call: 0,
+            resumed_after_call: None,
             host: if moves && fenced {
                 Host::First
             } else {
@@ -143,6 +143,7 @@ impl Attached {
     pub(super) fn resumed(&mut self, token: u32, by: BrokerId) {
         if token == self.resume.token {
             self.change_host(Host::Only(by));
+            self.resumed_after_call = None;
         }
     }
 
@@ -178,9 +179,7 @@ impl Attached {
 
     /// Whether the home has answered this get before a resume that does not list its message, and so takes it back.
     pub(super) fn is_taken_back(&self, call: u64) -> bool {
-        !self.is_replicated()
-            && matches!(self.host, Host::Nobody)
-            && call <= self.resumed_after_call
+        !self.is_replicated() && Some(call) <= self.resumed_after_call
     }
 
     /// Its last event has come: a delivery that comes later was sent before that, by another host.

@@ -99,7 +99,9 @@ impl Shared {
         let hosted = consumers.values_mut();
         let hosted = hosted.filter(|c| c.is_known() && is_hosted(&c.queue));
         let requests = hosted.map(|attached| {
-            attached.resumed_after_call = self.mailbox.last_call();
+            if fenced {
+                attached.resumed_after_call = Some(self.mailbox.last_call());
+            }
             Request {
                 queue: attached.queue.id,
                 op: attached.resume(fenced),
