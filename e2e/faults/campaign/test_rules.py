@@ -200,6 +200,9 @@ class MixedLoad(Case):
 
 
 class Faults(unittest.TestCase):
+    def test_a_second_fault_destroys_no_data(self):
+        self.assertFalse([name for name in schedule.SECONDS if "disk" in name or "flip" in name])
+
     def test_no_disaster_or_change_overlaps_another_fault(self):
         for first in schedule.DISASTERS + schedule.CHANGES:
             self.assertFalse(set(schedule.seconds(first)) & {*schedule.DISASTERS, *schedule.CHANGES})

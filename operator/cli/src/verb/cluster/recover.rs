@@ -21,7 +21,7 @@ pub(super) struct Args {
         allow_hyphen_values = true
     )]
     cluster_id: Option<String>,
-    /// The brokers that the dry run has kept. The command fails if one of them no longer answers
+    /// The brokers that the dry run has kept. The command fails if one of them does not answer
     #[arg(long, value_name = "BROKER", value_delimiter = ',')]
     keep: Vec<i32>,
     /// A name for this recovery. A repeated command with the same name changes nothing [default: made from the time]
