@@ -437,8 +437,11 @@ impl Replica {
         now_ms: i64,
     ) -> Vec<Effect> {
         let end = self.ends.end;
+        // A new replica may learn of its move before the leader does. On an idle partition it reports only once.
+        let may_be_replica = self.membership.replicas.contains(&from)
+            || partition_epoch > self.membership.partition_epoch;
         if let Some(leading) = &mut self.leading
-            && self.membership.replicas.contains(&from)
+            && may_be_replica
         {
             let followers = &mut leading.followers;
             followers.report(from, at, end, partition_epoch, now_ms);

@@ -50,7 +50,7 @@ impl Replica {
                 .filter(|(b, f)| {
                     !agreed.contains(b)
                         && now_ms >= f.join_after_ms
-                        && self.may_join(leading, f.at.map(|a| a.held))
+                        && self.may_join(leading, *b, f.at.map(|a| a.held))
                 })
                 .map(|(b, _)| b),
         );
@@ -100,7 +100,7 @@ impl Replica {
                 let late_ms = f.caught_up_ms.saturating_add(self.rules.lag_max_ms) + 1;
                 behind.then(|| if self.is_done_without(b) { 0 } else { late_ms })
             } else {
-                let may_join = self.may_join(leading, f.at.map(|a| a.held));
+                let may_join = self.may_join(leading, b, f.at.map(|a| a.held));
                 may_join.then_some(f.join_after_ms)
             }
         });
@@ -130,7 +130,8 @@ impl Replica {
     }
 
     /// A follower joins when it holds all that is committed and all that this leader took over.
-    fn may_join(&self, leading: &Leading, held: Option<Offset>) -> bool {
-        held.is_some_and(|held| held >= self.high_watermark && held >= leading.epoch_start)
+    fn may_join(&self, leading: &Leading, follower: BrokerId, held: Option<Offset>) -> bool {
+        self.membership.replicas.contains(&follower)
+            && held.is_some_and(|held| held >= self.high_watermark && held >= leading.epoch_start)
     }
 }

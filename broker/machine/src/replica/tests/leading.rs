@@ -436,3 +436,25 @@ fn silent_follower_that_cannot_join_is_asked_for_less_and_less_until_something_i
     r.cannot_join(&[x], 1, now_ms + 2);
     assert_eq!(lost(&mut r, &[2], now_ms + 3), [proposal(0, 1, &[1, 2])]);
 }
+
+#[test]
+fn a_new_replica_that_reports_before_the_leader_knows_of_the_move_joins_the_isr() {
+    let mut replica = leader(2, &[1, 2, 3]);
+    let empty = Position {
+        next: Offset(0),
+        held: Offset(0),
+    };
+    assert_eq!(replica.position_as_of(1, BrokerId(4), empty, 0), []);
+    assert_eq!(replica.next_deadline(), None);
+
+    let moving = Membership {
+        replicas: ids(&[1, 2, 4, 3]),
+        ..membership(0, 1, &[1, 2, 3])
+    };
+    let proposal = Effect::Propose {
+        in_sync: ids(&[1, 2, 3, 4]),
+        leader_epoch: Epoch(0),
+        partition_epoch: 1,
+    };
+    assert_eq!(replica.assign(moving, 10), [proposal]);
+}
