@@ -14,7 +14,7 @@ use broker_auth::Listeners;
 use broker_metadata::{self as metadata, Registration};
 use broker_peer::{self as peer, Mesh};
 use broker_raft::Groups;
-use broker_recovery::{Coordinator, Witness};
+use broker_recovery::{Recoverer, Witness};
 use broker_runtime::telemetry::Telemetry;
 use commitlog::{DataDir, Shutdown};
 use futures::future::BoxFuture;
@@ -159,7 +159,7 @@ impl Node {
         );
         opening.connect(mesh.clone());
         let groups = Groups::new(storage, config.raft.clone(), mesh.clone());
-        let recovery = Coordinator::start(
+        let recovery = Recoverer::start(
             &config.cluster_id,
             mesh.clone(),
             groups.clone(),
@@ -208,7 +208,7 @@ impl Node {
             let registering = Registration::register(
                 metadata.clone(),
                 identity.incarnation,
-                (life::ended_in_order(&data_dir), witness.left()),
+                (life::ended_in_order(&data_dir), witness.last_life()),
                 config.rack.clone(),
                 sockets::registered(&endpoints),
             );

@@ -8,6 +8,7 @@ pub mod admin;
 pub mod client;
 pub mod config;
 pub mod escape;
+pub mod foreign_directory;
 pub mod http;
 pub mod identity;
 pub mod manifest;

@@ -3,7 +3,7 @@
 //! The one seam between a log and its disk: everything that a log counts on to be there after a loss of
 //! power has passed here, but for what compaction writes beside it, and where many logs are synced with
 //! one call ([`crate::run_all`]). Small files that a replica keeps beside its log are synced by themselves, if
-//! they have to be. A simulation puts its own disk behind it, that forgets the rest.
+//! they have to be. Tests put a disk behind it that fails or fills up.
 
 use std::{
     fmt::Debug,
@@ -43,15 +43,7 @@ pub trait Disk: Send + Sync + Debug {
     /// # Errors
     /// The whole log may be lost.
     fn sync_parents(&self, directory: &Path) -> io::Result<()> {
-        let parents = directory.ancestors().skip(1).take(2);
-        for parent in parents.filter(|parent| !parent.as_os_str().is_empty()) {
-            match System.sync_directory(parent) {
-                // This process did not make a directory that it cannot read.
-                Err(e) if e.kind() == io::ErrorKind::PermissionDenied => {}
-                synced => synced?,
-            }
-        }
-        Ok(())
+        durable::sync_parents(directory)
     }
 
     /// Removes a file that counts as deleted, if it is there. It may go later, and by another thread: a disk that
@@ -77,10 +69,10 @@ impl Disk for System {
     }
 
     fn sync_file(&self, _path: &Path, file: &File) -> io::Result<()> {
-        Ok(rustix::fs::fdatasync(file)?)
+        durable::sync_data(file)
     }
 
     fn sync_directory(&self, path: &Path) -> io::Result<()> {
-        File::open(path)?.sync_all()
+        durable::sync_directory(path)
     }
 }

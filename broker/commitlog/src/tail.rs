@@ -176,6 +176,13 @@ impl Tail {
         }
     }
 
+    /// Drops the batches that begin below `end`.
+    pub(crate) fn drop_below(&mut self, end: Offset) {
+        while self.batches.front().is_some_and(|kept| kept.base < end) {
+            self.drop_oldest();
+        }
+    }
+
     pub(crate) fn clear(&mut self) {
         while self.drop_oldest() {}
         self.batches.shrink_to_fit();

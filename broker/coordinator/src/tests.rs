@@ -143,7 +143,7 @@ fn image() -> Image {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: machine::metadata::feature::Levels::BUILD,
         },
         0,

@@ -97,11 +97,11 @@ impl Image {
                 rack,
                 endpoints,
                 previous_epoch,
-                left,
+                last_life,
                 levels,
             } => {
                 feature::check(self, id, levels)?;
-                let life = (incarnation, previous_epoch, left);
+                let life = (incarnation, previous_epoch, last_life);
                 let is_first = self.next_broker_epoch == 0;
                 let is_new = !self.brokers.contains_key(&id);
                 let reply = broker::register(self, id, life, rack, endpoints, levels)?;

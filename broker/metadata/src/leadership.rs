@@ -88,7 +88,7 @@ mod tests {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         };
         let Reply::Registered { epoch } = metadata.submit(register).await.unwrap() else {

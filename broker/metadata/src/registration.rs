@@ -6,7 +6,7 @@ use std::time::Duration;
 use machine::metadata::command::{Command, Refusal, Reply};
 use machine::metadata::feature::Levels;
 use machine::metadata::image::{Broker, Endpoint};
-use machine::metadata::restarted::Left;
+use machine::metadata::restarted::LastLife;
 use model::BrokerId;
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
@@ -37,7 +37,7 @@ impl Registration {
     pub async fn register(
         metadata: Handle,
         incarnation: Uuid,
-        (previous_epoch, left): (Option<i64>, Option<Left>),
+        (previous_epoch, last_life): (Option<i64>, Option<LastLife>),
         rack: Option<String>,
         endpoints: Vec<Endpoint>,
     ) -> Self {
@@ -50,7 +50,7 @@ impl Registration {
                     rack: rack.clone(),
                     endpoints: endpoints.clone(),
                     previous_epoch,
-                    left,
+                    last_life,
                     levels: Levels::BUILD,
                 })
                 .await;

@@ -216,7 +216,7 @@ mod tests {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: Levels::BUILD,
             };
             image.apply(register, 0, 1);

@@ -1,7 +1,7 @@
 //! Threads that compact logs, the one with the largest new part first.
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeSet, HashSet},
     io,
     sync::{
         Arc,
@@ -10,8 +10,8 @@ use std::{
 };
 
 use bytes::Bytes;
-use commitlog::{Codec, Compaction, Means};
-use model::{Offset, TopicPartition, batch::Batch};
+use commitlog::{Codec, Means};
+use model::{TopicPartition, batch::Batch};
 use parking_lot::{Condvar, Mutex};
 
 use super::{
@@ -22,12 +22,7 @@ use super::{
 
 /// A log to be compacted, and who wants to know.
 pub(super) struct Pending {
-    pub compaction: Compaction,
-    pub aborted: replica::AbortedIndex,
-    /// See [`Means::removes_markers`].
-    pub removes_markers: bool,
-    /// Last offset of each idempotent producer.
-    pub producers: HashMap<i64, Offset>,
+    pub task: replica::CompactionTask,
     /// Set when the log is not to be compacted any more; tells this compaction from others.
     pub stop: Arc<AtomicBool>,
     pub mailbox: Mailbox,
@@ -113,15 +108,15 @@ impl Queue {
             let means = Means {
                 codec: &Payloads,
                 keys_bytes_max,
-                producers: pending.producers,
-                aborted: &|range| pending.aborted.overlapping(range),
-                removes_markers: pending.removes_markers,
+                producers: pending.task.producers,
+                aborted: &|range| pending.task.aborted.overlapping(range),
+                removes_markers: pending.task.removes_markers,
                 stop: &pending.stop,
             };
             let outcome = if stopped {
                 Ok(None)
             } else {
-                pending.compaction.run(&means)
+                pending.task.compaction.run(&means)
             };
             self.state.lock().busy.remove(&pending.partition);
             self.filled.notify_all();
@@ -147,7 +142,7 @@ impl Queue {
                 .enumerate()
                 .filter(|(_, pending)| !state.busy.contains(&pending.partition))
                 .max_by(|(_, a), (_, b)| {
-                    let ratio = |p: &Pending| p.compaction.dirty_ratio();
+                    let ratio = |p: &Pending| p.task.compaction.dirty_ratio();
                     ratio(a).total_cmp(&ratio(b))
                 })
                 .map(|(i, _)| i);

@@ -13,6 +13,8 @@
 mod frame;
 mod run;
 mod serving;
+#[cfg(feature = "testing")]
+pub mod simulated;
 #[cfg(test)]
 mod tests;
 mod waits;
@@ -22,10 +24,11 @@ use std::time::Duration;
 
 use broker_metadata::{self as metadata, ProducerIds};
 use broker_peer::{Mesh, Service};
+use broker_runtime::clock::{sleep, timeout};
+use broker_runtime::task::spawn;
 use bytes::Bytes;
 use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicPartition};
-use tokio::time::{sleep, timeout};
 
 use self::frame::{Answer, Notice, Question};
 use self::serving::Server;
@@ -84,7 +87,7 @@ impl Leaders {
         let waits = Arc::new(Waits::default());
         let server = Server::new(roster, metadata.clone(), mesh.clone(), waits.clone());
         mesh.serve(Service::Leader, Arc::new(server.clone()));
-        tokio::spawn(waits::follow(
+        spawn(waits::follow(
             Arc::downgrade(&waits),
             metadata.watch(),
             mesh.alive(),

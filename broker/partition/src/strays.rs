@@ -169,7 +169,7 @@ mod tests {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: machine::metadata::feature::Levels::BUILD,
             };
             image.apply(register, began_ms, 0);

@@ -113,7 +113,7 @@ impl Cluster {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: machine::metadata::feature::Levels::BUILD,
         };
         let Reply::Registered { epoch } = self.metadata.submit(registered).await.unwrap() else {

@@ -406,6 +406,10 @@ impl Mesh {
             listener::deliver(to, service as u8, message, &self.0.handlers);
             return Ok(());
         }
+        #[cfg(any(test, feature = "testing"))]
+        if let Some(wire) = self.0.wire.get() {
+            return wire.send(self.this_broker(), to, service, message);
+        }
         self.link(to)?.send(service, message)
     }
 

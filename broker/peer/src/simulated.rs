@@ -18,6 +18,17 @@ pub trait Wire: Send + Sync {
         service: Service,
         request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, Error>>;
+
+    /// Carries a one-way message. By default it is lost.
+    fn send(
+        &self,
+        _from: BrokerId,
+        to: BrokerId,
+        _service: Service,
+        _message: Bytes,
+    ) -> Result<(), Error> {
+        Err(Error::Unreachable(to))
+    }
 }
 
 impl Mesh {
@@ -33,6 +44,11 @@ impl Mesh {
             let before = alive.peers.insert(peer, answers);
             before != Some(answers)
         });
+    }
+
+    /// A one-way message of a peer has come.
+    pub fn take_message(&self, from: BrokerId, service: Service, message: Bytes) {
+        listener::deliver(from, service as u8, message, &self.0.handlers);
     }
 
     /// A call of a peer has come. It begins at once, as with a socket; `None` inside and outside: refused.

@@ -12,13 +12,15 @@ mod outage;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use api::admin::Salvaged;
+use broker_runtime::worker::{self, Worker};
 use commitlog::{Descriptors, Resources, Shutdown};
 use machine::metadata::changes::Changes;
 use machine::metadata::image::{Image, Queue, QueueKind};
@@ -120,12 +122,12 @@ pub(crate) fn start(
 ) -> std::io::Result<(Sender<Input>, JoinHandle<bool>)> {
     let (sender, inbox) = mpsc::channel();
     let name = format!("queue-{}", context.index);
-    let thread = thread::Builder::new().name(name).spawn(move || {
+    let thread = worker::start(name, inbox, move || {
         let mut driver = Driver::new(context);
         driver.follow(&image);
         // A queue that gets no request must still have its timers.
         driver.write(host::now_ms());
-        driver.run(&inbox)
+        driver
     })?;
     Ok((sender, thread))
 }
@@ -149,6 +151,84 @@ struct Driver {
     cleaner: Cleaner,
     outbox: Outbox,
     letters: Publisher,
+}
+
+impl Worker for Driver {
+    type Input = Input;
+    /// Whether every queue was closed cleanly in the end.
+    type Output = bool;
+
+    fn patience(&self) -> Option<Duration> {
+        if !self.shrinking.is_empty() || !self.cleaner.checks.is_empty() {
+            return Some(Duration::ZERO);
+        }
+        let wait = self.timers.first()?.0.saturating_sub(host::now_ms());
+        Some(Duration::from_millis(u64::try_from(wait).unwrap_or(0)))
+    }
+
+    fn turn(
+        &mut self,
+        first: Result<Input, RecvTimeoutError>,
+        inbox: &Receiver<Input>,
+    ) -> ControlFlow<bool> {
+        let now_ms = host::now_ms();
+        let mut stop = false;
+        let first = match first {
+            Ok(input) => Some(input),
+            Err(RecvTimeoutError::Timeout) => None,
+            Err(RecvTimeoutError::Disconnected) => return ControlFlow::Break(self.close()),
+        };
+        let inputs = first.into_iter().chain(inbox.try_iter());
+        let (mut bytes, mut steps) = (0, Vec::new());
+        for input in inputs.take(BATCHES_MAX) {
+            match input {
+                Input::Batch(batch) => {
+                    bytes += batch.permit.bytes();
+                    self.take(batch, now_ms);
+                }
+                Input::Follow(image) => self.follow(&image),
+                Input::Gone(broker) => self.gone(broker, now_ms),
+                Input::Suspect(suspicion) => self.suspect(suspicion, now_ms),
+                Input::GraceOver(suspicion) => {
+                    self.drop_consumers(now_ms, |queue| queue.drop_suspects(suspicion, now_ms));
+                }
+                Input::NotSynced {
+                    queue,
+                    unsynced,
+                    error,
+                } => self.not_synced(queue, unsynced, error, now_ms),
+                Input::Buried(letters) => self.buried(letters),
+                // The caller may have stopped waiting.
+                Input::Salvage { queue, answer } => drop(answer.send(self.salvage(queue, now_ms))),
+                Input::Move(step) => steps.push(step),
+                Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
+                Input::Cleaned => self.cleaned(now_ms),
+                Input::Stop => stop = true,
+            }
+            if bytes >= TURN_BYTES_MAX {
+                break;
+            }
+        }
+        self.tick(now_ms);
+        self.shrink();
+        self.reclaim();
+        if self.outbox.has_only_deliveries() {
+            // They promise nothing of the disk.
+            self.context.links.answer(&mut self.outbox);
+        }
+        self.write(now_ms);
+        self.context.links.answer(&mut self.outbox);
+        if !steps.is_empty() {
+            self.run_steps(steps);
+            self.write(now_ms);
+            self.context.links.answer(&mut self.outbox);
+        }
+        if stop {
+            return ControlFlow::Break(self.close());
+        }
+        self.clean();
+        ControlFlow::Continue(())
+    }
 }
 
 impl Driver {
@@ -175,80 +255,6 @@ impl Driver {
             cleaner: Cleaner::default(),
             outbox: Outbox::default(),
             context,
-        }
-    }
-
-    /// Whether every queue was closed cleanly in the end.
-    fn run(&mut self, inbox: &Receiver<Input>) -> bool {
-        loop {
-            let first = match self.timers.first() {
-                _ if !self.shrinking.is_empty() || !self.cleaner.checks.is_empty() => {
-                    inbox.recv_timeout(Duration::ZERO)
-                }
-                None => inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),
-                Some((due, _)) => {
-                    let wait = due.saturating_sub(host::now_ms());
-                    inbox.recv_timeout(Duration::from_millis(u64::try_from(wait).unwrap_or(0)))
-                }
-            };
-            let now_ms = host::now_ms();
-            let mut stop = false;
-            let first = match first {
-                Ok(input) => Some(input),
-                Err(RecvTimeoutError::Timeout) => None,
-                Err(RecvTimeoutError::Disconnected) => return self.close(),
-            };
-            let inputs = first.into_iter().chain(inbox.try_iter());
-            let (mut bytes, mut steps) = (0, Vec::new());
-            for input in inputs.take(BATCHES_MAX) {
-                match input {
-                    Input::Batch(batch) => {
-                        bytes += batch.permit.bytes();
-                        self.take(batch, now_ms);
-                    }
-                    Input::Follow(image) => self.follow(&image),
-                    Input::Gone(broker) => self.gone(broker, now_ms),
-                    Input::Suspect(suspicion) => self.suspect(suspicion, now_ms),
-                    Input::GraceOver(suspicion) => {
-                        self.drop_consumers(now_ms, |queue| queue.drop_suspects(suspicion, now_ms));
-                    }
-                    Input::NotSynced {
-                        queue,
-                        unsynced,
-                        error,
-                    } => self.not_synced(queue, unsynced, error, now_ms),
-                    Input::Buried(letters) => self.buried(letters),
-                    // The caller may have stopped waiting.
-                    Input::Salvage { queue, answer } => {
-                        drop(answer.send(self.salvage(queue, now_ms)))
-                    }
-                    Input::Move(step) => steps.push(step),
-                    Input::Shrink => self.shrinking = self.queues.keys().copied().collect(),
-                    Input::Cleaned => self.cleaned(now_ms),
-                    Input::Stop => stop = true,
-                }
-                if bytes >= TURN_BYTES_MAX {
-                    break;
-                }
-            }
-            self.tick(now_ms);
-            self.shrink();
-            self.reclaim();
-            if self.outbox.has_only_deliveries() {
-                // They promise nothing of the disk.
-                self.context.links.answer(&mut self.outbox);
-            }
-            self.write(now_ms);
-            self.context.links.answer(&mut self.outbox);
-            if !steps.is_empty() {
-                self.run_steps(steps);
-                self.write(now_ms);
-                self.context.links.answer(&mut self.outbox);
-            }
-            if stop {
-                return self.close();
-            }
-            self.clean();
         }
     }
 

@@ -269,7 +269,7 @@ impl Queues {
             links.delete_abandoned(queue);
         }
         moving::follow(&links, &Image::default(), &image);
-        tokio::spawn(follow(parts.metadata.watch(), image, links.clone()));
+        links.spawn(follow(parts.metadata.watch(), image, links.clone()));
         let grace = links.config().stranded_grace;
         tokio::spawn(stranded::sweep(parts.metadata, grace));
         let disk = pressure::Disk {
@@ -385,7 +385,7 @@ async fn follow(
         let image = links.image();
         moving::follow(&links, &before, &image);
         before = image;
-        tokio::time::sleep(FOLLOW_REST).await;
+        broker_runtime::clock::sleep(FOLLOW_REST).await;
     }
 }
 
@@ -405,9 +405,7 @@ fn left_behind(image: &Image, broker: BrokerId) -> Vec<&Arc<Queue>> {
 /// has come to their declaration and does not name this broker as their home. This broker's registration has ended
 /// every earlier attempt to move a queue here.
 fn clean(dir: &Path, image: &Image, broker: BrokerId) -> std::io::Result<()> {
-    if !dir.exists() {
-        return std::fs::create_dir_all(dir);
-    }
+    durable::create_directory(dir)?;
     let queues = image
         .vhosts
         .values()

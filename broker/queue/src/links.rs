@@ -79,7 +79,13 @@ pub(crate) struct Links {
     sessions: RwLock<HashMap<u64, Weak<Shared>>>,
     /// Number of the session that is opened next.
     next_session: AtomicU64,
+    /// A simulation watches the entries that this broker's shards apply.
+    #[cfg(test)]
+    pub(crate) observer: OnceLock<Observer>,
 }
+
+#[cfg(test)]
+type Observer = Box<dyn Fn(&broker_raft::Entry) + Send + Sync>;
 
 impl Links {
     pub(crate) fn new(
@@ -107,6 +113,8 @@ impl Links {
             streams: SetOnce::new(),
             sessions: RwLock::default(),
             next_session: AtomicU64::new(Uuid::new_v4().as_u64_pair().0),
+            #[cfg(test)]
+            observer: OnceLock::new(),
         }
     }
 
@@ -253,6 +261,11 @@ impl Links {
     #[cfg(test)]
     pub(super) fn number_sessions_from(&self, first: u64) {
         self.next_session.store(first, Ordering::Relaxed);
+    }
+
+    #[cfg(test)]
+    pub(super) fn shards(&self) -> Option<&super::remote::Shards> {
+        self.remote.get().map(Remote::shards)
     }
 
     pub(crate) fn register(&self, key: SessionKey, shared: &Arc<Shared>) {

@@ -341,6 +341,8 @@ impl Drop for Shard {
 
 impl StateMachine for Shard {
     fn apply(&mut self, entry: &Entry) -> Result<Vec<Bytes>, Stuck> {
+        #[cfg(test)]
+        self.links.observer.get().inspect(|observe| observe(entry));
         self.leading = entry.leading;
         let commands = entry.commands.iter().cloned();
         let replies = commands

@@ -31,14 +31,13 @@ use std::time::Duration;
 
 use broker_peer::{Handler, Mesh, Service};
 use broker_raft::Groups;
-use broker_runtime::clock::{timeout, wall_ms};
+use broker_runtime::clock::{self, timeout, wall_ms};
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot};
-use tokio::time::Instant;
 
 use self::doubts::Doubts;
 use self::frame::{Frame, Proposed};
@@ -91,6 +90,11 @@ impl Remote {
     pub(crate) fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         let leader = self.0.shards.leader(shard);
         *leader.borrow()
+    }
+
+    #[cfg(test)]
+    pub(crate) fn shards(&self) -> &Shards {
+        &self.0.shards
     }
 
     pub(crate) fn progress(&self) -> Vec<Progress> {
@@ -180,7 +184,7 @@ impl Remote {
 
     /// Gives the batch back when its link has ended.
     pub(crate) fn send(&self, host: Host, batch: Batch) -> Option<Batch> {
-        let at = Instant::now();
+        let at = clock::now();
         let sent = self.link(host).batches.send(Sent { at, batch });
         sent.err().map(|refused| refused.0.batch)
     }

@@ -1,29 +1,32 @@
-//! A deterministic simulation of a shard of quorum queues and of those who use it, in virtual time and one thread.
+//! A deterministic simulation of queues and their clients, in virtual time and one thread.
 //!
-//! Real is all of ours: sessions, links, frames between brokers, the shard's leader with its keeper, the machines
-//! of its queues, snapshots and bodies in files. Each broker is a process that can be killed with all its tasks
-//! (`broker_runtime::process`). One seed draws everything: delays, lost connections, who leads, what clients do and which task
-//! goes on next. The same seed gives the same [`Outcome::trace`], so a failing one is replayed by its number.
+//! It runs the real sessions, links, shard, classic queues, dead letters and feeders, on volumes that lose unsynced writes. Each
+//! broker is a process that can be killed with all its tasks (`broker_runtime::process`). One seed draws everything: delays, faults,
+//! the clients' actions and the order of tasks. The same seed gives the same [`Outcome::trace`], so its number replays a failure.
 //!
 //! ```text
-//! clients -> Session => shard_link => Network => Shards -> Log: what the members agree on
-//!    |  ^                                                   |  each applies it at its own pace
-//!    v  |                                                   v
-//!  Ledger  mailbox <= Network <= pusher <================= Shard, on its broker's disk
+//! clients -> Session => links => Network => shard: Raft, or the model in `log`
+//!    |  ^                           |    => classic queue on its home broker
+//!    v  |                           |    => the leader of a topic, for a fed queue
+//!  Ledger  mailbox <= Network <= pusher
 //! ```
-//! What is not here: how the members agree (openraft's part, with `raft::applier`, whose rules [`log`] follows),
-//! sockets, loss of power, queues that come and go, dead letters, queues that are fed from topics, classic queues.
+//! Some seeds run Raft itself, with its write-ahead log ([`replication`]). The others run a model of it ([`log`]), which is
+//! cheaper and changes leaders more often. Sockets and the metadata group are not simulated.
 //!
 //! [`Mutation`] spoils what was agreed on: a checker that finds none of these finds nothing.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
+mod brokers;
 mod client;
+mod faults;
 mod ledger;
 mod log;
 mod mutation;
 mod network;
+mod replication;
 mod run;
 mod seeds;
+mod topology;
 mod world;
 
 use std::collections::BTreeMap;

@@ -2,13 +2,14 @@
 //! round, then says so to the publishers. No timer: a round begins when the one before is over.
 
 use std::collections::HashMap;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::mpsc::{self, Receiver, SendError, Sender};
-use std::thread;
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SendError, Sender};
+use std::time::Duration;
 
 use broker_runtime::slow_sync::QUEUES;
+use broker_runtime::worker::{self, Worker};
 use commitlog::{FileSystem, SyncTask};
 
 use super::budget::{Budget, Share};
@@ -95,9 +96,10 @@ impl Syncer {
         let file_system = FileSystem::holding(dir)?;
         let budget = links.budget().clone();
         let (sender, jobs) = mpsc::channel();
-        thread::Builder::new()
-            .name("queue-sync".to_owned())
-            .spawn(move || run(&jobs, &links, &file_system))?;
+        worker::start("queue-sync".to_owned(), jobs, || Rounds {
+            links,
+            file_system,
+        })?;
         Ok(Self {
             jobs: sender,
             budget,
@@ -113,8 +115,28 @@ impl Syncer {
     }
 }
 
-fn run(jobs: &Receiver<(Job, Share)>, links: &Links, file_system: &FileSystem) {
-    while let Ok(first) = jobs.recv() {
+struct Rounds {
+    links: Arc<Links>,
+    file_system: FileSystem,
+}
+
+impl Worker for Rounds {
+    type Input = (Job, Share);
+    type Output = ();
+
+    fn patience(&self) -> Option<Duration> {
+        None
+    }
+
+    fn turn(
+        &mut self,
+        first: Result<Self::Input, RecvTimeoutError>,
+        jobs: &Receiver<Self::Input>,
+    ) -> ControlFlow<()> {
+        let Ok(first) = first else {
+            return ControlFlow::Break(());
+        };
+        let Self { links, file_system } = &*self;
         let mut outbox = Outbox::default();
         let round = std::iter::once(first).chain(jobs.try_iter());
         let (round, _counted): (Vec<Job>, Vec<Share>) = round.unzip();
@@ -148,6 +170,7 @@ fn run(jobs: &Receiver<(Job, Share)>, links: &Links, file_system: &FileSystem) {
             }
         }
         links.answer(&mut outbox);
+        ControlFlow::Continue(())
     }
 }
 

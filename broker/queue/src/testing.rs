@@ -64,7 +64,7 @@ impl Broker {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         };
         let reply = image.apply(register, 0, 1);

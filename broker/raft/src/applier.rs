@@ -5,9 +5,10 @@ use std::any::Any;
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use broker_runtime::clock::{Steady, steady_ms};
+use broker_runtime::clock::{Steady, now, steady_ms};
+use broker_runtime::task::spawn_blocking;
 use futures::{Stream, StreamExt};
 use openraft::OptionalSend;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine, Snapshot};
@@ -102,7 +103,7 @@ impl Applier {
         let applied = state.applied.map_or(0, |id| id.index);
         let snapshot_bytes = parts.shelf.size_bytes(parts.group);
         let mut clock = Steady::new();
-        clock.advance(state.clock_ms, Instant::now());
+        clock.advance(state.clock_ms, now().into_std());
         let last_recovered = parts.log.lock().last();
         Ok(Self(Arc::new(Shared {
             last_recovered,
@@ -300,7 +301,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
             }
             shared.advance_clock(preamble.clock_ms);
             // The long sync, before the lock.
-            snapshot.file.sync_all()?;
+            durable::sync_all(&snapshot.file)?;
             let mut state = shared.state.lock();
             // Before the machine gives up what the snapshot until now stands on.
             shared.parts.shelf.rename(shared.parts.group, &snapshot)?;
@@ -357,7 +358,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 impl Shared {
     fn advance_clock(&self, to_ms: i64) -> i64 {
         let mut clock = self.clock.lock();
-        clock.advance(to_ms, Instant::now())
+        clock.advance(to_ms, now().into_std())
     }
 
     /// Writes a snapshot; while the disk is full, again and again. To give up would stop the group for
@@ -407,7 +408,7 @@ impl Shared {
         let mut stored = shelf.temporary(*group)?;
         stored.write(preamble, state)?;
         // No sync under the lock: applying an entry would block a thread of the runtime for as long.
-        stored.file.sync_all()?;
+        durable::sync_all(&stored.file)?;
         {
             let state = self.state.lock();
             if state.restored > preamble.meta.last_log_id {
@@ -427,7 +428,7 @@ impl Shared {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    tokio::task::spawn_blocking(work)
+    spawn_blocking(work)
         .await
         .unwrap_or_else(|error| Err(io::Error::other(error)))
 }

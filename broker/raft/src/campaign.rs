@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_runtime::clock;
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -64,7 +65,7 @@ pub(super) struct Work {
 impl Campaign {
     /// The broker begins to sync a new vote. Requests for earlier votes no longer count.
     pub(super) fn sync(&self, vote: Vote) -> Work {
-        let now = Instant::now();
+        let now = clock::now();
         *self.0.lock() = Some(State {
             vote,
             began: now,
@@ -80,7 +81,7 @@ impl Campaign {
     pub(super) fn ask(&self, vote: Vote) -> Work {
         if let Some(state) = self.0.lock().as_mut().filter(|state| state.vote == vote) {
             if !std::mem::replace(&mut state.has_asked, true) {
-                state.began = Instant::now();
+                state.began = clock::now();
             }
             state.open += 1;
         }
@@ -90,7 +91,7 @@ impl Campaign {
 
     /// A stage counts for [`VOTE_TIMEOUT`] at most: a disk that hangs must not keep the other voters from electing.
     pub(super) fn stage(&self, this: BrokerId) -> Stage {
-        let now = Instant::now();
+        let now = clock::now();
         let state = self.0.lock();
         let state = state.as_ref().filter(|state| {
             (state.open > 0 || now < state.lingers_until) && now < state.began + VOTE_TIMEOUT
@@ -108,7 +109,7 @@ impl Drop for Work {
     fn drop(&mut self) {
         let mut state = self.campaign.0.lock();
         if let Some(state) = state.as_mut().filter(|state| state.vote == self.vote) {
-            let now = Instant::now();
+            let now = clock::now();
             state.open = state.open.saturating_sub(1);
             state.lingers_until = now + (now - state.began).min(LINGER_MAX);
         }

@@ -17,12 +17,13 @@
 use std::time::Duration;
 
 use broker_peer::{Alive, Mesh};
+use broker_runtime::clock::{self, sleep_until, timeout};
 use futures::future::join_all;
 use model::BrokerId;
 use openraft::ServerState;
 use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 
 use super::applier::Applier;
 use super::campaign::{Campaign, Stage};
@@ -250,13 +251,14 @@ pub(super) async fn supervise(
             Step::Campaign(after) | Step::HandOver(_, after) => Some(after),
         };
         // Changes on the way must not put the moment off for ever.
-        let due = after.map(|after| *waiting_since.get_or_insert_with(Instant::now) + after);
+        let due = after.map(|after| *waiting_since.get_or_insert_with(clock::now) + after);
         if due.is_none() {
             waiting_since = None;
             again = AGAIN;
         }
         let change = async {
             tokio::select! {
+                biased;
                 changed = metrics.changed() => changed.is_ok(),
                 changed = alive.changed() => changed.is_ok(),
                 changed = part.changed(), if !may_vote => changed.is_ok(),
@@ -290,7 +292,7 @@ pub(super) async fn supervise(
         };
         if is_held_up {
             // The voters take turns anew when that election has failed.
-            waiting_since = Some(Instant::now() + AGAIN);
+            waiting_since = Some(clock::now() + AGAIN);
             continue;
         }
         let acted = match step {
@@ -310,9 +312,9 @@ pub(super) async fn supervise(
         if acted.is_err() {
             return;
         }
-        waiting_since = Some(Instant::now());
+        waiting_since = Some(clock::now());
         if let Step::Campaign(_) = step {
-            waiting_since = Some(Instant::now() + again);
+            waiting_since = Some(clock::now() + again);
             again = (again * 2).min(CAMPAIGN);
         }
     }

@@ -11,6 +11,7 @@ use std::io;
 use std::time::Duration;
 
 use broker_peer::Mesh;
+use broker_runtime::clock::sleep;
 use model::BrokerId;
 use openraft::EmptyNode;
 use openraft::network::RaftNetworkFactory;
@@ -18,7 +19,6 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::storage::{RaftLogReader, RaftStateMachine};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use tokio::time::sleep;
 
 use super::applier::Applier;
 use super::network::{self, Factory};

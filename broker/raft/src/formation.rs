@@ -18,12 +18,13 @@ use std::io;
 use std::time::Duration;
 
 use broker_peer::Mesh;
+use broker_runtime::clock::{self, sleep, timeout};
+use broker_runtime::task::spawn_blocking;
 use futures::future::join_all;
 use model::BrokerId;
 use openraft::EmptyNode;
 use openraft::rt::WatchReceiver;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
 
 use super::forced::Orders;
 use super::halt::Halt;
@@ -134,7 +135,7 @@ impl Formation {
             return Ok(());
         }
         let mut told = None;
-        let begun = Instant::now();
+        let begun = clock::now();
         let mut voters = members.voters.clone();
         loop {
             // A voter that is removed meanwhile is waited for no longer.
@@ -190,7 +191,7 @@ impl Formation {
                     let has_begun =
                         !own.is_blank() || others.values().any(|other| !other.is_blank());
                     // Voters that start together find each other in a moment.
-                    if has_begun || begun.elapsed() >= PATIENCE {
+                    if has_begun || (clock::now() - begun) >= PATIENCE {
                         self.tell_wait(&voters, &others, has_begun, &mut told);
                     }
                 }
@@ -305,7 +306,7 @@ impl Formation {
             "the group has begun, but this broker's log of it is empty or incomplete: it follows without a vote until it has caught up"
         );
         let (goals, group) = (self.goals.clone(), self.group);
-        tokio::task::spawn_blocking(move || goals.put(group, goal)).await??;
+        spawn_blocking(move || goals.put(group, goal)).await??;
         self.part.send_replace(Part::Rejoining(goal));
         Ok(())
     }
@@ -331,6 +332,6 @@ impl Formation {
 
     async fn forget_goal(&self) -> io::Result<()> {
         let (goals, group) = (self.goals.clone(), self.group);
-        tokio::task::spawn_blocking(move || goals.remove(group)).await?
+        spawn_blocking(move || goals.remove(group)).await?
     }
 }

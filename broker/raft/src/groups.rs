@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_peer::{Mesh, Service};
+use broker_runtime::clock::timeout;
+use broker_runtime::task::{JoinHandle, spawn, spawn_blocking};
 use futures::future::BoxFuture;
 use model::BrokerId;
 use openraft::rt::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
 
 use super::applier::{self, Applier};
 use super::config::openraft_config;
@@ -117,6 +118,17 @@ impl Groups {
         let is_new = groups.0.consensus.set(consensus).is_ok();
         assert!(is_new, "new groups have no consensus");
         groups
+    }
+
+    /// Closes the files of a simulated process that has been killed.
+    #[cfg(any(test, feature = "testing"))]
+    pub fn abandon(&self) {
+        if let Some(durable) = &self.0.durable {
+            for group in durable.server.groups() {
+                durable.server.remove(group);
+            }
+            durable.wal.files().write().clear();
+        }
     }
 
     /// [`Storage::open`] and [`Groups::new`] in one.
@@ -251,7 +263,7 @@ impl Groups {
         let voter = members.may_count_on(self.0.this);
         let was_empty = store.is_empty();
         // Reads files.
-        let (applier, noted) = tokio::task::spawn_blocking(move || {
+        let (applier, noted) = spawn_blocking(move || {
             let mut noted = goals.get(id)?;
             if !voter && noted == Some(Part::Unknown) {
                 goals.remove(id)?;
@@ -312,7 +324,7 @@ impl Groups {
             clients,
             orders: durable.orders.clone(),
         };
-        run(tokio::spawn(seeder.run()));
+        run(spawn(seeder.run()));
         let formation = Formation {
             raft: raft.clone(),
             group: id,
@@ -325,15 +337,15 @@ impl Groups {
             orders: durable.orders.clone(),
             is_distrusted,
         };
-        run(tokio::spawn(formation.run()));
-        run(tokio::spawn(incoming.expire()));
-        run(tokio::spawn(halt::watch(
+        run(spawn(formation.run()));
+        run(spawn(incoming.expire()));
+        run(spawn(halt::watch(
             id,
             raft.clone(),
             self.0.halt.clone(),
             applier.damage().clone(),
         )));
-        run(tokio::spawn(election::supervise(
+        run(spawn(election::supervise(
             election::Parts {
                 group: id,
                 raft: raft.clone(),
@@ -347,7 +359,7 @@ impl Groups {
             left,
             election::Seen { leading, voting },
         )));
-        run(tokio::spawn(proposer::run(
+        run(spawn(proposer::run(
             proposer::Parts {
                 group: id,
                 raft: raft.clone(),
@@ -357,7 +369,7 @@ impl Groups {
             },
             waiting,
         )));
-        run(tokio::spawn(compaction::supervise(
+        run(spawn(compaction::supervise(
             raft.clone(),
             applier.clone(),
             log,
@@ -432,7 +444,7 @@ impl Groups {
                 }
             };
             // Not taken in time: the others will notice that this broker is gone.
-            let _late = tokio::time::timeout(HAND_OVER_TIMEOUT, taken).await;
+            let _late = timeout(HAND_OVER_TIMEOUT, taken).await;
         }
     }
 
@@ -447,7 +459,7 @@ impl Groups {
         durable.wal.stop();
         let writer = durable.writer.lock().take();
         if let Some(writer) = writer
-            && tokio::task::spawn_blocking(move || writer.join())
+            && spawn_blocking(move || writer.join())
                 .await
                 .is_ok_and(|ended| ended.is_err())
         {

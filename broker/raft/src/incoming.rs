@@ -6,10 +6,10 @@ use std::io::{self, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_runtime::clock::sleep;
+use broker_runtime::task::spawn_blocking;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::task::spawn_blocking;
-use tokio::time::sleep;
 
 use super::GroupId;
 use super::snapshot::{Shelf, Stored};

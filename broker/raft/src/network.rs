@@ -9,6 +9,8 @@ use std::io::Read;
 use std::time::Duration;
 
 use broker_peer::{self as peer, Mesh, Service};
+use broker_runtime::clock::{self, sleep, timeout};
+use broker_runtime::task::spawn_blocking;
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -21,7 +23,6 @@ use openraft::raft::{
 };
 use openraft::type_config::alias::SnapshotOf;
 use openraft::{EmptyNode, OptionalSend};
-use tokio::time::{Instant, sleep, timeout};
 
 use super::GroupId;
 use super::campaign::{Campaign, Stage};
@@ -199,9 +200,9 @@ impl Client {
         }
         // Making it whole copies every body of a shard, and openraft tries ten times a second.
         self.call(request(PROBE, self.group)).await?;
-        let began = Instant::now();
+        let began = clock::now();
         let file = completed(stored, &self.damage).await;
-        let rest = (began.elapsed() * REST_FACTOR).min(REST_MAX);
+        let rest = ((clock::now() - began) * REST_FACTOR).min(REST_MAX);
         let sent = async { self.send_file(vote, &meta, file?).await }.await;
         if sent.is_err() {
             sleep(rest).await;
@@ -219,7 +220,7 @@ impl Client {
         rewind(&mut file).map_err(|_| Failure::Absent)?;
         loop {
             // One file read of a megabyte: the page cache has it or it is worth waiting for.
-            let (chunk, returned) = tokio::task::spawn_blocking(move || read_chunk(file))
+            let (chunk, returned) = spawn_blocking(move || read_chunk(file))
                 .await
                 .map_err(|_| Failure::Absent)?;
             file = returned;
@@ -242,7 +243,7 @@ impl Client {
 }
 
 async fn completed(stored: Stored, damage: &Found) -> Result<std::fs::File, Failure> {
-    let whole = tokio::task::spawn_blocking(move || stored.whole()).await;
+    let whole = spawn_blocking(move || stored.whole()).await;
     let whole = whole.unwrap_or_else(|error| Err(io::Error::other(error)));
     if whole.as_ref().is_err_and(is_damage) {
         damage.raise(Damage::Latent);
@@ -352,6 +353,7 @@ impl RaftNetworkV2<TypeConfig> for Client {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::select! {
+            biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = self.send_snapshot(vote, snapshot) => {
                 sent.map_err(|failure| StreamingError::Unreachable(Unreachable::new(&failure)))

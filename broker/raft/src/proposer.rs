@@ -8,12 +8,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_runtime::clock::{self, timeout, timeout_at};
 use bytes::Bytes;
 use openraft::RaftMetrics;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::rt::WatchReceiver;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::Instant;
 
 use super::applier::Applier;
 use super::group::Proposal;
@@ -77,7 +78,7 @@ pub(super) async fn run(parts: Parts, mut waiting: mpsc::Receiver<Proposal>) {
         let outcome = write(&raft, payload).await;
         siblings = Some(Siblings {
             count: replies.len() + waiting.len(),
-            until: Instant::now() + SIBLINGS_PATIENCE,
+            until: clock::now() + SIBLINGS_PATIENCE,
         });
         answer(outcome, replies);
     }
@@ -96,7 +97,7 @@ async fn gather(
     while commands.len() < config.entry_commands_max {
         let next = match siblings {
             Some(Siblings { count, until })
-                if commands.len() < count && bytes < WORTH_BYTES && Instant::now() < until =>
+                if commands.len() < count && bytes < WORTH_BYTES && clock::now() < until =>
             {
                 timeout_at(until, waiting.recv()).await.ok().flatten()
             }
@@ -117,7 +118,7 @@ async fn gather(
 }
 
 async fn write(raft: &Raft, payload: Payload) -> Result<Replies, ProposeError> {
-    let patience = Instant::now() + NEW_LEADER_PATIENCE;
+    let patience = clock::now() + NEW_LEADER_PATIENCE;
     let mut metrics = raft.metrics();
     let mut pause = ASK_AGAIN.0;
     loop {
@@ -136,7 +137,7 @@ async fn write(raft: &Raft, payload: Payload) -> Result<Replies, ProposeError> {
         };
         let leads = raft.is_leader();
         let about_to_lead = leads || hint == Some(*raft.node_id());
-        if !about_to_lead || Instant::now() > patience {
+        if !about_to_lead || clock::now() > patience {
             return Err(ProposeError::NotLeader {
                 hint: hint.map(broker_id).filter(|_| !about_to_lead),
             });

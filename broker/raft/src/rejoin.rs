@@ -121,8 +121,8 @@ impl Goals {
             return Ok(());
         }
         // An empty file needs no free block.
-        groups.try_for_each(|group| File::create(self.path(group))?.sync_all())?;
-        File::open(&self.dir)?.sync_all()
+        groups.try_for_each(|group| durable::sync_all(&File::create(self.path(group))?))?;
+        durable::sync_directory(&self.dir)
     }
 
     /// Sets the goal, durably.
@@ -136,15 +136,15 @@ impl Goals {
         );
         let text = format!("{} {last}", goal.term);
         writeln!(file, "{text} {:08x}", seal(&text))?;
-        file.sync_all()?;
+        durable::sync_all(&file)?;
         std::fs::rename(&temporary, &path)?;
-        File::open(&self.dir)?.sync_all()
+        durable::sync_directory(&self.dir)
     }
 
     /// The goal is reached, and what reached it is durable.
     pub(super) fn remove(&self, group: GroupId) -> io::Result<()> {
         std::fs::remove_file(self.path(group))?;
-        File::open(&self.dir)?.sync_all()
+        durable::sync_directory(&self.dir)
     }
 }
 

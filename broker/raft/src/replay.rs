@@ -23,7 +23,7 @@ pub struct Stopped {
     shelf: Shelf,
     logs: BTreeMap<GroupId, Mutex<Log>>,
     files: Files,
-    hurt: BTreeSet<GroupId>,
+    affected: BTreeSet<GroupId>,
 }
 
 impl Stopped {
@@ -34,7 +34,7 @@ impl Stopped {
             shelf: Shelf::read_only(&dir.join("snapshots")),
             logs: logs.map(|(group, log)| (group, Mutex::new(log))).collect(),
             files: RwLock::new(recovered.files),
-            hurt: recovered.hurt,
+            affected: recovered.affected,
         })
     }
 
@@ -44,7 +44,7 @@ impl Stopped {
 
     /// Whether damage in the write-ahead log may have cost the group its newest entries.
     pub fn is_damaged(&self, group: GroupId) -> bool {
-        self.hurt.contains(&group)
+        self.affected.contains(&group)
     }
 
     pub fn replay(&self, group: GroupId, machine: &mut dyn StateMachine) -> io::Result<()> {

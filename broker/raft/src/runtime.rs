@@ -1,4 +1,4 @@
-//! Tokio as openraft's runtime, with one change: a vote request may take [`VOTE_TIMEOUT`].
+//! The broker's tasks and clock as openraft's runtime, with one change: a vote request may take [`VOTE_TIMEOUT`].
 //!
 //! openraft cuts a vote request at `election_timeout_min`, and a voter answers only after a sync. Raising that setting is no
 //! remedy: it must stay below `election_timeout_max`, which is also the lease that delays every fail-over. So the
@@ -6,8 +6,10 @@
 //! pre-votes, which [`super::network`] cuts itself, and for offers of the leadership. `tests::slow_disks` fails if a new
 //! version of openraft times its votes in another way.
 
+use std::ops::{Add, AddAssign, Sub, SubAssign};
 use std::time::Duration;
 
+use broker_runtime::{clock, task};
 use openraft::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::TokioRuntime as Tokio;
 
@@ -17,12 +19,12 @@ use super::config::{ELECTION_TIMEOUT, VOTE_TIMEOUT};
 pub(super) struct Runtime(Tokio);
 
 impl AsyncRuntime for Runtime {
-    type JoinError = <Tokio as AsyncRuntime>::JoinError;
-    type JoinHandle<T: OptionalSend + 'static> = <Tokio as AsyncRuntime>::JoinHandle<T>;
-    type Sleep = <Tokio as AsyncRuntime>::Sleep;
-    type Instant = <Tokio as AsyncRuntime>::Instant;
-    type TimeoutError = <Tokio as AsyncRuntime>::TimeoutError;
-    type Timeout<R, T: Future<Output = R> + OptionalSend> = <Tokio as AsyncRuntime>::Timeout<R, T>;
+    type JoinError = task::JoinError;
+    type JoinHandle<T: OptionalSend + 'static> = task::JoinHandle<T>;
+    type Sleep = clock::Sleep;
+    type Instant = Instant;
+    type TimeoutError = clock::Elapsed;
+    type Timeout<R, T: Future<Output = R> + OptionalSend> = clock::Timeout<T>;
     type ThreadLocalRng = <Tokio as AsyncRuntime>::ThreadLocalRng;
     type Mpsc = <Tokio as AsyncRuntime>::Mpsc;
     type Watch = <Tokio as AsyncRuntime>::Watch;
@@ -34,8 +36,8 @@ impl AsyncRuntime for Runtime {
         future: F,
     ) -> Self::Timeout<R, F> {
         match duration == ELECTION_TIMEOUT {
-            true => Tokio::timeout(VOTE_TIMEOUT, future),
-            false => Tokio::timeout(duration, future),
+            true => clock::timeout(VOTE_TIMEOUT, future),
+            false => clock::timeout(duration, future),
         }
     }
 
@@ -43,7 +45,7 @@ impl AsyncRuntime for Runtime {
         deadline: Self::Instant,
         future: F,
     ) -> Self::Timeout<R, F> {
-        Tokio::timeout_at(deadline, future)
+        clock::timeout_at(deadline.0, future)
     }
 
     fn spawn<T>(future: T) -> Self::JoinHandle<T::Output>
@@ -51,19 +53,19 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        Tokio::spawn(future)
+        task::spawn(future)
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
-        Tokio::sleep(duration)
+        clock::sleep(duration)
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        Tokio::sleep_until(deadline)
+        clock::sleep_until(deadline.0)
     }
 
     fn is_panic(join_error: &Self::JoinError) -> bool {
-        Tokio::is_panic(join_error)
+        join_error.is_panic()
     }
 
     fn thread_rng() -> Self::ThreadLocalRng {
@@ -79,5 +81,51 @@ impl AsyncRuntime for Runtime {
         F: Future<Output = T>,
     {
         self.0.block_on(future)
+    }
+}
+
+/// An instant of [`clock::now`], which is virtual in a simulation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Instant(tokio::time::Instant);
+
+impl openraft::Instant for Instant {
+    fn now() -> Self {
+        Self(clock::now())
+    }
+}
+
+impl Add<Duration> for Instant {
+    type Output = Self;
+
+    fn add(self, duration: Duration) -> Self {
+        Self(self.0 + duration)
+    }
+}
+
+impl AddAssign<Duration> for Instant {
+    fn add_assign(&mut self, duration: Duration) {
+        self.0 += duration;
+    }
+}
+
+impl Sub<Duration> for Instant {
+    type Output = Self;
+
+    fn sub(self, duration: Duration) -> Self {
+        Self(self.0 - duration)
+    }
+}
+
+impl SubAssign<Duration> for Instant {
+    fn sub_assign(&mut self, duration: Duration) {
+        self.0 -= duration;
+    }
+}
+
+impl Sub for Instant {
+    type Output = Duration;
+
+    fn sub(self, earlier: Self) -> Duration {
+        self.0 - earlier.0
     }
 }

@@ -7,6 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use broker_peer::{Handler, Mesh};
+use broker_runtime::clock::timeout;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -15,7 +16,6 @@ use openraft::raft::{TransferLeaderError, TransferLeaderRequest};
 use openraft::storage::Snapshot;
 use parking_lot::RwLock;
 use tokio::sync::watch;
-use tokio::time::timeout;
 
 use super::applier::Applier;
 use super::campaign::Stage;

@@ -70,7 +70,7 @@ pub(super) struct Preamble {
 impl Shelf {
     /// Opens the directory; what a crash left half-written is removed.
     pub(super) fn open(dir: &Path) -> io::Result<Self> {
-        std::fs::create_dir_all(dir)?;
+        durable::create_directory(dir)?;
         for item in std::fs::read_dir(dir)? {
             let path = item?.path();
             if path.extension().is_some_and(|e| e == "temporary") {
@@ -140,14 +140,14 @@ impl Shelf {
 
     /// Makes renames durable.
     pub(super) fn sync(&self) -> io::Result<()> {
-        File::open(&self.dir)?.sync_all()
+        durable::sync_directory(&self.dir)
     }
 
     /// Removes the group's snapshot, durably.
     pub(super) fn remove(&self, group: GroupId) -> io::Result<()> {
         let removed = std::fs::remove_file(self.path(group));
         // Also where it is gone: who removed it may not have come to this.
-        File::open(&self.dir)?.sync_all()?;
+        durable::sync_directory(&self.dir)?;
         removed
     }
 

@@ -5,6 +5,7 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
+use broker_runtime::task::spawn_blocking;
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
@@ -85,7 +86,7 @@ impl Store {
         if found.iter().all(Found::in_memory) {
             return found.into_iter().map(Found::load).collect();
         }
-        tokio::task::spawn_blocking(move || found.into_iter().map(Found::load).collect())
+        spawn_blocking(move || found.into_iter().map(Found::load).collect())
             .await
             .map_err(io::Error::other)?
     }

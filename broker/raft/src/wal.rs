@@ -23,6 +23,7 @@ use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use broker_runtime::worker;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
@@ -106,17 +107,17 @@ impl Wal {
         Self::repair_and_open(dir, config, keep, |_| Ok(()))
     }
 
-    /// Recovers what is in `dir` and starts the writer. `keep` is released when it has ended. `note_hurt` must durably note
-    /// the groups that [`damage`] has hurt, because the repair removes the evidence.
+    /// Recovers what is in `dir` and starts the writer. `keep` is released when it has ended. `note_affected` must durably note
+    /// the groups that [`damage`] affects, because the repair removes the evidence.
     pub(super) fn repair_and_open(
         dir: &Path,
         config: Config,
         keep: impl Send + 'static,
-        note_hurt: impl FnOnce(&BTreeSet<GroupId>) -> io::Result<()>,
+        note_affected: impl FnOnce(&BTreeSet<GroupId>) -> io::Result<()>,
     ) -> io::Result<(Self, JoinHandle<()>)> {
-        std::fs::create_dir_all(dir)?;
+        durable::create_directory(dir)?;
         let recovered = recovery::read(dir, file::open)?;
-        note_hurt(&recovered.hurt)?;
+        note_affected(&recovered.affected)?;
         for hole in &recovered.holes {
             let path = file::path(dir, hole.at.file);
             tracing::error!(path = %path.display(), byte = hole.at.offset, "the write-ahead log is damaged, and its other records are kept; check the disk");
@@ -126,13 +127,13 @@ impl Wal {
             if last.metadata()?.len() < config.file_bytes as u64 {
                 last.set_len(config.file_bytes as u64)?;
             }
-            last.sync_data()?;
+            durable::sync_data(last)?;
         }
-        let hurt = recovered
+        let affected = recovered
             .logs
             .iter()
-            .filter(|(group, _)| recovered.hurt.contains(group));
-        let cuts: Vec<_> = hurt
+            .filter(|(group, _)| recovered.affected.contains(group));
+        let cuts: Vec<_> = affected
             .flat_map(|(group, log)| log.state_records(*group))
             .collect();
         let synced = Synced::default();
@@ -151,7 +152,7 @@ impl Wal {
         let backlog = Arc::new(Backlog::default());
         let waiting_bytes_max = config.waiting_bytes_max;
         let stopping = Arc::new(AtomicBool::new(false));
-        let mut writer = writer::Writer::new(
+        let writer = writer::Writer::new(
             dir,
             config,
             Arc::clone(&logs),
@@ -161,16 +162,14 @@ impl Wal {
             (room, Arc::clone(&backlog), synced.clone()),
         )?;
         let holes = recovered.holes;
-        let thread = std::thread::Builder::new()
-            .name("wal".to_owned())
-            .spawn(move || {
-                if writer.repair(cuts, &holes, &failing) {
-                    writer.run(&waiting, &failing);
-                } else {
-                    writer.refuse(&waiting);
-                }
-                drop(keep);
-            })?;
+        let thread = writer::thread::Thread {
+            writer,
+            failing,
+            _keep: Box::new(keep),
+        };
+        let thread = worker::start("wal".to_owned(), waiting, move || {
+            thread.repaired(cuts, &holes)
+        })?;
         let wal = Self {
             requests,
             backlog,
@@ -232,6 +231,7 @@ impl Wal {
                 return true;
             }
             tokio::select! {
+                biased;
                 () = drained => {}
                 changed = room.changed() => {
                     if changed.is_err() {

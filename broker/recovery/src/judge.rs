@@ -70,14 +70,14 @@ impl Statement {
     }
 }
 
+pub(crate) const UNCONFIRMED_RECOVERY: &str = "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it";
+
 /// As [`judge`], for a peer that has dialed this broker. It may be a clone of the cluster that was recovered elsewhere.
-/// So a broker that serves takes a recovery only from the peers at its known addresses.
+/// So a broker takes a recovery only from the peers at its known addresses.
 pub(crate) fn judge_caller(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {
     let order = theirs.order.as_ref();
-    if own.is_serving && order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
-        return Verdict::Refuse(
-            "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it",
-        );
+    if order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
+        return Verdict::Refuse(UNCONFIRMED_RECOVERY);
     }
     judge(own, peer, theirs)
 }

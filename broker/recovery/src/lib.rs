@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! every connection, and once a second:  witness: statement <=> statement -> judge -> admit, refuse or stop
-//! admin API -> coordinator: surveys the brokers -> plan -> order => every witness -> raft::forced
+//! admin API -> recoverer: surveys the brokers -> plan -> order => every witness -> raft::forced
 //! ```
 //! `history`, `judge` and `plan` are pure. `record` is the file in which a broker keeps its part.
 
@@ -12,15 +12,15 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
-mod coordinator;
 mod fingerprint;
 mod history;
 mod judge;
 mod plan;
 mod record;
+mod recoverer;
 mod witness;
 
-pub use coordinator::{Coordinator, Refusal};
 pub use judge::Stop;
 pub use record::Record;
+pub use recoverer::{Recoverer, Refusal};
 pub use witness::Witness;

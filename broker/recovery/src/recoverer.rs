@@ -62,7 +62,7 @@ pub enum Refusal {
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct Coordinator {
+pub struct Recoverer {
     cluster_id: Arc<str>,
     mesh: Mesh,
     groups: Groups,
@@ -70,10 +70,10 @@ pub struct Coordinator {
     deciding: Arc<Mutex<()>>,
 }
 
-impl Coordinator {
+impl Recoverer {
     /// Serves [`Service::Recovery`].
     pub fn start(cluster_id: &str, mesh: Mesh, groups: Groups, witness: Arc<Witness>) -> Self {
-        witness.command(groups.clone());
+        witness.attach_groups(groups.clone());
         let this = Self {
             cluster_id: cluster_id.into(),
             mesh,

@@ -2,41 +2,31 @@
 //!
 //! A copy that is less than about a second older than its original may pass unnoticed.
 
+mod tasks;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
-use broker_metadata::{Freshness, Handle};
-use broker_peer::{Encode, Json, Mesh, Vetting};
+use broker_peer::{Encode, Json, Vetting};
 use broker_raft::{Groups, Position, Storage, Synced};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use machine::metadata::command::Command;
-use machine::metadata::recovery::Request;
-use machine::metadata::restarted::{Kept, Left};
+use machine::metadata::restarted::{Kept, LastLife};
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
-use crate::coordinator::Ask;
 use crate::fingerprint::Fingerprint;
 use crate::history::{History, Life};
-use crate::judge::{Statement, Stop, Verdict, judge, judge_caller};
+use crate::judge::{Statement, Stop, UNCONFIRMED_RECOVERY, Verdict, judge, judge_caller};
 use crate::plan::Order;
 use crate::record::Record;
-
-/// Between two questions to each peer.
-const INTERVAL: Duration = Duration::from_secs(1);
-/// The same while a peer has not registered, so that even a short life is seen.
-const QUICK_INTERVAL: Duration = Duration::from_millis(100);
-const QUICK_POLLS_MAX: u64 = 50;
 
 pub struct Witness {
     dir: PathBuf,
@@ -119,9 +109,9 @@ impl Witness {
     }
 
     /// The epoch of the last life, and how much of its data a crash would have left.
-    pub fn left(&self) -> Option<Left> {
+    pub fn last_life(&self) -> Option<LastLife> {
         let record = self.record.lock();
-        Some(Left {
+        Some(LastLife {
             epoch: record.history.lives.last()?.epoch,
             kept: record
                 .fingerprint
@@ -188,7 +178,7 @@ impl Witness {
     }
 
     /// Gives these groups the present order, and each later one.
-    pub fn command(&self, groups: Groups) {
+    pub fn attach_groups(&self, groups: Groups) {
         let record = self.record.lock();
         self.groups.get_or_init(|| groups);
         record.order.iter().for_each(|order| self.force(order));
@@ -223,7 +213,7 @@ impl Witness {
 
     /// How much of the last life's data the directory has.
     fn kept(&self) -> Kept {
-        match self.left().map(|left| left.kept) {
+        match self.last_life().map(|life| life.kept) {
             None | Some(Kept::Synced) if self.has_ended_in_order => Kept::All,
             kept => kept.unwrap_or(Kept::Unknown),
         }
@@ -294,86 +284,6 @@ impl Witness {
         }
         verdict
     }
-
-    /// Follows the peers' histories and stores them, for as long as it is polled.
-    pub fn watch(self: Arc<Self>, mesh: Mesh) -> BoxFuture<'static, ()> {
-        Box::pin(async move {
-            let (this, mut has_failed) = (mesh.this_broker(), false);
-            let mut quick_polls = 0;
-            loop {
-                let heard: Vec<(BrokerId, Statement)> =
-                    mesh.ask_all(&Ask::Statement(this), INTERVAL).await;
-                for (peer, theirs) in heard.iter().filter(|(peer, _)| *peer != this) {
-                    self.hear(*peer, theirs, true);
-                }
-                let stored = self.store().await;
-                if let Err(error) = &stored
-                    && !has_failed
-                {
-                    tracing::warn!(%error, "the other brokers' histories are not stored, so a restored copy of one may pass unnoticed");
-                }
-                has_failed = stored.is_err();
-                let are_registered = heard.iter().all(|(_, theirs)| theirs.is_registered);
-                quick_polls = if are_registered { 0 } else { quick_polls + 1 };
-                let pause = if are_registered || quick_polls > QUICK_POLLS_MAX {
-                    INTERVAL
-                } else {
-                    QUICK_INTERVAL
-                };
-                let _no_news = timeout(pause, self.news.notified()).await;
-            }
-        })
-    }
-
-    /// Follows this broker's lease, and tells the metadata of a forced recovery.
-    pub fn follow(self: Arc<Self>, metadata: Handle) -> BoxFuture<'static, ()> {
-        metadata.await_recoveries(self.awaited.subscribe());
-        Box::pin(async move {
-            let lease = async {
-                loop {
-                    let is_current = metadata.freshness(Instant::now()) == Freshness::Current;
-                    self.is_serving.store(is_current, Ordering::Relaxed);
-                    sleep(INTERVAL).await;
-                }
-            };
-            tokio::join!(lease, self.resume(&metadata));
-        })
-    }
-
-    async fn resume(&self, metadata: &Handle) {
-        let mut awaited = self.awaited.subscribe();
-        loop {
-            awaited.mark_unchanged();
-            let image = metadata.image();
-            let pending = self
-                .order()
-                .filter(|order| order.resumes && order.number > image.recoveries);
-            let Some(order) = pending else {
-                // The sender lives as long as `self`.
-                let _changed = awaited.changed().await;
-                continue;
-            };
-            if metadata
-                .watch()
-                .wait_for(|image| image.has_forced_recovery())
-                .await
-                .is_err()
-            {
-                return;
-            }
-            let resume = Request::Resume {
-                number: order.number,
-                is_cut: order.cuts_metadata,
-                lost: order.lost,
-            };
-            if metadata.submit(Command::Recovery(resume)).await.is_err() {
-                tracing::warn!(
-                    name = order.name,
-                    "the forced recovery waits for a majority of the voters; start them"
-                );
-            }
-        }
-    }
 }
 
 impl Vetting for Witness {
@@ -392,6 +302,8 @@ impl Vetting for Witness {
         };
         let mut refused = self.refused.lock();
         match verdict {
+            // A broker that starts after a recovery hears of it in a moment, from a peer that it dials.
+            Verdict::Refuse(UNCONFIRMED_RECOVERY) if !self.is_serving.load(Ordering::Relaxed) => {}
             Verdict::Refuse(reason) if refused.insert(peer, reason) != Some(reason) => {
                 tracing::error!(%peer, reason, "peer refused");
             }

@@ -158,7 +158,7 @@ impl AbortedIndex {
             if file.metadata()?.len() > position(stored) {
                 file.set_len(position(stored))?;
                 // The entries of a truncated log must not come back after a crash.
-                file.sync_all()?;
+                durable::sync_all(&file)?;
             }
         }
         inner.reset(stored, last);
@@ -306,12 +306,10 @@ impl Inner {
                 kept += 1;
             }
         }
-        to.into_inner()?.sync_all()?;
+        durable::sync_all(&to.into_inner()?)?;
         fs::rename(&temporary, &self.path)?;
         self.reset(kept, self.last);
-        self.path
-            .parent()
-            .map_or(Ok(()), |directory| File::open(directory)?.sync_all())
+        self.path.parent().map_or(Ok(()), durable::sync_directory)
     }
 }
 

@@ -15,6 +15,7 @@
 #![deny(unsafe_code)]
 
 mod aborted;
+mod compacting;
 mod copying;
 mod deleting;
 mod delivering;
@@ -30,6 +31,7 @@ mod upkeep;
 mod watermark;
 
 pub use aborted::AbortedIndex;
+pub use compacting::CompactionTask;
 pub use deleting::NotDeleted;
 pub use fault::{Fault, OTHERS_MIN, advice, is_of_the_disk};
 pub use local::{Effect, Local, Timing};

@@ -100,7 +100,7 @@ impl Prepared {
         let file = self.directory.join(FILE);
         let put = || {
             if !is_synced {
-                fs::File::open(&self.temporary)?.sync_all()?;
+                durable::sync_all(&fs::File::open(&self.temporary)?)?;
             }
             match fs::rename(&file, self.directory.join(BEFORE)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

@@ -142,10 +142,10 @@ impl Watermarks {
         if durable == Durable::Later {
             return fs::rename(&temporary, &self.path);
         }
-        file.sync_all()?;
+        durable::sync_all(&file)?;
         fs::rename(&temporary, &self.path)?;
         match self.path.parent() {
-            Some(directory) => File::open(directory)?.sync_all(),
+            Some(directory) => durable::sync_directory(directory),
             None => Ok(()),
         }
     }

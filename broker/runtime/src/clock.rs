@@ -10,10 +10,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 #[cfg(not(any(test, feature = "testing")))]
-pub use tokio::time::{sleep, sleep_until, timeout};
+pub use tokio::time::{Sleep, Timeout, error::Elapsed, sleep, sleep_until, timeout, timeout_at};
 
 #[cfg(any(test, feature = "testing"))]
-pub use crate::process::{now, sleep, sleep_until, timeout};
+pub use crate::process::{Elapsed, Sleep, Timeout, now, sleep, sleep_until, timeout, timeout_at};
 
 mod steady;
 mod wall;

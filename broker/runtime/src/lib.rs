@@ -8,5 +8,7 @@ pub mod disk;
 #[cfg(any(test, feature = "testing"))]
 pub mod process;
 pub mod slow_sync;
+pub mod task;
 pub mod telemetry;
 pub mod trim;
+pub mod worker;

@@ -6,15 +6,21 @@
 //!
 //! Outside of a simulation, as in most tests, everything here is Tokio's.
 
+pub(crate) mod task;
+mod timer;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
+use std::rc::Rc;
 use std::sync::Arc;
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
+
+pub use timer::{Elapsed, Sleep, Timeout, sleep, sleep_until, timeout, timeout_at};
 
 /// A run that goes on for longer goes round in circles.
 const POLLS_MAX: u64 = 20_000_000;
@@ -51,6 +57,7 @@ struct Here {
     /// By the moment they are due and the order in which they were made.
     timers: BTreeMap<(Instant, u64), Waker>,
     timers_made: u64,
+    draw: Rc<dyn Fn(usize) -> usize>,
 }
 
 /// Must neither drop a task nor run one.
@@ -111,76 +118,21 @@ pub fn now() -> Instant {
     here(|here| here.now).unwrap_or_else(Instant::now)
 }
 
-pub fn sleep(duration: Duration) -> impl Future<Output = ()> + Send {
-    sleep_until(now() + duration)
+/// A number below `sides`, from the seed of the simulation. 0 outside of one.
+pub fn draw(sides: usize) -> usize {
+    here(|here| here.draw.clone()).map_or(0, |draw| draw(sides))
 }
 
-pub fn sleep_until(until: Instant) -> impl Future<Output = ()> + Send {
-    let is_simulated = here(|_| ()).is_some();
-    async move {
-        if is_simulated {
-            Sleep { until, timer: None }.await;
-        } else {
-            tokio::time::sleep_until(until).await;
-        }
-    }
-}
-
-/// It took too long.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Elapsed;
-
-pub async fn timeout<F: Future>(duration: Duration, future: F) -> Result<F::Output, Elapsed> {
-    let late = sleep(duration);
-    tokio::select! {
-        biased;
-        done = future => Ok(done),
-        () = late => Err(Elapsed),
-    }
-}
-
-struct Sleep {
-    until: Instant,
-    timer: Option<u64>,
-}
-
-impl Future for Sleep {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let Self { until, timer } = &mut *self;
-        let waits = here(|here| {
-            // Also for what is past, once: who goes round in circles is found then.
-            let waits = here.now < *until || timer.is_none();
-            if waits {
-                let number = timer.get_or_insert_with(|| {
-                    here.timers_made += 1;
-                    here.timers_made
-                });
-                let waker = context.waker().clone();
-                here.timers.insert((*until, *number), waker);
-            }
-            waits
-        });
-        match waits {
-            Some(true) => Poll::Pending,
-            _ => Poll::Ready(()),
-        }
-    }
-}
-
-impl Drop for Sleep {
-    fn drop(&mut self) {
-        if let Some(number) = self.timer {
-            here(|here| here.timers.remove(&(self.until, number)));
-        }
-    }
+/// The time that another thread would take to begin its work: a few milliseconds at most, but rarely much more.
+pub(crate) fn scheduling_delay() -> Duration {
+    let longest_us = if draw(100) == 0 { 100_000 } else { 4_000 };
+    Duration::from_micros(100 + draw(longest_us) as u64)
 }
 
 // === the simulation ===
 
 /// Runs `main`, and what comes of it, until it ends. `draw` chooses among so many.
-pub fn simulate<F>(draw: impl Fn(usize) -> usize, main: impl FnOnce() -> F)
+pub fn simulate<F>(draw: impl Fn(usize) -> usize + 'static, main: impl FnOnce() -> F)
 where
     F: Future<Output = ()> + 'static,
 {
@@ -199,10 +151,11 @@ where
         ended: Vec::new(),
         timers: BTreeMap::new(),
         timers_made: 0,
+        draw: Rc::new(draw),
     }));
     let _over = Over;
     spawn(WORLD, main());
-    Tasks::default().run(&draw);
+    Tasks::default().run();
 }
 
 /// Ends the simulation of this thread, also when it panics.
@@ -247,7 +200,7 @@ impl Wake for Wakes {
 }
 
 impl Woken {
-    fn take(&self, draw: &impl Fn(usize) -> usize) -> Option<u64> {
+    fn take(&self) -> Option<u64> {
         let mut tasks = self.0.lock();
         let at = match tasks.len() {
             0 | 1 => 0,
@@ -260,10 +213,10 @@ impl Woken {
 }
 
 impl Tasks {
-    fn run(&mut self, draw: &impl Fn(usize) -> usize) {
+    fn run(&mut self) {
         for _ in 0..POLLS_MAX {
             self.take_over();
-            match self.woken.take(draw) {
+            match self.woken.take() {
                 Some(0) if self.poll(0) => return,
                 Some(0) => {}
                 Some(task) => {
@@ -349,8 +302,6 @@ fn advance() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::rc::Rc;
-
     use super::*;
 
     #[test]

@@ -40,7 +40,7 @@ fn image(is_share: bool) -> Image {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels: Levels::BUILD,
     };
     let command::Reply::Registered { epoch } = image.apply(register, 0, 1) else {

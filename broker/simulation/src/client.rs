@@ -17,7 +17,7 @@ use model::{
 
 use crate::{
     event::{Attempt, Connection, Event, Job, NodeId},
-    ledger::{Value, value},
+    ledger::{self, Value, value},
     node::Node,
     quorum::place,
     transactions,
@@ -100,8 +100,7 @@ impl Producer {
             let value = value(index, number);
             // Sizes differ: batches end anywhere in a sector.
             let size = usize::try_from(number * 131 % 700).unwrap();
-            let key = value.to_be_bytes();
-            builder.push(1_700_000_000_000, Some(&key), Some(&vec![b'v'; size]));
+            ledger::push(&mut builder, value, size);
         }
         Batch::parse(&builder.build().unwrap()).unwrap()
     }
@@ -293,6 +292,12 @@ impl World {
                             (sent.first..end).map(|n| value(index, n)).collect();
                         self.ledger.acknowledged(partition, base, &values);
                     }
+                }
+                // As in Kafka, a replica that rebuilds its producers from a compacted log may know only their last batches.
+                Err(Some(Refusal::OutOfOrder {
+                    given, expected, ..
+                })) if self.plan.compacts && given < expected => {
+                    producer.acknowledged = producer.acknowledged.max(sent.first + sent.count);
                 }
                 Err(refusal) => {
                     producer.draining = true;

@@ -38,6 +38,12 @@ impl Dice {
         self.roll(1000) < per_mille
     }
 
+    /// Separate dice for the outcome of a power loss.
+    pub(crate) fn fork(&mut self) -> durable::simulated::Draw {
+        let mut dice = Self::new(self.next());
+        Box::new(move |sides| dice.roll(sides))
+    }
+
     pub(crate) fn one_of<T: Copy>(&mut self, of: &[T]) -> Option<T> {
         of.get(self.index(of.len())).copied()
     }

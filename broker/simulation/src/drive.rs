@@ -11,7 +11,7 @@ use model::{BrokerId, Offset, TopicPartition};
 use replica::{Effect, Next, Opening, Proposal, Timing, Verdict};
 
 use crate::{
-    Mutation,
+    Mutation, compaction,
     event::{Asked, Event, Job, NodeId},
     node::{Hosted, Place, Shown},
     plan::Promise,
@@ -35,6 +35,11 @@ impl World {
         node.load_watermarks();
         node.sweep_at_ms = node.now_ms(now_us) + SWEEP_EVERY_MS;
         self.assign_changed(n);
+        for partition in self.partitions() {
+            if !self.nodes[n].told.contains_key(&partition) {
+                self.remove_replica(n, partition);
+            }
+        }
         let life = self.nodes[n].life;
         self.later(1_000, Event::Submit(n, life, Asked::Unfence));
     }
@@ -42,7 +47,7 @@ impl World {
     /// Tells the driver what differs from what it was told; see the broker's roster.
     pub(crate) fn assign_changed(&mut self, n: NodeId) {
         let this = self.nodes[n].broker();
-        let mut jobs = Vec::new();
+        let (mut jobs, mut removed) = (Vec::new(), Vec::new());
         let image = self.image_of(n);
         for topic in image.topics.values() {
             for (number, agreed) in (0..).zip(&topic.partitions) {
@@ -53,8 +58,14 @@ impl World {
                 let told = self.nodes[n].told.get(&partition);
                 if agreed.replicas.contains(&this) && told != Some(&agreed.partition_epoch) {
                     jobs.push((partition, agreed.partition_epoch, membership(agreed)));
+                } else if !agreed.replicas.contains(&this) && told.is_some() {
+                    removed.push(partition);
                 }
             }
+        }
+        for partition in removed {
+            self.nodes[n].told.remove(&partition);
+            self.job(n, Job::Remove { partition });
         }
         for (partition, version, membership) in jobs {
             self.nodes[n].told.insert(partition, version);
@@ -178,6 +189,14 @@ impl World {
                 self.assign(n, partition, membership, now_ms);
                 Some(partition)
             }
+            Job::Remove { partition } => {
+                self.remove_replica(n, partition);
+                None
+            }
+            Job::Compact { partition } => {
+                self.compact(n, partition, now_ms);
+                None
+            }
             Job::Append {
                 partition,
                 batch,
@@ -228,6 +247,10 @@ impl World {
             } => {
                 let from = BrokerId(i32::try_from(from).unwrap() + 1);
                 let hosted = self.nodes[n].hosted.get_mut(&partition)?;
+                let is_known = hosted.local.machine().membership().replicas.contains(&from);
+                if !is_known && self.mutation == Some(Mutation::IgnoreEarlyReport) {
+                    return None;
+                }
                 let effects =
                     hosted
                         .local
@@ -248,14 +271,22 @@ impl World {
                 epoch,
                 answer,
             } => {
-                let hosted = self.nodes[n].hosted.get_mut(&partition)?;
+                let Some(hosted) = self.nodes[n].hosted.get_mut(&partition) else {
+                    self.applied(n, leader, session, partition, true);
+                    return None;
+                };
                 let (used, effects) = hosted.local.fetched(epoch, answer, now_ms);
                 self.act(n, partition, effects);
                 self.applied(n, leader, session, partition, used);
                 Some(partition)
             }
-            Job::Synced { partition, outcome } => {
-                let hosted = self.nodes[n].hosted.get_mut(&partition)?;
+            Job::Synced {
+                partition,
+                opening,
+                outcome,
+            } => {
+                let hosted = self.nodes[n].hosted.get_mut(&partition);
+                let hosted = hosted.filter(|hosted| hosted.opening == opening)?;
                 let effects = hosted.local.synced(outcome, now_ms);
                 self.act(n, partition, effects);
                 Some(partition)
@@ -334,6 +365,7 @@ impl World {
                 index_interval_bytes: 512,
                 index_bytes_max: 4096,
                 retention_ms: None,
+                compaction: self.plan.compacts.then_some(compaction::POLICY),
                 delete_delay_ms: 1000,
                 opened_after: node.left,
                 resources: Resources {
@@ -365,8 +397,11 @@ impl World {
                     let watermark = machine.high_watermark();
                     format!("{n} opens {partition}: {start} to {end}, watermark {watermark}")
                 });
+                self.nodes[n].openings += 1;
                 let hosted = Hosted {
                     local,
+                    opening: self.nodes[n].openings,
+                    compacting: None,
                     shown: Shown::default(),
                     waiting: Default::default(),
                     next_token: 0,
@@ -432,6 +467,7 @@ impl World {
                 }
                 Effect::Grown { .. } => self.look_everywhere(n, partition),
                 Effect::Sync(task) => {
+                    let replica = (partition, hosted.opening);
                     // A disk that is slow now and then.
                     let latest = if self.plan.dice.chance(50) {
                         60_000
@@ -439,7 +475,7 @@ impl World {
                         3_000
                     };
                     let after = self.plan.dice.between(100, latest);
-                    self.later(after, Event::Sync(n, life, partition, Box::new(task)));
+                    self.later(after, Event::Sync(n, life, replica, Box::new(task)));
                 }
                 Effect::Follow => self.follow(n, partition),
                 Effect::Report => {

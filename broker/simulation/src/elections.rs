@@ -3,7 +3,7 @@
 use machine::metadata::command::Command;
 use machine::metadata::longest::{self, LogEnd, Logs};
 use machine::metadata::recovery::{LEVEL, Request};
-use machine::metadata::restarted::{Kept, Left};
+use machine::metadata::restarted::{Kept, LastLife};
 use model::TopicPartition;
 
 use crate::event::NodeId;
@@ -14,12 +14,12 @@ use crate::world::World;
 impl Node {
     pub(crate) fn begin_life(&mut self, epoch: i64) {
         let kept = Kept::All;
-        self.last_life = Some(Left { epoch, kept });
+        self.last_life = Some(LastLife { epoch, kept });
     }
 
     pub(crate) fn lose_page_cache(&mut self) {
-        if let Some(left) = &mut self.last_life {
-            left.kept = Kept::Synced;
+        if let Some(life) = &mut self.last_life {
+            life.kept = Kept::Synced;
         }
     }
 }

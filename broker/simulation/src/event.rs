@@ -61,6 +61,13 @@ pub(crate) enum Job {
         partition: TopicPartition,
         membership: Membership,
     },
+    Remove {
+        partition: TopicPartition,
+    },
+    /// The next step of a compaction.
+    Compact {
+        partition: TopicPartition,
+    },
     Append {
         partition: TopicPartition,
         batch: Batch,
@@ -93,6 +100,7 @@ pub(crate) enum Job {
     },
     Synced {
         partition: TopicPartition,
+        opening: u64,
         outcome: Result<Offset, commitlog::Error>,
     },
     ProposalRefused {
@@ -130,7 +138,7 @@ pub(crate) enum Event {
     Drive(NodeId, u32),
     Answer(NodeId, u32, NodeId),
     Fetch(NodeId, u32, NodeId),
-    Sync(NodeId, u32, TopicPartition, Box<SyncTask>),
+    Sync(NodeId, u32, (TopicPartition, u64), Box<SyncTask>),
     Submit(NodeId, u32, Asked),
     Apply(NodeId, u32),
     // The quorum.
@@ -155,6 +163,9 @@ pub(crate) enum Event {
     Producer(usize),
     Consumer(usize),
     Transactor(usize),
+    // The administrator, and the timer of the cleaners.
+    Reassign,
+    Compact,
     // What goes wrong.
     Fault,
     Resume(NodeId),

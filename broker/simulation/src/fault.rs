@@ -12,7 +12,6 @@ use machine::metadata::image::Partition;
 use model::Offset;
 
 use crate::{
-    dice::Dice,
     event::{Asked, Event, Job, NodeId, Wound},
     plan::Promise,
     world::World,
@@ -33,7 +32,7 @@ pub(crate) enum Loss {
 }
 
 impl World {
-    fn count(&mut self, fault: &'static str) {
+    pub(crate) fn count(&mut self, fault: &'static str) {
         *self.faults.entry(fault).or_default() += 1;
     }
 
@@ -86,6 +85,7 @@ impl World {
             72..80 => self.cut_quorum(n),
             80..86 => self.fill_disk(n),
             86..91 => self.stop_cleanly(n),
+            91..96 if self.plan.compacts => {}
             91..96 => self.delete_records(),
             _ => self.kill_all(),
         }
@@ -160,8 +160,8 @@ impl World {
         } else if self.nodes[n].is_up() && self.plan.dice.chance(500) {
             self.count("power amid a sync");
             let syncs = self.plan.dice.roll(6);
-            let dice = Dice::new(self.plan.dice.roll(u64::MAX));
-            self.nodes[n].disk.strike_at(syncs, dice);
+            let draw = self.plan.dice.fork();
+            self.nodes[n].volume.lose_power_after(syncs, draw, || {});
         } else {
             self.cut_power_now(n);
         }
@@ -170,10 +170,8 @@ impl World {
     fn cut_power_now(&mut self, n: NodeId) {
         self.count("power");
         self.note(|| format!("{n} loses power"));
-        let root = self.nodes[n].root.clone();
-        let disk = self.nodes[n].disk.clone();
-        let remains = disk.remains(&root, &mut self.plan.dice);
-        self.lose_power(n, &remains);
+        let remains = self.nodes[n].volume.remains(&mut self.plan.dice.fork());
+        self.lose_power(n, remains.unwrap());
     }
 
     /// The broker comes back with another disk, and nothing on it.
@@ -184,9 +182,8 @@ impl World {
         node.stop();
         node.left = commitlog::Shutdown::Unclean;
         node.incarnation = uuid::Uuid::from_u128(node.incarnation.as_u128() + 1000);
-        std::fs::remove_dir_all(&node.root).unwrap();
-        std::fs::create_dir_all(&node.root).unwrap();
-        node.disk.restore(&Default::default());
+        node.volume.restore(Default::default()).unwrap();
+        node.disk.fill(false);
         node.applied = 0;
         self.hang_up(n);
         let after = self.plan.dice.between(500_000, 3_000_000);

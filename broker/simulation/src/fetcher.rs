@@ -61,17 +61,22 @@ impl World {
         let before = std::mem::replace(&mut hosted.following, wanted);
         if let Some(before) = before
             && wanted != Some(before)
-            && let Some(fetcher) = self.nodes[n].fetchers.get_mut(&before)
         {
+            self.unfollow(n, before, partition);
+        }
+        if let Some(leader) = wanted {
+            self.report_to(n, leader, partition);
+        }
+    }
+
+    pub(crate) fn unfollow(&mut self, n: NodeId, leader: NodeId, partition: TopicPartition) {
+        if let Some(fetcher) = self.nodes[n].fetchers.get_mut(&leader) {
             fetcher.changed.remove(&partition);
             fetcher.resting.remove(&partition);
             if fetcher.following.remove(&partition) {
                 fetcher.removed.insert(partition);
             }
-            self.fetch_later(n, before);
-        }
-        if let Some(leader) = wanted {
-            self.report_to(n, leader, partition);
+            self.fetch_later(n, leader);
         }
     }
 

@@ -9,12 +9,28 @@ use std::collections::BTreeMap;
 use model::{Epoch, Offset, TopicPartition, batch};
 
 use crate::event::NodeId;
+use crate::transactions;
 
 /// A record, as told from every other: its producer in the upper half, its number in the lower.
 pub(crate) type Value = u64;
 
 pub(crate) fn value(producer: usize, number: u64) -> Value {
     ((producer as u64) << 40) | number
+}
+
+/// Each producer writes a few keys of its own again and again.
+pub(crate) fn key_of(value: Value) -> Value {
+    (value >> 40 << 40) | (value % 8)
+}
+
+/// Appends a record that begins with `value`, and has `size` more bytes.
+pub(crate) fn push(builder: &mut batch::Builder, value: Value, size: usize) {
+    let body = [&value.to_be_bytes()[..], &vec![b'v'; size]].concat();
+    builder.push(
+        1_700_000_000_000,
+        Some(&key_of(value).to_be_bytes()),
+        Some(&body),
+    );
 }
 
 #[derive(Debug, Default)]
@@ -126,14 +142,24 @@ impl Ledger {
         at: TopicPartition,
         start: Offset,
         log: &BTreeMap<Offset, Value>,
+        is_compacted: bool,
         idempotent: impl Fn(usize) -> bool,
     ) {
+        let newest: BTreeMap<Value, Offset> = log.iter().map(|(at, v)| (key_of(*v), *at)).collect();
+        // The transactors check their own records, because compaction also removes aborted ones.
+        let may_be_compacted = |offset: &Offset, value: Value| {
+            is_compacted
+                && (newest.get(&key_of(value)) > Some(offset)
+                    || value >> 40 >= transactions::FIRST as u64)
+        };
         let mut promised = self
             .acknowledged
             .range((at, start)..=(at, Offset(i64::MAX)));
         let otherwise = |((_, offset), value): (&(TopicPartition, Offset), &Value)| {
             let found = log.get(offset).copied();
-            (found != Some(*value)).then_some((*offset, *value, found))
+            let is_right =
+                found.map_or_else(|| may_be_compacted(offset, *value), |found| found == *value);
+            (!is_right).then_some((*offset, *value, found))
         };
         let lost = promised.find_map(otherwise);
         if let Some((offset, value, found)) = lost {
@@ -162,7 +188,7 @@ impl Ledger {
                     "[I6] {value:x} at {at} {offset} comes behind {:x}",
                     before.unwrap_or_default()
                 ));
-            } else if before.is_some_and(|b| b + 1 != *value) {
+            } else if before.is_some_and(|b| b + 1 != *value) && !is_compacted {
                 self.broken(format!(
                     "[I6] {value:x} at {at} {offset} leaves a gap behind {:x}",
                     before.unwrap_or_default()
@@ -177,7 +203,7 @@ pub(crate) fn records(batch: &batch::Batch) -> Vec<(Offset, Value)> {
     let records = batch.records().filter(|_| !batch.header.is_control());
     let read = records.map(|record| {
         let record = record.unwrap();
-        let bytes = record.key.unwrap();
+        let bytes = record.value.unwrap();
         let value = u64::from_be_bytes(*bytes.first_chunk().unwrap());
         (record.offset, value)
     });

@@ -18,6 +18,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
 mod client;
+mod compaction;
+mod comparison;
 mod dice;
 mod disk;
 mod drive;
@@ -30,6 +32,7 @@ mod mutation;
 mod node;
 mod plan;
 mod quorum;
+mod reassignment;
 mod session;
 mod transactions;
 mod world;

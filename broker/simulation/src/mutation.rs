@@ -15,15 +15,21 @@ pub enum Mutation {
     KeepPlaceAfterRestart,
     /// The disk says that it has synced and has not.
     SyncNothing,
+    /// A leader ignores the report of a new replica until it knows of the move itself.
+    IgnoreEarlyReport,
+    /// Compaction takes aborted records for committed ones.
+    CompactWithAborted,
 }
 
 impl Mutation {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 8] = [
         Self::ReadUndecided,
         Self::SkipVerification,
         Self::TruncateByWatermark,
         Self::AckBeforeReplication,
         Self::KeepPlaceAfterRestart,
         Self::SyncNothing,
+        Self::IgnoreEarlyReport,
+        Self::CompactWithAborted,
     ];
 }

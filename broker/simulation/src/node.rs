@@ -3,17 +3,20 @@
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     path::{Path, PathBuf},
+    rc::Rc,
     sync::Arc,
 };
 
 use commitlog::Shutdown;
-use machine::metadata::restarted::Left;
+use durable::simulated::Volume;
+use machine::metadata::restarted::LastLife;
 use machine::replica::{Refusal, Token};
 use model::{BrokerId, Epoch, Offset, TopicPartition};
 use replica::{Local, Watermarks};
 use uuid::Uuid;
 
 use crate::{
+    compaction::Compacting,
     disk::Disk,
     event::{Asked, Attempt, Event, Job, NodeId},
     fetcher::Fetcher,
@@ -38,6 +41,7 @@ pub(crate) struct Node {
     pub incarnation: Uuid,
     pub root: PathBuf,
     pub disk: Arc<Disk>,
+    pub volume: Rc<Volume>,
     /// How the process before left its logs.
     pub left: Shutdown,
     pub skew_ms: i64,
@@ -51,7 +55,7 @@ pub(crate) struct Node {
     pub applied: usize,
     pub registered: Option<i64>,
     /// Its report on the last life that served.
-    pub last_life: Option<Left>,
+    pub last_life: Option<LastLife>,
     pub next_submission: u64,
     pub asked: BTreeMap<u64, Asked>,
     /// Versions that the driver was told.
@@ -67,11 +71,16 @@ pub(crate) struct Node {
     pub sessions: BTreeMap<NodeId, Session>,
     pub fetchers: BTreeMap<NodeId, Fetcher>,
     pub next_call: u64,
+    pub openings: u64,
 }
 
 /// A replica on its driver.
 pub(crate) struct Hosted {
     pub local: Local,
+    /// Tells this replica from an earlier one of the partition, which a move has removed.
+    pub opening: u64,
+    /// A compaction that the cleaner has been given.
+    pub compacting: Option<Compacting>,
     pub shown: Shown,
     pub waiting: BTreeMap<Token, (Attempt, Offset)>,
     pub next_token: Token,
@@ -91,7 +100,7 @@ pub(crate) struct Shown {
 impl Node {
     pub(crate) fn new(id: NodeId, root: &Path, lies: bool, skew_ms: i64) -> Self {
         let root = root.join(format!("node-{id}"));
-        std::fs::create_dir_all(&root).unwrap();
+        let volume = Volume::mount(&root, lies).unwrap();
         let watermarks = Arc::new(Watermarks::load(&root));
         Self {
             id,
@@ -99,7 +108,8 @@ impl Node {
             life: 0,
             incarnation: Uuid::from_u128(id as u128 + 1),
             root,
-            disk: Arc::new(Disk::new(lies)),
+            disk: Arc::default(),
+            volume,
             left: Shutdown::Unclean,
             skew_ms,
             paused_until_us: 0,
@@ -120,6 +130,7 @@ impl Node {
             sessions: BTreeMap::new(),
             fetchers: BTreeMap::new(),
             next_call: 0,
+            openings: 0,
         }
     }
 
@@ -170,7 +181,7 @@ impl Node {
     /// As what is left of their file says, in a directory of its own: a loss of power takes it by its parts.
     pub(crate) fn load_watermarks(&mut self) {
         let directory = self.root.join("watermarks");
-        std::fs::create_dir_all(&directory).unwrap();
+        durable::create_directory(&directory).unwrap();
         self.watermarks = Arc::new(Watermarks::load(&directory));
     }
 

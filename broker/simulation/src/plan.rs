@@ -38,6 +38,10 @@ pub(crate) struct Plan {
     pub(crate) transactions: Option<u64>,
     /// The cluster is at level 10.
     pub(crate) compares_logs: bool,
+    /// Partitions are reassigned, and the topic has one more partition without clients.
+    pub(crate) reassigns: bool,
+    /// The topic is compacted, and no record is deleted by offset.
+    pub(crate) compacts: bool,
 }
 
 impl Plan {
@@ -53,8 +57,9 @@ impl Plan {
             Promise::OneInMemory => 1,
             Promise::TwoInMemory => 2,
         };
+        let nodes = 3 + dice.index(3);
         Self {
-            nodes: 3 + dice.index(3),
+            nodes,
             partitions: if dice.chance(300) { 2 } else { 1 },
             promise,
             in_sync_min,
@@ -68,6 +73,8 @@ impl Plan {
             skew_max_ms: dice.one_of(&[0, 50, 60_000]).unwrap_or(0),
             transactions: (seed % 3 == 2).then_some(!seed),
             compares_logs: seed % 2 == 1,
+            reassigns: nodes > 3 && seed % 7 < 4,
+            compacts: seed % 5 < 2,
             dice,
         }
     }

@@ -172,7 +172,7 @@ impl World {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: node.last_life,
+                last_life: node.last_life,
                 levels: machine::metadata::feature::Levels::BUILD,
             },
             Asked::Unfence => Command::UnfenceBroker {

@@ -5,7 +5,7 @@
 //!
 //! Checks: a reader sees a record exactly if its transaction was committed [I4], and no transaction stays open [I12].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use broker_coordinator_machine::Ticket;
 use broker_coordinator_machine::txn::{self, Command, Outcome, Output, Reply, State, Transaction};
@@ -196,11 +196,7 @@ impl Transactor {
             let mut builder = Builder::default()
                 .producer(producer.id, producer.epoch, self.sequence)
                 .transactional();
-            builder.push(
-                1_700_000_000_000,
-                Some(&value.to_be_bytes()),
-                Some(&[b'v'; 200]),
-            );
+            ledger::push(&mut builder, value, 200);
             self.send(&builder.build().unwrap(), None);
             self.written.push(value);
             self.next_value += 1;
@@ -428,6 +424,22 @@ impl World {
                     ));
                 }
                 match transactor.check(local, Offset(0), self.mutation) {
+                    Ok((shown, _)) if self.plan.compacts => {
+                        let newest = |values: &mut dyn Iterator<Item = &Value>| {
+                            BTreeMap::from_iter(
+                                values.map(|value| (ledger::key_of(*value), *value)),
+                            )
+                        };
+                        let (found, wanted) = (
+                            newest(&mut shown.iter()),
+                            newest(&mut transactor.committed.iter()),
+                        );
+                        if found != wanted || !shown.is_sorted_by(|one, next| one < next) {
+                            self.ledger.broken(format!(
+                                "[I4] {partition} shows {shown:x?}; its keys have {wanted:x?}"
+                            ));
+                        }
+                    }
                     Ok((shown, _)) => {
                         let is_whole = local.log().start_offset() > Offset(0)
                             || shown.len() == transactor.committed.len();

@@ -6,11 +6,12 @@ use std::{
     hash::{DefaultHasher, Hasher},
 };
 
+use durable::simulated::Remains;
 use machine::{
     metadata::command::{Assignment, Command, Reply},
     replica::Ack,
 };
-use model::{BrokerId, Offset, TopicId, TopicPartition};
+use model::{BrokerId, TopicId, TopicPartition};
 use tempfile::TempDir;
 use uuid::Uuid;
 
@@ -18,10 +19,9 @@ use crate::{
     Mutation, Outcome, Plan,
     client::{Consumer, Producer},
     dice::Dice,
-    disk::Remains,
     event::{Agenda, Asked, Call, Connection, Event, NodeId},
     fault::Loss,
-    ledger::{self, Ledger, Value},
+    ledger::Ledger,
     node::{Node, Place},
     quorum::Quorum,
     transactions::Transactor,
@@ -127,7 +127,7 @@ impl World {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: machine::metadata::feature::Levels::BUILD,
             });
             let Reply::Registered { epoch } = registered else {
@@ -137,7 +137,7 @@ impl World {
         }
         self.choose_level();
         let all: Vec<BrokerId> = self.nodes.iter().map(Node::broker).collect();
-        let assignment = (0..self.plan.partitions).map(|_| {
+        let assignment = self.partitions().into_iter().map(|_| {
             let first = self.plan.dice.index(all.len());
             all.iter().cycle().skip(first).take(3).copied().collect()
         });
@@ -149,7 +149,7 @@ impl World {
             configs: self.topic_configs(),
         });
         assert!(matches!(created, Reply::TopicCreated { .. }), "{created:?}");
-        for partition in self.partitions() {
+        for partition in self.used_partitions() {
             self.producers
                 .push(Producer::new(partition, Ack::InSync, true));
             self.producers
@@ -172,7 +172,7 @@ impl World {
             self.later(500_000, Event::Consumer(index));
         }
         if let Some(seed) = self.plan.transactions {
-            for (number, partition) in self.partitions().into_iter().enumerate() {
+            for (number, partition) in self.used_partitions().into_iter().enumerate() {
                 let dice = Dice::new(seed.wrapping_add(number as u64));
                 self.transactors
                     .push(Transactor::new(partition, number, dice));
@@ -181,6 +181,19 @@ impl World {
         }
         self.later(1_000, Event::Supervise);
         self.later(1_000_000, Event::Fault);
+        if self.plan.reassigns {
+            self.later(1_000_000, Event::Reassign);
+        }
+        if self.plan.compacts {
+            self.later(1_000_000, Event::Compact);
+        }
+    }
+
+    /// The partitions that have clients.
+    fn used_partitions(&self) -> Vec<TopicPartition> {
+        let mut partitions = self.partitions();
+        partitions.retain(|place| place.partition < self.plan.partitions);
+        partitions
     }
 
     pub(crate) fn partitions(&self) -> Vec<TopicPartition> {
@@ -188,7 +201,8 @@ impl World {
             topic: self.topic,
             partition,
         };
-        (0..self.plan.partitions).map(partition).collect()
+        let count = self.plan.partitions + i32::from(self.plan.reassigns);
+        (0..count).map(partition).collect()
     }
 
     pub(crate) fn run(mut self) -> Outcome {
@@ -196,17 +210,10 @@ impl World {
         self.pass_until(rough_us);
         if self.ledger.violation().is_none() {
             self.mend_all();
-            let deadline = self.now_us + HEAL_MAX_MS * 1000;
-            while self.ledger.violation().is_none() && !self.is_whole() {
-                if self.now_us >= deadline {
-                    let image = format!("{:?}", self.quorum.image().topics);
-                    self.ledger.broken(format!(
-                        "[I15] not whole again after {HEAL_MAX_MS} ms: {image}"
-                    ));
-                    break;
-                }
-                let until = self.now_us + LOOK_EVERY_US;
-                self.pass_until(until);
+            self.heal();
+            if self.plan.reassigns && self.ledger.violation().is_none() {
+                self.move_idle_partition();
+                self.heal();
             }
             if self.ledger.violation().is_none() {
                 self.compare();
@@ -219,6 +226,18 @@ impl World {
             acknowledged: self.ledger.acknowledged_count(),
             faults: std::mem::take(&mut self.faults),
             violation: self.ledger.violation().cloned(),
+        }
+    }
+
+    fn heal(&mut self) {
+        let deadline = self.now_us + HEAL_MAX_MS * 1000;
+        while self.ledger.violation().is_none() && !self.is_whole() {
+            if self.now_us >= deadline {
+                let image = format!("{:?}", self.quorum.image().topics);
+                let how = format!("[I15] not whole again after {HEAL_MAX_MS} ms: {image}");
+                return self.ledger.broken(how);
+            }
+            self.pass_until(self.now_us + LOOK_EVERY_US);
         }
     }
 
@@ -263,10 +282,17 @@ impl World {
             Event::Drive(n, life) if self.lives(n, life) => self.drive(n),
             Event::Answer(n, life, follower) if self.lives(n, life) => self.answer(n, follower),
             Event::Fetch(n, life, leader) if self.lives(n, life) => self.fetch(n, leader),
-            Event::Sync(n, life, partition, task) if self.lives(n, life) => {
+            Event::Sync(n, life, (partition, opening), task) if self.lives(n, life) => {
                 let outcome = task.run();
                 if self.survives(n) {
-                    self.job(n, crate::event::Job::Synced { partition, outcome });
+                    self.job(
+                        n,
+                        crate::event::Job::Synced {
+                            partition,
+                            opening,
+                            outcome,
+                        },
+                    );
                 }
             }
             Event::Submit(n, life, asked) if self.lives(n, life) => self.submit_again(n, asked),
@@ -281,6 +307,8 @@ impl World {
             Event::Producer(index) => self.produce(index),
             Event::Consumer(index) => self.consume(index),
             Event::Transactor(number) => self.transact(number),
+            Event::Reassign => self.reassign(),
+            Event::Compact => self.schedule_compaction(),
             Event::Fault => self.fault(),
             Event::Resume(n) => self.resume(n),
             Event::Restart(n) => self.start(n),
@@ -386,19 +414,19 @@ impl World {
     /// Whether the node lived through what it has just done; if power went meanwhile it is down, with
     /// what that left.
     pub(crate) fn survives(&mut self, n: NodeId) -> bool {
-        let Some(remains) = self.nodes[n].disk.struck() else {
+        let Some(remains) = self.nodes[n].volume.take_struck() else {
             return true;
         };
         self.note(|| format!("{n} is struck in the middle of it"));
-        self.lose_power(n, &remains);
+        self.lose_power(n, remains);
         false
     }
 
-    pub(crate) fn lose_power(&mut self, n: NodeId, remains: &Remains) {
+    pub(crate) fn lose_power(&mut self, n: NodeId, remains: Remains) {
         let node = &mut self.nodes[n];
         node.stop();
         node.left = commitlog::Shutdown::Unclean;
-        node.disk.restore(remains);
+        node.volume.restore(remains).unwrap();
         node.lose_page_cache();
         node.disk.fill(false);
         self.hang_up(n);
@@ -419,106 +447,6 @@ impl World {
         for call in calls {
             self.fail_call(call);
         }
-    }
-
-    // === the end ===
-
-    /// Everybody is in sync and has everything.
-    fn is_whole(&self) -> bool {
-        let image = self.quorum.image();
-        let clients = self.producers.iter().all(Producer::is_idle)
-            && self.transactors.iter().all(Transactor::is_idle);
-        clients
-            && self.partitions().iter().all(|partition| {
-                let number = usize::try_from(partition.partition).unwrap();
-                let agreed = &image.topics[&partition.topic].partitions[number];
-                let replicas = agreed.replicas.iter().map(|b| crate::quorum::place(*b));
-                let held: Vec<_> = replicas
-                    .filter_map(|n| self.nodes[n].hosted.get(partition))
-                    .collect();
-                let end = held.first().map(|h| h.local.log().end_offset());
-                agreed.isr.len() == agreed.replicas.len()
-                    && agreed.leader.is_some()
-                    && held.len() == agreed.replicas.len()
-                    && held.iter().all(|h| {
-                        let epoch = h.local.machine().membership().leader_epoch;
-                        epoch == agreed.leader_epoch
-                            && Some(h.local.log().end_offset()) == end
-                            && Some(h.shown.high_watermark) == end
-                    })
-            })
-    }
-
-    /// The logs of each partition are the same, and hold what they should.
-    fn compare(&mut self) {
-        for partition in self.partitions() {
-            let number = usize::try_from(partition.partition).unwrap();
-            let agreed = &self.quorum.image().topics[&partition.topic].partitions[number];
-            let replicas: Vec<NodeId> = agreed
-                .replicas
-                .iter()
-                .map(|b| crate::quorum::place(*b))
-                .collect();
-            let start = replicas
-                .iter()
-                .filter_map(|n| {
-                    Some(
-                        self.nodes[*n]
-                            .hosted
-                            .get(&partition)?
-                            .local
-                            .log()
-                            .start_offset(),
-                    )
-                })
-                .max()
-                .unwrap_or_default();
-            let mut first: Option<Vec<bytes::Bytes>> = None;
-            for n in replicas {
-                match self.batches(n, partition, start) {
-                    Ok(batches) => {
-                        if first.as_ref().is_some_and(|f| *f != batches) {
-                            self.ledger.broken(format!(
-                                "[I10] replicas of {partition} differ, on node {n} from the first"
-                            ));
-                        }
-                        first.get_or_insert(batches);
-                    }
-                    Err(error) => self
-                        .ledger
-                        .broken(format!("[I10] node {n} cannot read its log: {error}")),
-                }
-            }
-            let values: BTreeMap<Offset, Value> = first
-                .unwrap_or_default()
-                .into_iter()
-                .flat_map(|bytes| ledger::records(&model::batch::Batch::parse(&bytes).unwrap()))
-                .filter(|(offset, _)| *offset >= start)
-                .collect();
-            if start > self.ledger.first_kept(partition) {
-                self.ledger.broken(format!(
-                    "[I1] {partition} begins at {start}, which nobody asked for"
-                ));
-            }
-            let producers: Vec<bool> = self.producers.iter().map(|p| p.idempotent).collect();
-            self.ledger.drained(partition, start, &values, |producer| {
-                producers.get(producer) == Some(&true)
-            });
-        }
-    }
-
-    fn batches(
-        &self,
-        n: NodeId,
-        partition: TopicPartition,
-        from: Offset,
-    ) -> Result<Vec<bytes::Bytes>, commitlog::Error> {
-        let log = self.nodes[n].hosted[&partition].local.log();
-        let runs = log.read(from, usize::MAX)?;
-        let batches = runs
-            .into_iter()
-            .flat_map(|run| model::batch::split(run).unwrap());
-        Ok(batches.map(|b| b.bytes).collect())
     }
 }
 

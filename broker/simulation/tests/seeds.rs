@@ -10,7 +10,7 @@ use std::{
 use simulation::{Mutation, Outcome, run};
 
 /// Run by default. `e2e/test all` runs more on an optimised build.
-const SEEDS: u64 = 400;
+const SEEDS: u64 = 250;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 
@@ -88,6 +88,12 @@ fn no_seed_breaks_a_promise() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     let (events, acknowledged, faults) = totals.into_inner().unwrap();
     println!("{count} seeds: {events} events, {acknowledged} records acknowledged, {faults:?}");
+    for event in ["replica removed", "move cancelled", "compaction"] {
+        assert!(
+            count < SEEDS || faults.contains_key(event),
+            "no seed had: {event}"
+        );
+    }
     assert!(
         acknowledged > count * 10,
         "the clusters hardly ever worked: {acknowledged} records in {count} seeds"

@@ -32,9 +32,7 @@ pub(super) enum Mismatch {
         "{0} is damaged; restore it from a copy. If this is the right directory and there is no copy, remove only that file: the broker keeps its other files, and rejoins as one that has lost data"
     )]
     Damaged(PathBuf),
-    #[error(
-        "the data directory belongs to {key} {found}, not {configured}; give the directory of this broker or correct {key}"
-    )]
+    #[error("{}", api::foreign_directory::message(key, found, configured))]
     Other {
         key: &'static str,
         found: String,

@@ -21,12 +21,9 @@ use crate::plan::Refusal;
 #[cfg(test)]
 mod tests;
 
-/// Comes before the id in the last line of a broker whose volume belongs to another cluster.
-const BELONGS_TO: &str = "belongs to cluster.id ";
-
 /// The id of the volume, if `words` quote a broker that refuses it.
 pub(super) fn id_in(words: &str) -> Option<&str> {
-    Some(words.split_once(BELONGS_TO)?.1.split_once(", not ")?.0)
+    api::foreign_directory::cluster_id(words)
 }
 
 /// The pods whose volume belongs to another cluster, each with that cluster's id.

@@ -68,9 +68,9 @@ impl Output {
         new.publish(self.position);
         new.write_indexes()?;
         for (path, file) in new.index_files()? {
-            file.sync_all().map_err(Error::io("sync", path))?;
+            durable::sync_all(&file).map_err(Error::io("sync", path))?;
         }
-        file.sync_all().map_err(Error::io("sync", new.path()))?;
+        durable::sync_all(file).map_err(Error::io("sync", new.path()))?;
         Ok(self.position)
     }
 }

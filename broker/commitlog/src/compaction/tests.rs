@@ -562,3 +562,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_removed_record_is_not_served_from_memory() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), config());
+    append(&mut log, 1, &[("key", Some("old"))]);
+    append(&mut log, 1, &[("key", Some("new"))]);
+    close_segment(&mut log);
+    assert!(compact(&mut log, 1));
+
+    let read = log.read(Offset(0), usize::MAX >> 1).unwrap();
+    assert_eq!(
+        model::batch::Header::parse(&read[0]).unwrap().base_offset,
+        Offset(1)
+    );
+}

@@ -138,6 +138,8 @@ impl Log {
             .write()
             .unwrap_or_else(PoisonError::into_inner)
             .splice(first..first + count, new);
+        // The tail still has the removed records. The index of aborted transactions may no longer hide them.
+        self.lock_tail().drop_below(done.clean_to);
         self.shared().compactions.fetch_add(1, Ordering::Release);
         let bytes = &self.shared().bytes;
         bytes.fetch_add(added, Ordering::Relaxed);

@@ -180,7 +180,7 @@ impl Log {
         if synced.indexed > offset {
             let path = shared.dir.join(files::INDEX_POINT);
             checkpoint::write_offset(&path, offset)
-                .and_then(|()| std::fs::File::open(&path)?.sync_all())
+                .and_then(|()| durable::sync_all(&std::fs::File::open(&path)?))
                 .map_err(Error::io("write index point of", path))?;
             synced.indexed = offset;
         }
@@ -189,7 +189,7 @@ impl Log {
             .map_err(Error::io("write recovery point of", path))
     }
 
-    fn lock_tail(&self) -> std::sync::RwLockWriteGuard<'_, crate::tail::Tail> {
+    pub(super) fn lock_tail(&self) -> std::sync::RwLockWriteGuard<'_, crate::tail::Tail> {
         self.shared()
             .tail
             .write()

@@ -36,7 +36,7 @@ impl DryRun {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: Levels::BUILD,
             };
             if let Reply::Registered { epoch } = apply(&mut image, register) {

@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use broker_auth::{AdminPlaintext, Listeners, Security, Settings};
 use broker_metadata as metadata;
 use broker_peer::{Alive, Mesh};
-use broker_recovery::Coordinator;
+use broker_recovery::Recoverer;
 use model::BrokerId;
 use parking_lot::Mutex;
 use std::time::Duration;
@@ -31,7 +31,7 @@ struct Inner {
     plaintext: AdminPlaintext,
     handshake_timeout: Duration,
     mesh: OnceLock<Mesh>,
-    recovery: OnceLock<Coordinator>,
+    recovery: OnceLock<Recoverer>,
     security: OnceLock<Security>,
     stage: Mutex<Stage>,
     whole: OnceLock<Router>,
@@ -70,11 +70,11 @@ impl Opening {
     }
 
     /// From now on `/v1/recovery` answers.
-    pub fn offer_recovery(&self, coordinator: Coordinator) {
-        self.0.recovery.get_or_init(|| coordinator);
+    pub fn offer_recovery(&self, recoverer: Recoverer) {
+        self.0.recovery.get_or_init(|| recoverer);
     }
 
-    pub(super) fn recovery(&self) -> Option<&Coordinator> {
+    pub(super) fn recovery(&self) -> Option<&Recoverer> {
         self.0.recovery.get()
     }
 
@@ -129,7 +129,7 @@ impl Opening {
     }
 
     fn reason(&self) -> String {
-        if self.recovery().is_some_and(Coordinator::is_without_vote) {
+        if self.recovery().is_some_and(Recoverer::is_without_vote) {
             return "starting: this broker's metadata log is damaged or an older copy, so it waits for the other voters; if too few of them have intact logs, see `millrace cluster recover --dry-run`\n".to_owned();
         }
         match &*self.0.stage.lock() {

@@ -160,7 +160,7 @@ pub(crate) async fn register(metadata: &metadata::Handle, id: i32) {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels: machine::metadata::feature::Levels::BUILD,
     };
     let Ok(Reply::Registered { epoch }) = metadata.submit(command).await else {

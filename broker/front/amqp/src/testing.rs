@@ -96,7 +96,7 @@ impl Fixture {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         };
         let reply = self.front.metadata.submit(register).await.unwrap();

@@ -281,7 +281,7 @@ mod tests {
                 rack: None,
                 endpoints: first.endpoints.clone(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: first.levels,
             };
             metadata.submit(register).await.unwrap();

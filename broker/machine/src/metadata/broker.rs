@@ -10,7 +10,7 @@ use super::command::{Refusal, Reply};
 use super::feature::Levels;
 use super::image::{Broker, Endpoint, Image};
 use super::partition::{self, Keeps};
-use super::restarted::{self, Kept, Left};
+use super::restarted::{self, Kept, LastLife};
 
 /// A broker began a life. It starts fenced, and out of every ISR but those it is alone in: what an
 /// earlier life had acknowledged from memory may be gone (KIP-966). Where that ended in order nothing is
@@ -25,7 +25,7 @@ use super::restarted::{self, Kept, Left};
 pub(super) fn register(
     image: &mut Image,
     id: BrokerId,
-    (incarnation, previous_epoch, left): (Uuid, Option<i64>, Option<Left>),
+    (incarnation, previous_epoch, last_life): (Uuid, Option<i64>, Option<LastLife>),
     rack: Option<String>,
     endpoints: Vec<Endpoint>,
     levels: Levels,
@@ -43,9 +43,9 @@ pub(super) fn register(
     let known = image.brokers.get(&id);
     let ended_in_order =
         image.keeps_eligible() && known.is_some_and(|known| previous_epoch == Some(known.epoch));
-    let kept = match left {
+    let kept = match last_life {
         _ if ended_in_order => Kept::All,
-        Some(left) if known.is_some_and(|known| known.epoch == left.epoch) => left.kept,
+        Some(life) if known.is_some_and(|known| known.epoch == life.epoch) => life.kept,
         _ => Kept::Unknown,
     };
     let known = known.map(|known| known.incarnation);

@@ -26,7 +26,7 @@ pub enum Command {
         previous_epoch: Option<i64>,
         /// The data that the life before has left, however it ended. It counts from level 10 on.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        left: Option<super::restarted::Left>,
+        last_life: Option<super::restarted::LastLife>,
         /// What the broker's build carries out.
         #[serde(default)]
         levels: Levels,

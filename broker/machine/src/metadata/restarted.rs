@@ -25,7 +25,7 @@ pub enum Kept {
 
 /// A broker's report on its last life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Left {
+pub struct LastLife {
     /// The broker epoch of that life.
     pub epoch: i64,
     pub kept: Kept,

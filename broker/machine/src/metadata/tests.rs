@@ -81,7 +81,7 @@ impl Cluster {
             rack: Some(rack.to_owned()),
             endpoints: Vec::new(),
             previous_epoch,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         })
     }

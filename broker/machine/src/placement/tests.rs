@@ -44,7 +44,7 @@ impl Cluster {
                 rack: Some(zone.to_string()),
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: Levels::BUILD,
             });
             self.set_up(id.0, true);

@@ -18,7 +18,7 @@ fn image() -> Image {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         };
         let Reply::Registered { epoch } = image.apply(register, 0, image.index + 1) else {

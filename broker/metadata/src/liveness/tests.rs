@@ -16,7 +16,7 @@ fn steps(answers: bool, directory: u128, unclean_default: bool) -> Vec<Step> {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels: Levels::BUILD,
     };
     let Reply::Registered { epoch } = image.apply(register, 0, 1) else {
@@ -62,7 +62,7 @@ fn a_new_cluster_begins_at_the_newest_level() {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels: Levels::BUILD,
     };
     image.apply(register, 0, 1);

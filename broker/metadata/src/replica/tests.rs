@@ -73,7 +73,7 @@ fn replica(size: u32) -> Replica {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: Levels::BUILD,
         };
         let Reply::Registered { epoch } = apply(&mut image, register) else {

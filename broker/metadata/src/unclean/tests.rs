@@ -38,7 +38,7 @@ impl Cluster {
                 rack: None,
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: Levels::BUILD,
             });
             cluster.set_fenced(id, false);

@@ -43,31 +43,16 @@ impl Drop for Compacting {
 impl Hosted {
     /// Has the log compacted if that is due.
     pub(super) fn compact(&mut self, now_ms: i64) {
-        if self.compacting.stop.is_some() || self.local.fault().is_some() || self.uncleanable {
+        if self.compacting.stop.is_some() || self.uncleanable {
             return;
         }
-        if self.local.hidden_upto() > self.local.log().start_offset() {
-            // A replica that copies the log has to find whole what was handed over.
-            return;
-        }
-        // A record that waits must not take the place of one that can be read.
-        // A record of an open transaction must not replace one either: it may be aborted.
-        let upto = self.local.last_stable_offset();
-        let membership = self.local.machine().membership();
-        let removes_markers = membership.in_sync.len() >= membership.replicas.len();
-        let log = self.local.log_mut();
-        let rolled = log.roll_if_due(now_ms);
-        let begun = rolled.and_then(|_| log.begin_compaction(upto, clock::wall_ms()));
-        match begun {
+        match self.local.begin_compaction(now_ms, clock::wall_ms()) {
             Ok(None) => {}
-            Ok(Some(compaction)) => {
+            Ok(Some(task)) => {
                 let stop = Arc::new(AtomicBool::new(false));
                 self.compacting.stop = Some(stop.clone());
                 self.context.cleaner.run(Pending {
-                    compaction,
-                    aborted: self.local.aborted().clone(),
-                    removes_markers,
-                    producers: self.local.machine().producers().last_offsets().collect(),
+                    task,
                     stop,
                     mailbox: self.shared.mailbox.clone(),
                     partition: self.partition,

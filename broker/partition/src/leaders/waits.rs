@@ -3,13 +3,13 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
-use std::time::Instant;
 
 use broker_peer::Alive;
 use machine::metadata::image::Image;
 use model::{BrokerId, Offset, TopicPartition};
 use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
 
 use super::{RENEW, leader};
 
@@ -39,7 +39,7 @@ impl Waits {
         beyond: Offset,
     ) -> Waiting {
         let (sender, moved) = oneshot::channel();
-        let now = Instant::now();
+        let now = broker_runtime::clock::now();
         let mut waits = self.0.lock();
         let mut to_tell = None;
         let wait = waits.entry(partition).or_insert_with(|| {
@@ -79,6 +79,7 @@ pub(super) async fn follow(
 ) {
     loop {
         let all = tokio::select! {
+            biased;
             changed = images.changed() => match changed {
                 Ok(()) => false,
                 Err(_) => return,

@@ -83,7 +83,7 @@ impl BodyFile {
             return Err(commitlog::Error::Poisoned);
         }
         if self.changed.swap(false, Ordering::AcqRel) {
-            let synced = self.file.sync_all().inspect_err(|_| self.poison());
+            let synced = durable::sync_all(&self.file).inspect_err(|_| self.poison());
             synced.map_err(commitlog::Error::io("sync", &self.path))?;
         }
         Ok(())

@@ -1,7 +1,6 @@
 //! The names that one queue has, in its own directory, for files of shared bodies.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -137,7 +136,7 @@ impl SyncTask {
 }
 
 fn sync_dir(dir: &Path) -> Result<(), commitlog::Error> {
-    match File::open(dir).and_then(|dir| dir.sync_all()) {
+    match durable::sync_directory(dir) {
         // The queue is deleted: that is nothing to the others.
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         synced => synced.map_err(commitlog::Error::io("sync", dir)),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_runtime::clock::{self, sleep_until, timeout};
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::policy::PARKED_FROM;
@@ -11,7 +12,7 @@ use machine::queue::{Config, Kind, Overflow};
 use machine::routing::{self, Routed};
 use machine::value::{Table, Value};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::Instant;
 
 use super::fate::{self, Fate};
 use super::held::Held;
@@ -84,6 +85,19 @@ impl Task {
             let check = self.held.as_ref().map(Held::check_at);
             let mut due = Vec::new();
             tokio::select! {
+                // New letters come last. They cause all other work, so they cannot starve.
+                biased;
+                events = self.events.recv() => self.hear(events),
+                () = sleep_until(again.unwrap_or_else(clock::now)), if again.is_some() => {
+                    if let Some((_, pending)) = self.again.pop_front() {
+                        self.publish(pending).await;
+                    }
+                }
+                () = sleep_until(check.unwrap_or_else(clock::now)), if check.is_some() => {
+                    let (image, now) = (self.links.image(), clock::now());
+                    let held = self.held.take_if(|held| held.is_due(&image, now));
+                    due = held.map(Held::into_letters).unwrap_or_default();
+                }
                 count = inputs.recv_many(&mut taken, TAKEN_MAX) => {
                     if count == 0 {
                         return;
@@ -99,17 +113,6 @@ impl Task {
                             }
                         }
                     }
-                }
-                events = self.events.recv() => self.hear(events),
-                () = sleep_until(again.unwrap_or_else(Instant::now)), if again.is_some() => {
-                    if let Some((_, pending)) = self.again.pop_front() {
-                        self.publish(pending).await;
-                    }
-                }
-                () = sleep_until(check.unwrap_or_else(Instant::now)), if check.is_some() => {
-                    let (image, now) = (self.links.image(), Instant::now());
-                    let held = self.held.take_if(|held| held.is_due(&image, now));
-                    due = held.map(Held::into_letters).unwrap_or_default();
                 }
             }
             self.session.flush();
@@ -129,7 +132,7 @@ impl Task {
         let (image, dead) = (self.links.image(), &pending.dead);
         match fate::of(dead, &image, &mut self.routes, self.links.broker()) {
             Fate::Held(why) => {
-                let new = || Held::new(&image, Instant::now());
+                let new = || Held::new(&image, clock::now());
                 if self.held.get_or_insert_with(new).add(dead)
                     && self.reported.insert(dead.queue.id)
                 {
@@ -141,7 +144,7 @@ impl Task {
             fate if !is_current
                 && !matches!(&fate, Fate::To(_, letter) if letter.names_one_queue()) =>
             {
-                self.again.push_back((Instant::now() + AGAIN, pending));
+                self.again.push_back((clock::now() + AGAIN, pending));
             }
             Fate::To(targets, letter) => self.send(&targets, letter, pending).await,
             Fate::Parked(letter) => match parked(&self.links, &dead.queue).await {
@@ -152,7 +155,7 @@ impl Task {
                     };
                     self.send(&targets, letter, pending).await;
                 }
-                None => self.again.push_back((Instant::now() + AGAIN, pending)),
+                None => self.again.push_back((clock::now() + AGAIN, pending)),
             },
             Fate::Dropped(why) => {
                 let labels = Labels::of(&dead.queue);
@@ -201,7 +204,7 @@ impl Task {
                     None => continue,
                     Some(Tried::Confirmed(dead)) => dead,
                     Some(Tried::Refused(pending)) => {
-                        self.again.push_back((Instant::now() + AGAIN, pending));
+                        self.again.push_back((clock::now() + AGAIN, pending));
                         continue;
                     }
                 };

@@ -50,7 +50,7 @@ fn registration(index: usize, epoch: i64) -> [Command; 2] {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels: Levels::BUILD,
     };
     [register, Command::UnfenceBroker { id, epoch }]

@@ -9,6 +9,8 @@ use std::time::Duration;
 use broker_contract::Stamper;
 use broker_partition::leaders::{Gone, Leaders};
 use broker_raft::{Group, ProposeError, WORTH_BYTES};
+use broker_runtime::clock::sleep;
+use broker_runtime::task::{JoinHandle, spawn};
 use futures::FutureExt;
 use futures::future::{join, try_join_all};
 use machine::ledger::Terms;
@@ -17,8 +19,6 @@ use machine::metadata::topology::retention;
 use machine::routing::filter::Filter;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
-use tokio::time::sleep;
 
 use super::command::Command;
 use super::keeper::Outlook;
@@ -69,7 +69,7 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, 
                     };
                     let fills = outlook.fed.subscribe();
                     let lag = source_lag::watch(*queue, fills, links.clone(), metrics.clone());
-                    Feeding(tokio::spawn(join(feeder.run(), lag).map(drop)))
+                    Feeding(spawn(join(feeder.run(), lag).map(drop)))
                 });
             }
         }
@@ -158,6 +158,7 @@ impl Feeder {
                     .after(next.as_ref()?.message.size())
             };
             tokio::select! {
+                biased;
                 more = reader.more(), if next.is_none() => more?,
                 fed = self.fills.wait_for(|fed| is_elsewhere(fed) || fits(fed).is_some()) => {
                     // It is rewound.

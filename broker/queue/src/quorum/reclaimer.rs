@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use broker_raft::{Footprint, Group};
 use broker_runtime::clock::sleep;
+use broker_runtime::task::spawn_blocking;
 use machine::queue::Volume;
 use model::ShardId;
 use tokio::sync::Mutex;
-use tokio::task::spawn_blocking;
 
 use super::body_log::reclaim::Usage;
 use super::body_log::{BodyLog, SEGMENT_BYTES};

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_partition::leaders::{Ends, Leaders};
+use broker_runtime::clock::{sleep, timeout};
 use futures::future::{select_all, try_join_all};
 use futures::{FutureExt, TryFutureExt};
 use model::TopicPartition;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
 
 use super::feeder;
 use super::source::{Fed, Fill};
@@ -67,6 +67,7 @@ pub(super) async fn watch(
         series.metrics.set_source_lag(&series.labels, records);
         sleep(REST).await;
         tokio::select! {
+            biased;
             changed = fills.changed() => changed.ok()?,
             changed = images.changed() => changed.ok()?,
             () = moved(leaders, ends.as_deref().unwrap_or_default()) => {}

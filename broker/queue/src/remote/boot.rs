@@ -21,13 +21,13 @@ pub(super) fn begin(dir: &Path, now_ms: u64) -> u64 {
 }
 
 fn note(dir: &Path, boot: u64) -> io::Result<()> {
-    fs::create_dir_all(dir)?;
+    durable::create_directory(dir)?;
     let temporary = dir.join(format!("{FILE}.temporary"));
     let mut file = File::create(&temporary)?;
     writeln!(file, "{boot}")?;
-    file.sync_all()?;
+    durable::sync_all(&file)?;
     fs::rename(&temporary, dir.join(FILE))?;
-    File::open(dir)?.sync_all()
+    durable::sync_directory(dir)
 }
 
 #[cfg(test)]

@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use broker_peer::{self as peer, Mesh, Service};
+use broker_runtime::clock::{self, timeout};
 use bytes::Bytes;
 use machine::metadata::image::Queue;
 use model::BrokerId;
 use tokio::sync::{Notify, mpsc};
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use super::doubts::Doubts;
 use super::frame::Frame;
@@ -106,7 +107,7 @@ async fn send(remote: &Remote, to: BrokerId, gathered: &Gathered) -> Result<(), 
         return Ok(());
     }
     let encoded = Frame::encode_classic(&gathered.batches);
-    let since = gathered.since.unwrap_or_else(Instant::now);
+    let since = gathered.since.unwrap_or_else(clock::now);
     call(&remote.0.mesh, to, encoded, since).await
 }
 
@@ -152,7 +153,7 @@ pub(super) async fn call(
     since: Instant,
 ) -> Result<(), peer::Error> {
     let late = Err(peer::Error::Timeout(broker));
-    let left = mesh.call_timeout().saturating_sub(since.elapsed());
+    let left = mesh.call_timeout().saturating_sub(clock::now() - since);
     if left.is_zero() {
         return late;
     }

@@ -106,6 +106,7 @@ impl Remote {
         let (remote, refused) = (self.clone(), self.0.mesh.refused_after(broker, loss));
         self.0.links.spawn(async move {
             tokio::select! {
+                biased;
                 () = refused => remote.drop_consumers(broker).await,
                 () = sleep(remote.0.links.config().consumer_grace) => {}
             }

@@ -57,6 +57,18 @@ impl Shards {
         }))
     }
 
+    #[cfg(test)]
+    pub(crate) fn group(&self, shard: ShardId) -> Option<Group> {
+        Some(self.0.here.read().get(&shard)?.group.clone())
+    }
+
+    /// Closes the files of a simulated process that has been killed.
+    #[cfg(test)]
+    pub(crate) fn abandon(&self) {
+        self.0.here.write().clear();
+        self.0.groups.abandon();
+    }
+
     /// Largest command that a shard takes, in bytes.
     pub(super) fn command_bytes_max(&self) -> usize {
         self.0.groups.command_bytes_max()

@@ -50,6 +50,7 @@ impl Events {
                 }
             };
             let events = tokio::select! {
+                biased;
                 responses = self.shared.mailbox.take() => self.translate(responses),
                 () = late => {
                     let mut events = Vec::new();

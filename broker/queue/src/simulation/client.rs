@@ -7,11 +7,12 @@ use std::sync::Arc;
 
 use broker_runtime::clock::sleep;
 use broker_runtime::process;
-use bytes::{BufMut, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use machine::metadata::image::Queue;
 
 use super::ledger::{Client, Ledger, MessageId};
 use super::run::Run;
+use super::topology::{PUBLISHED, home_of, queues_of};
 use crate::links::Links;
 use crate::session;
 use crate::{
@@ -26,12 +27,12 @@ pub(super) struct Connection {
     run: Run,
     ledger: Ledger,
     client: Client,
-    queues: Rc<[Arc<Queue>]>,
+    links: Arc<Links>,
     session: Session,
     events: Events,
     channel: ChannelId,
     /// With their queues; without those that were cancelled.
-    consumers: BTreeMap<Consumer, u64>,
+    consumers: BTreeMap<Consumer, Arc<Queue>>,
     cancelling: BTreeSet<Consumer>,
     held: Vec<(Receipt, MessageId)>,
     published: u64,
@@ -45,27 +46,21 @@ pub(super) struct Connection {
 /// What has come of operations that go on beside the connection.
 #[derive(Default)]
 struct Beside {
-    got: Vec<(ChannelId, Delivery)>,
+    got: Vec<(ChannelId, Arc<Queue>, Delivery)>,
     /// One was not answered: a front closes the channel then.
     failed: bool,
 }
 
 impl Connection {
-    pub(super) fn open(
-        run: Run,
-        ledger: Ledger,
-        client: Client,
-        queues: Rc<[Arc<Queue>]>,
-        links: Arc<Links>,
-    ) -> Self {
-        let (mut session, events) = session::open(links);
+    pub(super) fn open(run: Run, ledger: Ledger, client: Client, links: Arc<Links>) -> Self {
+        let (mut session, events) = session::open(links.clone());
         run.note(|| format!("{client:?} connects"));
         Self {
             channel: session.open_channel(),
             run,
             ledger,
             client,
-            queues,
+            links,
             session,
             events,
             consumers: BTreeMap::new(),
@@ -93,20 +88,44 @@ impl Connection {
             self.session.flush();
             step += 1;
         }
-        while !self.run.is_rough() && !self.run.is_over() {
+        while !self.run.is_rough() && (!self.run.is_over() || self.awaits_cancel()) {
             self.take_all().await;
         }
     }
 
+    /// The broker must cancel each consumer of a deleted queue.
+    fn awaits_cancel(&self) -> bool {
+        !self.run.is_broken()
+            && self
+                .consumers
+                .values()
+                .any(|queue| self.ledger.is_deleted(queue))
+    }
+
+    /// As this client's broker knows them.
+    fn queues(&self) -> Vec<Arc<Queue>> {
+        queues_of(&self.links.image())
+    }
+
+    fn any_of(&self, mut queues: Vec<Arc<Queue>>) -> Arc<Queue> {
+        queues.swap_remove(self.run.index(queues.len()))
+    }
+
     /// Asks for everything that the queues hold, until they are empty and all publishes are answered.
     pub(super) async fn drain(mut self) {
-        for queue in 0..self.queues.len() {
-            self.consume(queue);
-        }
         while !self.run.is_over() {
+            for queue in self.queues() {
+                if !self
+                    .consumers
+                    .values()
+                    .any(|consumed| consumed.id == queue.id)
+                {
+                    self.consume(queue);
+                }
+            }
             self.take_all().await;
-            let mut left = self.ledger.open();
-            for queue in self.queues.clone().iter() {
+            let mut left = self.ledger.open() + self.ledger.owed().len() as u64;
+            for queue in &self.queues() {
                 let stats = self.session.stats(queue).await;
                 self.run
                     .note(|| format!("{stats:?}, {left} to be answered"));
@@ -135,7 +154,7 @@ impl Connection {
         match self.run.roll(100) {
             0..42 => self.publish(),
             42..58 if self.consumers.len() < CONSUMERS_MAX => {
-                self.consume(self.run.index(self.queues.len()));
+                self.consume(self.any_of(self.queues()));
             }
             42..84 => {
                 let some = self.run.index(self.held.len() + 1);
@@ -166,17 +185,20 @@ impl Connection {
                     deliveries,
                     ..
                 } => {
-                    let queue = self.consumers.get(&consumer).copied();
-                    if queue.is_none() {
-                        self.wrong(format!("{consumer:?} is cancelled and gets more"));
-                    }
+                    let Some(queue) = self.consumers.get(&consumer).cloned() else {
+                        return self.wrong(format!("{consumer:?} is cancelled and gets more"));
+                    };
                     for delivery in deliveries {
-                        self.take(Some(consumer), queue, &delivery);
+                        self.take(Some(consumer), &queue, &delivery);
                     }
                 }
                 Event::Cancelled { consumer, .. } => {
-                    self.consumers.remove(&consumer);
-                    if !self.cancelling.remove(&consumer) {
+                    // The loss of its home also cancels the consumers of a classic queue.
+                    let may_end = |queue: Arc<Queue>| {
+                        home_of(&queue).is_some() || self.ledger.is_deleted(&queue)
+                    };
+                    let may_end = self.consumers.remove(&consumer).is_some_and(may_end);
+                    if !self.cancelling.remove(&consumer) && !may_end {
                         self.wrong(format!("{consumer:?} is cancelled by nobody"));
                     }
                 }
@@ -184,10 +206,10 @@ impl Connection {
             }
         }
         let Beside { got, failed } = self.beside.take();
-        for (channel, delivery) in got {
+        for (channel, queue, delivery) in got {
             // With its channel it went back to the queue.
             if channel == self.channel {
-                self.take(None, None, &delivery);
+                self.take(None, &queue, &delivery);
             }
         }
         if failed {
@@ -195,7 +217,7 @@ impl Connection {
         }
     }
 
-    fn take(&mut self, consumer: Option<Consumer>, queue: Option<u64>, delivery: &Delivery) {
+    fn take(&mut self, consumer: Option<Consumer>, queue: &Queue, delivery: &Delivery) {
         let ledger = &self.ledger;
         let message = ledger.delivered(self.client, consumer, queue, delivery);
         self.held.push((delivery.receipt, message));
@@ -209,18 +231,17 @@ impl Connection {
     // === what it does ===
 
     fn publish(&mut self) {
-        let queue = self.queues[self.run.index(self.queues.len())].clone();
+        let mut queues = self.queues();
+        queues.retain(|queue| PUBLISHED.contains(&&*queue.name));
+        let queue = self.any_of(queues);
         for _ in 0..self.run.between(1, 3) {
-            let message = self.ledger.published(self.client, queue.id);
-            let mut body = BytesMut::new();
-            body.put_u64(message);
-            body.put_bytes(b'x', self.run.index(200));
+            let message = self.ledger.published(self.client, &queue);
             self.published += 1;
             self.open.insert(self.published, message);
             let message = Message {
                 exchange: "".into(),
                 routing_key: "key".into(),
-                body: body.freeze(),
+                body: body(&self.run, message),
                 persistent: true,
                 ..Message::default()
             };
@@ -229,8 +250,7 @@ impl Connection {
         }
     }
 
-    fn consume(&mut self, queue: usize) {
-        let queue = self.queues[queue].clone();
+    fn consume(&mut self, queue: Arc<Queue>) {
         let attaching = self.session.attach(ConsumeRequest {
             channel: self.channel,
             queue: queue.clone(),
@@ -240,7 +260,7 @@ impl Connection {
             priority: 0,
             timeout_ms: None,
         });
-        self.consumers.insert(attaching.consumer, queue.id);
+        self.consumers.insert(attaching.consumer, queue);
         let beside = self.beside.clone();
         process::adopt(async move {
             if attaching.attached.await.is_err() {
@@ -250,13 +270,13 @@ impl Connection {
     }
 
     fn get(&mut self) {
-        let queue = self.queues[self.run.index(self.queues.len())].clone();
+        let queue = self.any_of(self.queues());
         let channel = self.channel;
         let got = self.session.get(channel, &queue, false);
         let beside = self.beside.clone();
         process::adopt(async move {
             match got.await {
-                Ok(Some((delivery, _))) => beside.borrow_mut().got.push((channel, delivery)),
+                Ok(Some((delivery, _))) => beside.borrow_mut().got.push((channel, queue, delivery)),
                 Ok(None) => {}
                 Err(_) => beside.borrow_mut().failed = true,
             }
@@ -302,6 +322,13 @@ impl Connection {
         let open = std::mem::take(&mut self.open);
         self.ledger.departed(self.client, held, open.len() as u64);
     }
+}
+
+pub(super) fn body(run: &Run, message: MessageId) -> Bytes {
+    let mut body = BytesMut::new();
+    body.put_u64(message);
+    body.put_bytes(b'x', run.index(200));
+    body.freeze()
 }
 
 impl Drop for Connection {

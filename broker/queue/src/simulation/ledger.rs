@@ -2,22 +2,30 @@
 //!
 //! All that are named [I11]: a confirmed message is delivered until it is acknowledged, and not after that; nobody
 //! gets what another one holds; it says how often it came back; one publish is one message; a refused one is none;
-//! who consumes gets the messages of a publisher in order, but for those that come again.
+//! who consumes gets the messages of a publisher in order, but for those that come again. A rejected message
+//! becomes a dead letter, at least once. A queue delivers nothing of a deleted queue that had its name.
+//!
+//! A classic queue promises less: it may deliver a refused, held or acknowledged message after a fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use machine::metadata::image::Queue;
 use model::BrokerId;
 use parking_lot::Mutex;
 
 use super::run::Run;
+use super::topology::{DEAD, has_dead_letters, home_of};
 use crate::protocol::{Op, Outcome, Request};
 use crate::quorum::command::Command;
 use crate::{Consumer, Delivery};
 
 /// Number of a publish, in the order in which clients made them.
 pub(super) type MessageId = u64;
+
+/// Set in the number of a message that comes from the queue of dead letters.
+const LETTER: MessageId = 1 << 60;
 
 /// One connection of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +53,7 @@ struct Known {
     lives: BTreeMap<BrokerId, (u64, u64)>,
     /// Brokers whose consumers the shard has given up in this life of theirs: what they hold others may get.
     gone: BTreeSet<BrokerId>,
+    deleted: BTreeSet<u64>,
 }
 
 struct Message {
@@ -60,7 +69,10 @@ struct Message {
     returned: u32,
     /// Of [`Known`], when it was published.
     departures: u32,
-    /// Somebody has acknowledged or rejected it.
+    /// A rejection makes it a dead letter.
+    can_die: bool,
+    is_rejected: bool,
+    /// A client has settled it, or its dead letter, for good.
     is_done: bool,
 }
 
@@ -71,22 +83,27 @@ impl Ledger {
 
     // === what clients do ===
 
-    pub(super) fn published(&self, publisher: Client, queue: u64) -> MessageId {
+    pub(super) fn published(&self, publisher: Client, queue: &Queue) -> MessageId {
         let mut known = self.0.lock();
-        let message = Message {
-            publisher: publisher.number,
-            queue,
-            confirmed: None,
-            position: None,
-            holder: None,
-            failed: 0,
-            returned: 0,
-            departures: known.departures,
-            is_done: false,
-        };
-        known.messages.push(message);
         known.open += 1;
-        known.messages.len() as u64 - 1
+        known.add(publisher.number, queue, None)
+    }
+
+    /// A record is in the topic of a fed queue. The records of a partition keep their order, as those of a publisher do.
+    pub(super) fn produced(&self, partition: usize, queue: &Queue) -> MessageId {
+        self.1.count("fed");
+        self.0
+            .lock()
+            .add(u64::MAX - partition as u64, queue, Some(true))
+    }
+
+    pub(super) fn deleted(&self, queue: u64) {
+        self.1.note(|| format!("queue {queue} is deleted"));
+        self.0.lock().deleted.insert(queue);
+    }
+
+    pub(super) fn is_deleted(&self, queue: &Queue) -> bool {
+        self.0.lock().deleted.contains(&queue.id)
     }
 
     /// The queue has taken or refused it.
@@ -102,19 +119,39 @@ impl Ledger {
         &self,
         client: Client,
         consumer: Option<Consumer>,
-        queue: Option<u64>,
+        queue: &Queue,
         delivery: &Delivery,
     ) -> MessageId {
         let body = &delivery.message.unpack().body;
         let message = body.first_chunk().map(|first| u64::from_be_bytes(*first));
         let message = message.unwrap_or(u64::MAX);
-        self.1.count("delivered");
+        self.1.count(if home_of(queue).is_some() {
+            "delivered by a classic queue"
+        } else {
+            "delivered"
+        });
         self.1.note(|| {
             let again = (delivery.delivery_count, delivery.acquired_count);
             let at = delivery.receipt.position;
-            format!("{client:?} {consumer:?} gets {message} at {at}, back {again:?}")
+            format!(
+                "{client:?} {consumer:?} gets {message} from {} at {at}, back {again:?}",
+                queue.id
+            )
         });
         let mut known = self.0.lock();
+        if *queue.name == *DEAD {
+            self.1.count("dead letters");
+            if !known
+                .messages
+                .get(at(message))
+                .is_some_and(|known| known.is_rejected)
+            {
+                self.1.broken(format!(
+                    "[I11] message {message} is a dead letter, and was not rejected"
+                ));
+            }
+            return message | LETTER;
+        }
         if let Err(how) = known.check(client, consumer, queue, message, delivery) {
             drop(known);
             let how = format!("[I11] message {message} {how}, for {client:?}");
@@ -126,9 +163,18 @@ impl Ledger {
     pub(super) fn settled(&self, message: MessageId, outcome: Outcome) {
         self.1.note(|| format!("{outcome:?} of {message}"));
         let mut known = self.0.lock();
-        let message = &mut known.messages[at(message)];
+        let is_letter = message & LETTER != 0;
+        let Some(message) = known.messages.get_mut(at(message & !LETTER)) else {
+            return;
+        };
+        let is_rejected = outcome == Outcome::Reject;
+        message.is_done |=
+            outcome == Outcome::Ack || (is_rejected && (is_letter || !message.can_die));
+        if is_letter {
+            return;
+        }
         message.holder = None;
-        message.is_done |= matches!(outcome, Outcome::Ack | Outcome::Reject);
+        message.is_rejected |= is_rejected;
         message.failed += u32::from(outcome == Outcome::Fail);
         message.returned += u32::from(matches!(outcome, Outcome::Fail | Outcome::Requeue));
     }
@@ -154,17 +200,17 @@ impl Ledger {
         self.0.lock().open
     }
 
-    /// Confirmed, and never seen by who would have had to end it.
-    pub(super) fn lost(&self) {
+    /// The confirmed messages that no client has settled for good, and whose queue exists.
+    pub(super) fn owed(&self) -> Vec<MessageId> {
         let known = self.0.lock();
+        let is_owed = |m: &Message| {
+            m.confirmed == Some(true) && !m.is_done && !known.deleted.contains(&m.queue)
+        };
         let messages = (0_u64..).zip(&known.messages);
-        let lost = messages.filter(|(_, m)| m.confirmed == Some(true) && !m.is_done);
-        let lost: Vec<MessageId> = lost.map(|(message, _)| message).collect();
-        drop(known);
-        if !lost.is_empty() {
-            let how = format!("[I11] confirmed and lost: {lost:?}");
-            self.1.broken(how);
-        }
+        messages
+            .filter(|(_, m)| is_owed(m))
+            .map(|(id, _)| id)
+            .collect()
     }
 
     /// Forgets everything.
@@ -221,11 +267,28 @@ impl Ledger {
 }
 
 impl Known {
+    fn add(&mut self, publisher: u64, queue: &Queue, confirmed: Option<bool>) -> MessageId {
+        self.messages.push(Message {
+            publisher,
+            queue: queue.id,
+            confirmed,
+            position: None,
+            holder: None,
+            failed: 0,
+            returned: 0,
+            departures: self.departures,
+            can_die: has_dead_letters(queue),
+            is_rejected: false,
+            is_done: false,
+        });
+        self.messages.len() as u64 - 1
+    }
+
     fn check(
         &mut self,
         client: Client,
         consumer: Option<Consumer>,
-        queue: Option<u64>,
+        queue: &Queue,
         id: MessageId,
         delivery: &Delivery,
     ) -> Result<(), String> {
@@ -234,10 +297,14 @@ impl Known {
             return Err("was published by nobody".into());
         };
         let before = message.holder.replace(client);
-        if queue.is_some_and(|queue| queue != message.queue) {
-            return Err(format!("comes from {queue:?}, not from {}", message.queue));
+        if queue.id != message.queue {
+            return Err(format!(
+                "comes from {}, not from {}",
+                queue.id, message.queue
+            ));
         }
-        if message.confirmed == Some(false) {
+        let is_classic = home_of(queue).is_some();
+        if message.confirmed == Some(false) && !is_classic {
             return Err("was refused and is delivered".into());
         }
         let seen = message.position.replace(position);
@@ -248,14 +315,24 @@ impl Known {
         if excused(&client) || before.as_ref().is_some_and(excused) {
             return Ok(());
         }
+        if seen.is_some() && !delivery.redelivered {
+            return Err("comes again and does not say so".into());
+        }
+        if let Some(consumer) = consumer.filter(|_| !delivery.redelivered) {
+            let newest = (client, consumer, message.publisher);
+            let newest = self.newest.insert(newest, id);
+            if newest.is_some_and(|newest| newest >= id) {
+                return Err(format!("comes after {newest:?}"));
+            }
+        }
+        if is_classic {
+            return Ok(());
+        }
         if self.settled.contains(&position) {
             return Err("comes again after it was acknowledged".into());
         }
         if let Some(before) = before {
             return Err(format!("is held by {before:?}"));
-        }
-        if seen.is_some() && !delivery.redelivered {
-            return Err("comes again and does not say so".into());
         }
         // Who has gone may have held it, without having seen it yet.
         let lost = self.departures - message.departures;
@@ -270,13 +347,6 @@ impl Known {
                     "came back {back} to {} times, not {said}",
                     back + lost
                 ));
-            }
-        }
-        if let Some(consumer) = consumer.filter(|_| !delivery.redelivered) {
-            let newest = (client, consumer, message.publisher);
-            let newest = self.newest.insert(newest, id);
-            if newest.is_some_and(|newest| newest >= id) {
-                return Err(format!("comes after {newest:?}"));
             }
         }
         Ok(())

@@ -477,24 +477,10 @@ impl Log {
         if members().count() < expected || members().any(|(_, member)| member.applied < all) {
             return false;
         }
-        let mut first: Option<Bytes> = None;
-        for (broker, member) in members() {
-            let mut own = Vec::new();
-            let written = member.machine.snapshot()(&mut own);
-            let state = written.and_then(|()| whole(&own, member.machine.completion()));
-            match state {
-                Ok(state) => {
-                    if *first.get_or_insert_with(|| state.clone()) != state {
-                        let how = format!("[I12] {broker} differs from the first at {all}");
-                        self.0.run.broken(how);
-                    }
-                }
-                Err(error) => {
-                    let how = format!("[I14] {broker} cannot write what it holds: {error}");
-                    self.0.run.broken(how);
-                }
-            }
-        }
+        let states = members().map(|(broker, Member { machine, .. })| {
+            (*broker, (machine.snapshot(), machine.completion()))
+        });
+        compare_states(&self.0.run, states);
         true
     }
 
@@ -521,7 +507,25 @@ impl State {
     }
 }
 
-fn hash(bytes: &[u8]) -> u64 {
+/// The members have applied the same entries, so their snapshots for another member must be equal.
+pub(super) fn compare_states(
+    run: &Run,
+    states: impl Iterator<Item = (BrokerId, (broker_raft::Snapshot, Option<Completion>))>,
+) {
+    let mut first: Option<Bytes> = None;
+    for (broker, (write, completion)) in states {
+        let mut own = Vec::new();
+        match write(&mut own).and_then(|()| whole(&own, completion)) {
+            Ok(state) if *first.get_or_insert_with(|| state.clone()) == state => {}
+            Ok(_) => run.broken(format!("[I12] {broker} differs from the first member")),
+            Err(error) => run.broken(format!(
+                "[I14] {broker} cannot write what it holds: {error}"
+            )),
+        }
+    }
+}
+
+pub(super) fn hash(bytes: &[u8]) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(bytes);
     hasher.finish()

@@ -21,25 +21,48 @@ pub(super) enum Mutation {
     SkipEntry,
     /// The leader's snapshot is among a member's files only once the member has taken it over.
     KeepLate,
+    /// A rejection acts as an acknowledgement, so no dead letter comes.
+    ForgetLetter,
+    /// A feeder moves its cursor past records that it leaves out.
+    SkipRecords,
+    /// The disks report syncs that they have not made.
+    SyncNothing,
 }
 
 /// Boots above it say nothing of what was first: those of builds that drew them.
 const DRAWN: u64 = 1 << 48;
 
 impl Mutation {
-    pub(super) const ALL: [Self; 6] = [
+    pub(super) const ALL: [Self; 9] = [
         Self::DropAck,
         Self::PublishTwice,
         Self::AdmitFormerLife,
         Self::ForgetHeld,
         Self::SkipEntry,
         Self::KeepLate,
+        Self::ForgetLetter,
+        Self::SkipRecords,
+        Self::SyncNothing,
     ];
+
+    /// The other mistakes are made in the model of Raft.
+    pub(super) fn needs_raft(self) -> bool {
+        self == Self::SyncNothing
+    }
+
+    pub(super) fn needs_mix(self) -> bool {
+        matches!(self, Self::ForgetLetter | Self::SkipRecords)
+    }
 
     /// What the members get in place of `command`.
     pub(super) fn spoil(self, run: &Run, command: &Bytes) -> Bytes {
-        let Ok(Command::Batch(mut origin, mut batches)) = Command::decode(command.clone()) else {
-            return command.clone();
+        let (mut origin, mut batches) = match Command::decode(command.clone()) {
+            Ok(Command::Batch(origin, batches)) => (origin, batches),
+            Ok(Command::Feed(mut feed)) if self == Self::SkipRecords && run.chance(50) => {
+                feed.parts.iter_mut().for_each(|part| part.messages.clear());
+                return Command::Feed(feed).encode();
+            }
+            _ => return command.clone(),
         };
         if self == Self::AdmitFormerLife {
             origin.boot |= DRAWN;
@@ -56,6 +79,17 @@ impl Mutation {
                     for request in requests {
                         if let Op::Resume(_, held) = &mut request.op {
                             held.clear();
+                        }
+                    }
+                }
+                Self::ForgetLetter => {
+                    for request in requests {
+                        if let Op::Settle {
+                            outcome: outcome @ Outcome::Reject,
+                            ..
+                        } = &mut request.op
+                        {
+                            *outcome = Outcome::Ack;
                         }
                     }
                 }

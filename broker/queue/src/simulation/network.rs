@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_partition::leaders::simulated::Leader;
 use broker_peer::simulated::Wire;
 use broker_peer::{Error, Mesh, Service};
 use broker_runtime::clock::{now, sleep, sleep_until, timeout};
@@ -18,6 +19,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::run::Run;
+use super::topology::{PARTITIONS, TOPIC_LEADER};
 
 /// Silence after which a connection is given up, as the mesh has it.
 const SUSPECT_AFTER: Duration = Duration::from_millis(600);
@@ -38,6 +40,7 @@ struct Shared {
     /// Microseconds that a frame takes at most.
     delay_max_us: u64,
     state: Mutex<State>,
+    topic: Leader,
 }
 
 #[derive(Default)]
@@ -75,7 +78,10 @@ impl Wire for Network {
         service: Service,
         request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, Error>> {
-        let answered = self.send((from, to), service, request);
+        if to == TOPIC_LEADER {
+            return self.clone().ask_topic(request).boxed();
+        }
+        let answered = self.request((from, to), service, request);
         let answered = async move {
             let answered = answered.ok_or(Error::Unreachable(to))?;
             match timeout(CALL_TIMEOUT, answered).await {
@@ -84,6 +90,25 @@ impl Wire for Network {
             }
         };
         answered.boxed()
+    }
+
+    /// Only the readers of a topic send one-way messages.
+    fn send(
+        &self,
+        from: BrokerId,
+        to: BrokerId,
+        service: Service,
+        message: Bytes,
+    ) -> Result<(), Error> {
+        assert_eq!(to, TOPIC_LEADER);
+        let network = self.clone();
+        process::adopt(async move {
+            let woken = network.topic().wake(message).await.unwrap();
+            sleep(network.delay()).await;
+            let (_, mesh) = network.0.state.lock().up[&from].clone();
+            mesh.take_message(to, service, woken);
+        });
+        Ok(())
     }
 }
 
@@ -94,6 +119,7 @@ impl Network {
             brokers,
             delay_max_us,
             state: Mutex::default(),
+            topic: Leader::new(PARTITIONS),
         }))
     }
 
@@ -102,10 +128,23 @@ impl Network {
         Duration::from_micros(us)
     }
 
+    pub(super) fn topic(&self) -> &Leader {
+        &self.0.topic
+    }
+
+    async fn ask_topic(self, request: Bytes) -> Result<Bytes, Error> {
+        let answer = self.topic().answer(request);
+        sleep(self.delay()).await;
+        let is_lost = self.0.run.is_rough() && self.0.run.chance(100);
+        (!is_lost)
+            .then_some(answer)
+            .ok_or(Error::Unreachable(TOPIC_LEADER))
+    }
+
     // === frames ===
 
     /// Where the answer will be; `None` without a connection.
-    fn send(
+    fn request(
         &self,
         way: Way,
         service: Service,

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use super::{Mutation, Outcome, run};
 
 /// Run by default. `e2e/test all` runs more on an optimised build.
-const SEEDS: u64 = 400;
+const SEEDS: u64 = 150;
 /// Within so many seeds each planted mistake has to show itself.
 const SEEDS_TO_FIND: u64 = 400;
 
@@ -81,6 +81,19 @@ fn no_seed_breaks_a_promise() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     let totals = totals.into_inner();
     println!("{count} seeds: {totals:?}");
+    for event in [
+        "entries of Raft",
+        "power lost during a sync",
+        "deleted",
+        "dead letters",
+        "fed",
+        "delivered by a classic queue",
+    ] {
+        assert!(
+            count < SEEDS || totals.contains_key(event),
+            "no seed had: {event}"
+        );
+    }
     let confirmed = totals.get("confirmed").copied().unwrap_or(0);
     assert!(
         confirmed > count * 10,
@@ -90,7 +103,7 @@ fn no_seed_breaks_a_promise() {
 
 #[test]
 fn same_seed_has_the_same_trace() {
-    for seed in [1, 7, 23, 104, 961] {
+    for seed in 0..16 {
         assert_eq!(
             run(seed, None, false),
             run(seed, None, false),

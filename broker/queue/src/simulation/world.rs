@@ -1,89 +1,90 @@
-//! One run: brokers, clients, what goes wrong, and the end.
+//! One run: its plan, its clients, and its end.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::time::Duration;
 
-use broker_metadata::Handle;
-use broker_peer::Mesh;
-use broker_raft::{self as raft, Groups};
+use broker_raft::Group;
 use broker_runtime::clock::{sleep, timeout};
-use broker_runtime::process::{self, Process, WORLD};
-use machine::metadata::feature::{Level, Levels};
-use machine::metadata::image::{Image, Queue, Vhost};
-use machine::metadata::shard::Shard;
-use machine::value::{Table, Value};
-use model::{BrokerId, ShardId};
+use broker_runtime::process::{self, WORLD};
+use durable::simulated::{Remains, Volume};
+use machine::metadata::feature::Levels;
+use model::BrokerId;
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 
-use super::client::Connection;
+use super::brokers::Up;
+use super::client::{Connection, body};
 use super::ledger::{Client, Ledger};
 use super::log::{Log, MEMBERS};
 use super::mutation::Mutation;
 use super::network::Network;
+use super::replication::Replication;
 use super::run::Run;
-use crate::links::Links;
+use super::topology::{FED, PARTITIONS, Topology, home_of};
+use crate::Config;
 use crate::quorum::command::Command;
-use crate::remote::Remote;
-use crate::testing::queue_of;
-use crate::{Config, Metrics};
 
 /// Once everything is mended, all has to be well again after so long.
 const HEAL_MAX: Duration = Duration::from_secs(60);
-const SHARD: ShardId = ShardId(0);
 
 pub(super) struct World {
-    run: Run,
-    plan: Plan,
-    network: Network,
-    log: Log,
-    ledger: Ledger,
-    config: Config,
-    image: Image,
-    queues: Rc<[Arc<Queue>]>,
-    up: RefCell<BTreeMap<BrokerId, Up>>,
-    /// Who does not come back.
-    absent: Cell<Option<BrokerId>>,
-    processes: Cell<u64>,
+    pub(super) run: Run,
+    pub(super) plan: Plan,
+    pub(super) network: Network,
+    pub(super) log: Log,
+    pub(super) replication: Replication,
+    pub(super) ledger: Ledger,
+    pub(super) config: Config,
+    pub(super) topology: Rc<Topology>,
+    pub(super) up: RefCell<BTreeMap<BrokerId, Up>>,
+    /// This broker does not come back.
+    pub(super) absent: Cell<Option<BrokerId>>,
+    pub(super) processes: Cell<u64>,
     clients: Cell<u64>,
-    dir: TempDir,
+    pub(super) volumes: BTreeMap<BrokerId, Rc<Volume>>,
+    /// The files that a broker finds at its next start, after a power loss.
+    pub(super) remains: RefCell<BTreeMap<BrokerId, Remains>>,
+    pub(super) dir: TempDir,
 }
 
 /// What a seed decides before anything happens.
 #[derive(Debug)]
-struct Plan {
+pub(super) struct Plan {
     /// The first ones carry the shard.
-    brokers: Vec<BrokerId>,
+    pub(super) brokers: Vec<BrokerId>,
+    pub(super) runs_raft: bool,
+    /// The run also has classic queues, a fed queue, dead letters and deletions.
+    pub(super) is_mixed: bool,
     clients: u64,
     /// Milliseconds of faults, before everything is mended.
     rough_ms: u64,
     /// Milliseconds between faults, about, and at most between two steps of a client.
-    fault_every_ms: u64,
+    pub(super) fault_every_ms: u64,
     pace_ms: u64,
     /// Largest command of the shard.
-    command_bytes_max: usize,
+    pub(super) command_bytes_max: usize,
 }
 
 /// A connection that is used.
 type Using = Pin<Box<dyn Future<Output = ()>>>;
 
-#[derive(Clone)]
-struct Up {
-    process: Process,
-    links: Arc<Links>,
-}
-
 impl Plan {
     fn draw(run: &Run) -> Self {
         let brokers = if run.chance(500) { 3 } else { 4 };
-        // In a slow run a silence may last until the shard gives up who is silent.
-        let slow = if run.chance(50) { 8 } else { 1 };
+        let runs_raft = run.chance(250);
+        // In a slow run a silence may last until the shard gives up who is silent. A real election takes time too.
+        let slow = match (run.chance(50), runs_raft) {
+            (true, _) => 8,
+            (false, true) => 2,
+            (false, false) => 1,
+        };
         Self {
             brokers: (1..=brokers).map(BrokerId).collect(),
+            runs_raft,
+            is_mixed: run.chance(500),
             clients: run.between(2, 4),
             rough_ms: slow * run.between(800, 2_500),
             fault_every_ms: slow * run.one_of(&[60, 200, 600]).unwrap(),
@@ -95,33 +96,42 @@ impl Plan {
 
 impl World {
     pub(super) fn new(run: Run, mutation: Option<Mutation>) -> Self {
-        let plan = Plan::draw(&run);
+        let mut plan = Plan::draw(&run);
+        if let Some(mutation) = mutation {
+            (plan.runs_raft, plan.is_mixed) = (mutation.needs_raft(), mutation.needs_mix());
+        }
         run.note(|| format!("{plan:?}"));
         let delay_max_us = run.one_of(&[1_000, 5_000, 60_000]).unwrap();
         let network = Network::new(run.clone(), plan.brokers.clone(), delay_max_us);
         let ledger = Ledger::new(run.clone());
         let log = Log::new(run.clone(), network.clone(), ledger.clone(), mutation);
-        log.begin_with(
-            Command::Adopt {
-                level: Levels::BUILD.max,
-            }
-            .encode(),
-        );
-        let queues: Rc<[_]> = (1..=2).map(|id| queue(id, &run)).collect();
+        let level = Levels::BUILD.max;
+        if !plan.runs_raft {
+            log.begin_with(Command::Adopt { level }.encode());
+        }
+        let (dir, ignores_syncs) = (memory_directory(), mutation == Some(Mutation::SyncNothing));
+        let mount = |broker: &BrokerId| {
+            (
+                *broker,
+                Volume::mount(&dir.path().join(broker.to_string()), ignores_syncs).unwrap(),
+            )
+        };
         Self {
             config: Config::default(),
-            image: image(&plan.brokers, &queues),
+            topology: Rc::new(Topology::new(run.clone(), &plan.brokers, plan.is_mixed)),
+            replication: Replication::new(run.clone(), ledger.clone()),
+            volumes: plan.brokers.iter().map(mount).collect(),
+            remains: RefCell::default(),
             run,
             plan,
             network,
             log,
             ledger,
-            queues,
             up: RefCell::default(),
             absent: Cell::new(None),
             processes: Cell::new(0),
             clients: Cell::new(0),
-            dir: memory_directory(),
+            dir,
         }
     }
 
@@ -131,7 +141,11 @@ impl World {
         }
         process::spawn(WORLD, self.network.clone().connect());
         process::spawn(WORLD, self.clone().supervise());
+        if self.plan.runs_raft && timeout(HEAL_MAX, self.await_formation()).await.is_err() {
+            return self.run.broken("[I15] the shard is not formed".into());
+        }
         process::spawn(WORLD, self.clone().disturb());
+        process::spawn(WORLD, self.clone().produce());
         let clients = (0..self.plan.clients).map(|_| {
             let (ended, end) = oneshot::channel::<()>();
             let client = self.clone().client();
@@ -149,22 +163,51 @@ impl World {
             for client in clients {
                 let _ended = client.await;
             }
-            while !self.run.is_broken() && !self.log.is_whole(members) {
+            while !self.run.is_broken() && !self.is_whole(members) {
                 sleep(Duration::from_millis(20)).await;
             }
         };
         if timeout(HEAL_MAX, healed).await.is_err() {
-            self.run.broken("[I15] something is stuck".into());
-        }
-        if !self.run.is_broken() {
-            self.ledger.lost();
+            let owed = self.ledger.owed();
+            self.run.broken(format!(
+                "[I15] the run is stuck; confirmed and not delivered: {owed:?}"
+            ));
         }
     }
 
-    /// Nothing goes wrong any more, and everybody is there, but for one member at most. How many of those are.
+    /// A member without a vote on its disk needs all others to rejoin, so the faults begin after that vote.
+    async fn await_formation(&self) {
+        let has_begun = |(_, group): &&(BrokerId, Group)| *group.applied().borrow() > 0;
+        while self.members().iter().filter(has_begun).count() < MEMBERS {
+            sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    fn members(&self) -> Vec<(BrokerId, Group)> {
+        let up = self.up.borrow();
+        up.iter()
+            .filter_map(|(broker, up)| Some((*broker, up.group()?)))
+            .collect()
+    }
+
+    fn is_whole(&self, expected: usize) -> bool {
+        if !self.plan.runs_raft {
+            return self.log.is_whole(expected);
+        }
+        let members = self.members();
+        members.len() == expected && self.replication.is_whole(&members)
+    }
+
+    /// Ends the faults, and starts all brokers but at most one member. Returns the number of members that run.
     fn mend(&self) -> usize {
-        let members = &self.plan.brokers[..MEMBERS];
-        let absent = self.run.one_of(members).filter(|_| self.run.chance(300));
+        let homes: Vec<_> = self
+            .topology
+            .queues()
+            .iter()
+            .filter_map(|q| home_of(q))
+            .collect();
+        let absent = self.run.one_of(&self.plan.brokers[..MEMBERS]);
+        let absent = absent.filter(|member| !homes.contains(member) && self.run.chance(300));
         self.run.calm();
         self.network.mend_all();
         if let Some(absent) = absent {
@@ -172,6 +215,7 @@ impl World {
             self.absent.set(Some(absent));
         }
         for broker in &self.plan.brokers {
+            self.volumes[broker].cancel_loss();
             self.start(*broker);
         }
         MEMBERS - usize::from(absent.is_some())
@@ -186,62 +230,20 @@ impl World {
         self.ledger.clear();
     }
 
-    // === brokers ===
-
-    /// Begins a process, unless there is one.
-    fn start(&self, broker: BrokerId) {
-        if self.up.borrow().contains_key(&broker) || self.absent.get() == Some(broker) {
+    /// Writes to the topic of the fed queue.
+    async fn produce(self: Rc<Self>) {
+        let queues = self.topology.queues();
+        let Some(fed) = queues.iter().find(|queue| *queue.name == *FED) else {
             return;
+        };
+        while self.run.is_rough() {
+            let partition = self.run.index(PARTITIONS);
+            let message = self.ledger.produced(partition, fed);
+            self.network
+                .topic()
+                .append(partition, &body(&self.run, message));
+            sleep(self.run.ms(0, 2 * self.plan.pace_ms)).await;
         }
-        let number = self.processes.get() + 1;
-        self.processes.set(number);
-        let process = Process {
-            number,
-            // Clocks are wrong, and may be set back from one life to the next.
-            ahead_ms: self.run.between(0, 4_000).cast_signed(),
-        };
-        self.run.note(|| format!("{broker} starts as {process:?}"));
-        let links = process::within(process, || self.queues_of(broker, process));
-        self.up.borrow_mut().insert(broker, Up { process, links });
-    }
-
-    /// Everything of a broker that has to do with quorum queues.
-    fn queues_of(&self, broker: BrokerId, process: Process) -> Arc<Links> {
-        let mesh = Mesh::over(broker, Arc::new(self.network.clone()));
-        self.network.join(broker, process, mesh.clone());
-        let metadata = Handle::in_memory(broker, self.image.clone());
-        let links = Links::new(broker, self.config.clone(), Some(metadata));
-        let links = Arc::new(links);
-        links.number_sessions_from(process.number << 32);
-        let config = raft::Config {
-            wal_file_bytes: self.plan.command_bytes_max * 2,
-            ..raft::Config::default()
-        };
-        let groups = Groups::agreeing_by(Arc::new(self.log.clone()), broker, config);
-        let dir = self.dir.path().join(broker.to_string());
-        let remote = Remote::start(&links, &mesh, groups, Metrics::default(), dir);
-        links.set_remote(remote);
-        links
-    }
-
-    /// The process is gone at once; its files stay.
-    fn kill(&self, broker: BrokerId) {
-        let Some(Up { process, .. }) = self.up.borrow_mut().remove(&broker) else {
-            return;
-        };
-        self.run.note(|| format!("{broker} is killed"));
-        self.log.leave(broker);
-        self.network.leave(broker);
-        process::end(process);
-    }
-
-    fn restart(self: &Rc<Self>, broker: BrokerId, after: Duration) {
-        self.kill(broker);
-        let world = self.clone();
-        process::spawn(WORLD, async move {
-            sleep(after).await;
-            world.start(broker);
-        });
     }
 
     /// Has somebody lead the shard.
@@ -274,7 +276,10 @@ impl World {
 
     /// Has a connection used, until it or its broker ends.
     async fn connection(&self, broker: BrokerId, using: fn(Connection, u64) -> Using) {
-        let Some(Up { process, links }) = self.up.borrow().get(&broker).cloned() else {
+        let Some(Up {
+            process, queues, ..
+        }) = self.up.borrow().get(&broker).cloned()
+        else {
             return;
         };
         self.clients.set(self.clients.get() + 1);
@@ -283,10 +288,10 @@ impl World {
             broker,
         };
         let (run, ledger) = (self.run.clone(), self.ledger.clone());
-        let (queues, pace_ms) = (self.queues.clone(), self.plan.pace_ms);
+        let (links, pace_ms) = (queues.links, self.plan.pace_ms);
         let (ended, end) = oneshot::channel::<()>();
         process::spawn(process, async move {
-            let connection = Connection::open(run, ledger, client, queues, links);
+            let connection = Connection::open(run, ledger, client, links);
             using(connection, pace_ms).await;
             drop(ended);
         });
@@ -304,75 +309,6 @@ impl World {
             sleep(self.run.ms(1, 100)).await;
         }
     }
-
-    // === what goes wrong ===
-
-    async fn disturb(self: Rc<Self>) {
-        let every = self.plan.fault_every_ms;
-        loop {
-            sleep(self.run.ms(every / 4, every * 2)).await;
-            if !self.run.is_rough() {
-                return;
-            }
-            let brokers = &self.plan.brokers;
-            let way = [(); 2].map(|()| self.run.one_of(brokers).unwrap());
-            let (one, other) = way.into();
-            let during = self.run.ms(20, every * 5);
-            match self.run.roll(100) {
-                0..22 => {
-                    self.run.count("killed");
-                    self.restart(one, during);
-                }
-                22..42 => {
-                    self.run.count("connections lost");
-                    self.run.note(|| format!("{one} loses {other}"));
-                    self.network.lose((one, other));
-                }
-                42..60 => {
-                    self.run.count("cut");
-                    self.run.note(|| format!("{one} is cut from {other}"));
-                    self.network.cut((one, other), during);
-                }
-                60..70 => {
-                    self.run.count("isolated");
-                    self.run.note(|| format!("{one} is isolated"));
-                    for other in brokers.iter().filter(|other| **other != one) {
-                        self.network.cut((one, *other), during);
-                        self.network.cut((*other, one), during);
-                    }
-                }
-                _ => self.log.elect(true),
-            }
-        }
-    }
-}
-
-// === what is there from the beginning ===
-
-fn queue(id: u64, run: &Run) -> Arc<Queue> {
-    let mut arguments = Table::new();
-    // Nothing is given up, but by who rejects it.
-    arguments.insert("x-delivery-limit".to_owned(), Value::Int(-1));
-    if run.chance(300) {
-        let reject = Value::String("reject-publish".to_owned());
-        arguments.insert("x-overflow".to_owned(), reject);
-        arguments.insert("x-max-length".to_owned(), Value::Int(8));
-    }
-    queue_of(SHARD, id, arguments)
-}
-
-fn image(brokers: &[BrokerId], queues: &[Arc<Queue>]) -> Image {
-    let mut image = Image::genesis();
-    image.level = Level(Levels::BUILD.max);
-    image.next_queue_id = queues.len() as u64 + 1;
-    let shard = Shard::new(SHARD, brokers[..MEMBERS].to_vec(), brokers[0]);
-    image.shards.insert(SHARD, Arc::new(shard));
-    let mut vhost = Vhost::clone(&image.vhosts["/"]);
-    for queue in queues {
-        vhost.queues.insert(queue.name.clone(), queue.clone());
-    }
-    image.vhosts.insert("/".into(), Arc::new(vhost));
-    image
 }
 
 /// Where files cost no disk, if there is such a place.

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_peer::{Handler, Mesh, Service};
+use broker_runtime::task::spawn;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
@@ -167,10 +168,7 @@ impl Groups {
                 guarded.configure(members);
             }
         };
-        let tasks = [
-            tokio::spawn(guarding),
-            tokio::spawn(announce(mesh, group.voters())),
-        ];
+        let tasks = [spawn(guarding), spawn(announce(mesh, group.voters()))];
         self.0.tasks.lock().extend(tasks.map(|task| (GROUP, task)));
         Ok(group)
     }

@@ -32,9 +32,9 @@ impl Storage {
             shrink_interval: Duration::from_secs(1),
         };
         let goals = Goals::new(dir);
-        let mut hurt = Vec::new();
+        let mut affected = Vec::new();
         let (wal, writer) = Wal::repair_and_open(&dir.join("wal"), wal_config, keep, |groups| {
-            hurt.extend(groups);
+            affected.extend(groups);
             goals.distrust(groups.iter().copied())?;
             if groups.is_empty() {
                 damaged_copy::expire(dir);
@@ -44,7 +44,7 @@ impl Storage {
             Ok(())
         })?;
         let shelf = Arc::new(Shelf::open(&dir.join("snapshots"))?);
-        for group in hurt {
+        for group in affected {
             // The log may now end before the snapshot. A survey must see the later of the two.
             let read = shelf
                 .get(group)?

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use broker_runtime::clock::timeout;
 use futures::{Stream, StreamExt};
 use openraft::raft::AppendEntriesRequest;
-use tokio::time::timeout;
 
 use crate::types::TypeConfig;
 

@@ -1,6 +1,6 @@
-//! Damaged ranges of the log: which groups they have hurt, and their repair.
+//! Damaged ranges of the log: which groups they affect, and their repair.
 //!
-//! A hurt group keeps the part of its log that is certainly one of its earlier states. Its member may have lost entries that it
+//! An affected group keeps the part of its log that is certainly one of its earlier states. Its member may have lost entries that it
 //! acknowledged, or a vote, so it rejoins the group ([`crate::rejoin`]).
 
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
@@ -66,11 +66,11 @@ impl Hole {
         } = self.at;
         file.write_all_at(&filler.payload, offset + HEADER_BYTES as u64)?;
         file.write_all_at(&filler.header(sequence, offset), offset)?;
-        file.sync_data()
+        durable::sync_data(file)
     }
 }
 
-/// The logs, and the groups that are hurt. A hole of unknown content hurts every group.
+/// The logs, and the groups that are affected. A hole of unknown content affects every group.
 pub(super) fn assess(
     replays: BTreeMap<GroupId, Replay>,
     holes: &[Hole],
@@ -78,8 +78,8 @@ pub(super) fn assess(
 ) -> (BTreeMap<GroupId, Log>, BTreeSet<GroupId>) {
     let unknown = holes.iter().filter(|hole| hole.entry.is_none());
     let unknown: Vec<Position> = unknown.map(|hole| hole.at).collect();
-    let hurts_all = lacks_file || !unknown.is_empty();
-    let mut hurt = BTreeSet::from_iter(hurts_all.then_some(GroupId::METADATA));
+    let affects_all = lacks_file || !unknown.is_empty();
+    let mut affected = BTreeSet::from_iter(affects_all.then_some(GroupId::METADATA));
     let mut logs = BTreeMap::new();
     for (group, replay) in replays {
         let (log, is_cut) = replay.finish(&unknown);
@@ -87,10 +87,10 @@ pub(super) fn assess(
         let mut lost = holes.iter().filter_map(|hole| hole.entry);
         let lacks_entry =
             lost.any(|(of, index)| of == group && log.last().is_none_or(|last| last.index < index));
-        if is_cut || lacks_entry || hurts_all {
-            hurt.insert(group);
+        if is_cut || lacks_entry || affects_all {
+            affected.insert(group);
         }
         logs.insert(group, log);
     }
-    (logs, hurt)
+    (logs, affected)
 }

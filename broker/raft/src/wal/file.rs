@@ -59,13 +59,13 @@ pub(super) fn create(dir: &Path, path: &Path, bytes: usize) -> io::Result<File> 
             return Err(error.into());
         }
     }
-    file.sync_all()?;
+    durable::sync_all(&file)?;
     sync_dir(dir)?;
     Ok(file)
 }
 
 pub(super) fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?.sync_all()
+    durable::sync_directory(dir)
 }
 
 pub(super) fn write_all_at(

@@ -33,7 +33,7 @@ pub(crate) struct Recovered {
     pub(super) end: Option<Position>,
     pub(super) holes: Vec<Hole>,
     /// The groups that may have lost an entry or a vote.
-    pub(crate) hurt: BTreeSet<GroupId>,
+    pub(crate) affected: BTreeSet<GroupId>,
 }
 
 /// Changes no file. `open` opens one.
@@ -57,13 +57,13 @@ pub(crate) fn read(dir: &Path, open: fn(&Path) -> io::Result<File>) -> io::Resul
         .iter()
         .zip(sequences.iter().skip(1))
         .any(|(a, b)| a + 1 != *b);
-    let (logs, hurt) = damage::assess(replays, &holes, lacks_file);
+    let (logs, affected) = damage::assess(replays, &holes, lacks_file);
     Ok(Recovered {
         logs,
         files,
         end,
         holes,
-        hurt,
+        affected,
     })
 }
 

@@ -1,13 +1,14 @@
-//! The one thread that writes the log: gathers what waits, writes it at once, syncs once.
+//! Writes the log, on the one [`thread`] for that: gathers what waits, writes it at once, syncs once.
 
 mod reclaim;
+pub(super) mod thread;
 
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use broker_runtime::slow_sync;
@@ -19,10 +20,8 @@ use super::damage::Hole;
 use super::log::Position;
 use super::record::{HEADER_BYTES, Kind, Record};
 use super::room::{Backlog, Room};
-use super::{Config, Done, Files, Logs, Request, Synced, bytes_of, file, is_out_of_space, stopped};
+use super::{Config, Files, Logs, Synced, file, is_out_of_space};
 
-/// Bytes gathered into one round.
-const ROUND_BYTES_MAX: usize = 8 << 20;
 const PADDING: [u8; 8] = [0; 8];
 /// Between two looks whether a full disk has room again.
 const ROOM_AGAIN: Duration = Duration::from_millis(500);
@@ -91,76 +90,15 @@ impl Writer {
     }
 
     /// Writes the `cuts` of the damaged groups, and only then fills the `holes`. A start that finds neither could join
-    /// entries of two logs. Returns false if the disk has failed.
-    pub(super) fn repair(
-        &mut self,
-        cuts: Vec<Record>,
-        holes: &[Hole],
-        failing: &watch::Sender<bool>,
-    ) -> bool {
-        let repaired = self.round(cuts).and_then(|()| {
-            // The cuts may have begun a new file, and freed one with a hole.
-            let files = self.files.read().clone();
-            let mut present = holes
-                .iter()
-                .filter_map(|hole| Some((hole, files.get(&hole.at.file)?)));
-            present.try_for_each(|(hole, file)| hole.fill(file))
-        });
-        if let Err(error) = &repaired {
-            tracing::error!(%error, "the repair of the write-ahead log failed; this broker stops");
-            failing.send_replace(true);
-        }
-        repaired.is_ok()
-    }
-
-    /// Works until it is told to stop, all senders are gone, or the disk fails: then it refuses.
-    pub(super) fn run(&mut self, waiting: &mpsc::Receiver<Request>, failing: &watch::Sender<bool>) {
-        let mut going = true;
-        while going {
-            let room = *self.room.borrow();
-            let next = match room {
-                Room::Ample if self.may_shrink() => {
-                    waiting.recv_timeout(self.config.shrink_interval)
-                }
-                Room::Ample => waiting.recv().map_err(Into::into),
-                Room::Low | Room::Last | Room::Nothing => waiting.recv_timeout(ROOM_AGAIN),
-            };
-            let (outcome, callbacks) = match next {
-                Ok(Request::Write { records, done }) => {
-                    let round = Round::gather(records, done, waiting);
-                    going = !round.last;
-                    let bytes = bytes_of(&round.records);
-                    let outcome = self.round(round.records);
-                    self.backlog.drain(bytes);
-                    self.shrinking.count(bytes);
-                    (outcome, round.callbacks)
-                }
-                Err(mpsc::RecvTimeoutError::Timeout) => (Ok(()), Vec::new()),
-                Ok(Request::Stop) | Err(mpsc::RecvTimeoutError::Disconnected) => return,
-            };
-            let outcome = outcome.and_then(|()| self.look_for_room());
-            let fail = |error: &io::Error| {
-                tracing::error!(%error, "the write-ahead log failed; this broker stops");
-                failing.send_replace(true);
-            };
-            let outcome = outcome.inspect_err(fail);
-            for done in callbacks {
-                let outcome = outcome.as_ref().copied();
-                done(outcome.map_err(|e| io::Error::new(e.kind(), e.to_string())));
-            }
-            if outcome.is_err() || self.shrink_if_quiet().inspect_err(fail).is_err() {
-                self.refuse(waiting);
-                return;
-            }
-        }
-    }
-
-    /// Whoever waits for the backlog to shrink must hear of it, too: what he offers then is refused.
-    pub(super) fn refuse(&self, waiting: &mpsc::Receiver<Request>) {
-        while let Ok(Request::Write { records, done }) = waiting.recv() {
-            self.backlog.drain(bytes_of(&records));
-            done(Err(stopped()));
-        }
+    /// entries of two logs.
+    fn repair(&mut self, cuts: Vec<Record>, holes: &[Hole]) -> io::Result<()> {
+        self.round(cuts)?;
+        // The cuts may have begun a new file, and freed one with a hole.
+        let files = self.files.read().clone();
+        let mut present = holes
+            .iter()
+            .filter_map(|hole| Some((hole, files.get(&hole.at.file)?)));
+        present.try_for_each(|(hole, file)| hole.fill(file))
     }
 
     fn round(&mut self, records: Vec<Record>) -> io::Result<()> {
@@ -226,7 +164,7 @@ impl Writer {
         }
         slices.retain(|slice| !slice.is_empty());
         file::write_all_at(&self.active.file, &mut slices, at)?;
-        slow_sync::WAL.time(|| self.active.file.sync_data())?;
+        slow_sync::WAL.time(|| durable::sync_data(&self.active.file))?;
         self.active.at = offset;
         self.synced.set(Position {
             file: sequence,
@@ -346,36 +284,5 @@ impl Writer {
                 made => return made.map(|_| sequence),
             }
         }
-    }
-}
-
-/// What is written and synced together.
-struct Round {
-    records: Vec<Record>,
-    callbacks: Vec<Done>,
-    /// The writer was told to stop.
-    last: bool,
-}
-
-impl Round {
-    fn gather(records: Vec<Record>, done: Done, waiting: &mpsc::Receiver<Request>) -> Self {
-        let mut bytes = bytes_of(&records);
-        let mut round = Self {
-            records,
-            callbacks: vec![done],
-            last: false,
-        };
-        while bytes < ROUND_BYTES_MAX && !round.last {
-            match waiting.try_recv() {
-                Ok(Request::Write { records, done }) => {
-                    bytes += bytes_of(&records);
-                    round.records.extend(records);
-                    round.callbacks.push(done);
-                }
-                Ok(Request::Stop) => round.last = true,
-                Err(_) => break,
-            }
-        }
-        round
     }
 }

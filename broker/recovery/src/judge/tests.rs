@@ -94,19 +94,20 @@ fn of_two_histories_the_one_without_a_lease_stops() {
 }
 
 #[test]
-fn a_recovered_clone_neither_stops_nor_commands_a_serving_broker() {
+fn a_recovered_clone_neither_stops_nor_commands_a_broker_that_it_dials() {
     let clone = Statement {
         order: order(1, 1, &[1, 2]),
         ..statement(1, &[1])
     };
-    for incarnation in [2, 3] {
-        let mut own = statement(incarnation, &[2]);
-        assert_eq!(judge_caller(&own, PEER, &clone), judge(&own, PEER, &clone));
-        own.is_serving = true;
-        assert!(matches!(
+    for (incarnation, is_serving) in [(2, true), (2, false), (3, true), (3, false)] {
+        let own = Statement {
+            is_serving,
+            ..statement(incarnation, &[2])
+        };
+        assert_eq!(
             judge_caller(&own, PEER, &clone),
-            Verdict::Refuse(_)
-        ));
+            Verdict::Refuse(UNCONFIRMED_RECOVERY)
+        );
     }
 }
 

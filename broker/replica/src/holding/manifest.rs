@@ -72,9 +72,9 @@ pub(super) fn store(
     let temporary = path.with_extension("tmp");
     let mut file = File::create(&temporary)?;
     file.write_all(&out)?;
-    file.sync_all()?;
+    durable::sync_all(&file)?;
     fs::rename(&temporary, &path)?;
-    File::open(directory)?.sync_all()?;
+    durable::sync_directory(directory)?;
     waiting.remove_retired();
     Ok(())
 }
@@ -139,8 +139,8 @@ fn take(bytes: &mut Bytes) -> Option<Vec<Entry>> {
 /// The log has to tell what waits. Waits for the disk.
 pub(super) fn spoil(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
-    File::create(directory.join(FILE))?.sync_all()?;
-    File::open(directory)?.sync_all()
+    durable::sync_all(&File::create(directory.join(FILE))?)?;
+    durable::sync_directory(directory)
 }
 
 /// The log holds nothing any more.

@@ -41,7 +41,7 @@ impl Run {
         let run = Self::known(directory, id, entries.len() as u64, 0, offsets);
         let mut file = File::create(&run.path)?;
         file.write_all(&bytes)?;
-        file.sync_all()?;
+        durable::sync_all(&file)?;
         Ok(run)
     }
 

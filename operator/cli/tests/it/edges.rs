@@ -7,20 +7,22 @@ use serde_json::Value;
 
 /// Crates of the workspace and those of the workspace they may use. A new arrow is a decision:
 /// ARCHITECTURE.md says what each one is for.
-const ARROWS: [(&str, &[&str]); 42] = [
+const ARROWS: [(&str, &[&str]); 43] = [
     ("model", &[]),
     ("kafka-wire", &[]),
     ("amqp-wire", &[]),
     ("api", &[]),
     ("base2histogram", &[]),
     ("crds", &[]),
-    ("commitlog", &["model"]),
+    ("durable", &[]),
+    ("commitlog", &["durable", "model"]),
     ("machine", &["model"]),
-    ("replica", &["model", "commitlog", "machine"]),
+    ("replica", &["model", "durable", "commitlog", "machine"]),
     (
         "simulation",
         &[
             "model",
+            "durable",
             "commitlog",
             "machine",
             "replica",
@@ -30,7 +32,10 @@ const ARROWS: [(&str, &[&str]); 42] = [
     ("broker-runtime", &[]),
     ("broker-net", &[]),
     ("broker-peer", &["broker-net", "model"]),
-    ("broker-raft", &["broker-peer", "broker-runtime", "model"]),
+    (
+        "broker-raft",
+        &["broker-peer", "broker-runtime", "durable", "model"],
+    ),
     ("broker-config", &["api", "machine", "model"]),
     (
         "broker-auth",
@@ -129,7 +134,7 @@ const ARROWS: [(&str, &[&str]); 42] = [
     ),
     (
         "broker-queue-store",
-        &["amqp-wire", "commitlog", "machine", "model"],
+        &["amqp-wire", "commitlog", "durable", "machine", "model"],
     ),
     (
         "broker-queue",
@@ -145,6 +150,7 @@ const ARROWS: [(&str, &[&str]); 42] = [
             "broker-raft",
             "broker-runtime",
             "commitlog",
+            "durable",
             "machine",
             "model",
         ],

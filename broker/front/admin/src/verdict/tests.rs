@@ -16,7 +16,7 @@ fn cluster(brokers: i32) -> Image {
                 rack: Some(format!("zone-{id}")),
                 endpoints: Vec::new(),
                 previous_epoch: None,
-                left: None,
+                last_life: None,
                 levels: machine::metadata::feature::Levels::BUILD,
             },
         );

@@ -15,7 +15,7 @@ fn register(cluster: &mut Cluster, id: i32, levels: Levels) -> Reply {
         rack: None,
         endpoints: Vec::new(),
         previous_epoch: None,
-        left: None,
+        last_life: None,
         levels,
     })
 }

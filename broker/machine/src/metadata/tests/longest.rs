@@ -8,7 +8,7 @@ use super::super::feature::Levels;
 use super::super::image::ConfigResource;
 use super::super::longest::{LogEnd, choose};
 use super::super::recovery::{LEVEL, Request};
-use super::super::restarted::{Kept, Left};
+use super::super::restarted::{Kept, LastLife};
 use super::{Cluster, brokers, manual};
 
 struct Scene {
@@ -63,7 +63,7 @@ impl Scene {
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: Some(Left { epoch, kept }),
+            last_life: Some(LastLife { epoch, kept }),
             levels: Levels::BUILD,
         });
         assert!(matches!(reply, Reply::Registered { .. }));

@@ -122,6 +122,7 @@ impl Carrier {
             Some(false)
         };
         tokio::select! {
+            biased;
             left = following => left,
             true = replaceable => Some(true),
             true = damaged(Damage::Fatal) => Some(true),

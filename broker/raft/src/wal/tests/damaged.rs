@@ -7,18 +7,18 @@ use super::*;
 
 const OTHER: GroupId = GroupId(77);
 
-/// The terms of [`GROUP`]'s entries, and the hurt groups.
+/// The terms of [`GROUP`]'s entries, and the affected groups.
 fn repaired(dir: &Path) -> (BTreeMap<u64, u64>, Vec<GroupId>) {
-    let mut hurt = Vec::new();
+    let mut affected = Vec::new();
     let note = |groups: &BTreeSet<GroupId>| {
-        hurt.extend(groups);
+        affected.extend(groups);
         Ok(())
     };
     let (wal, thread) = Wal::repair_and_open(dir, config(), (), note).expect("opens");
     let found = terms(&wal);
     wal.stop();
     thread.join().expect("writer");
-    (found, hurt)
+    (found, affected)
 }
 
 async fn vote(wal: &Wal, group: GroupId) {
@@ -47,15 +47,15 @@ async fn a_changed_byte_is_noted_once_and_leaves_a_prefix_of_the_log() {
     let all = [(0, 1), (1, 1), (2, 1), (3, 2), (4, 2)];
     for at in 0..5 * each + record::HEADER_BYTES {
         flip(dir.path(), &whole, at);
-        let (found, hurt) = repaired(dir.path());
-        assert!(hurt.contains(&GROUP), "byte {at}");
+        let (found, affected) = repaired(dir.path());
+        assert!(affected.contains(&GROUP), "byte {at}");
         assert_eq!(
             found,
             all[..found.len()].iter().copied().collect(),
             "byte {at}"
         );
         if (each + record::HEADER_BYTES..2 * each).contains(&at) {
-            assert_eq!((found.len(), &hurt[..]), (1, &[GROUP][..]), "byte {at}");
+            assert_eq!((found.len(), &affected[..]), (1, &[GROUP][..]), "byte {at}");
         }
         assert_eq!(repaired(dir.path()), (found, Vec::new()), "byte {at}");
     }

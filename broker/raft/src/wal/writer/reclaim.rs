@@ -2,7 +2,9 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
+
+use broker_runtime::clock::now;
+use tokio::time::Instant;
 
 use super::super::record::Record;
 use super::super::room::Room;
@@ -28,7 +30,7 @@ pub(super) struct Shrinking {
 impl Shrinking {
     pub(super) fn new() -> Self {
         Self {
-            checked: Instant::now(),
+            checked: now(),
             written_bytes: 0,
             is_done: false,
         }
@@ -47,7 +49,7 @@ impl Writer {
 
     /// Moves at most one file's entries, because other writes wait meanwhile.
     pub(super) fn shrink_if_quiet(&mut self) -> io::Result<()> {
-        if !self.may_shrink() || self.shrinking.checked.elapsed() < self.config.shrink_interval {
+        if !self.may_shrink() || now() - self.shrinking.checked < self.config.shrink_interval {
             return Ok(());
         }
         let written_bytes = std::mem::replace(&mut self.shrinking, Shrinking::new()).written_bytes;

@@ -18,7 +18,7 @@ fn check(brokers: &[Levels], name: &str, level: i16, direction: Direction) -> St
             rack: None,
             endpoints: Vec::new(),
             previous_epoch: None,
-            left: None,
+            last_life: None,
             levels: *levels,
         };
         let registered = image.apply(register, 0, 1);

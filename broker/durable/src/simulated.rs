@@ -1,0 +1,233 @@
+//! A directory of real files, and a record of what a power loss would leave of them.
+//!
+//! Content is durable from a sync of its file, and a name from a sync of its directory. Later changes may survive or not. Names
+//! return to one moment since their sync, because a journal keeps their order. Content survives by sectors, or is cut at one.
+
+#[cfg(test)]
+mod tests;
+mod torn;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{DirEntryExt, MetadataExt};
+use std::path::{Path, PathBuf};
+use std::rc::{Rc, Weak};
+
+thread_local! {
+    static MOUNTED: RefCell<Vec<Weak<Volume>>> = const { RefCell::new(Vec::new()) };
+}
+
+type Inode = u64;
+type Names = BTreeMap<OsString, Inode>;
+
+/// Draws a number below its argument.
+pub type Draw = Box<dyn FnMut(u64) -> u64>;
+
+/// The content of each file after a power loss. A directory has none. The default is an empty volume.
+#[derive(Default)]
+pub struct Remains(BTreeMap<PathBuf, Option<Vec<u8>>>);
+
+/// Takes the syncs that its thread makes below its root.
+pub struct Volume {
+    root: PathBuf,
+    ignores_syncs: bool,
+    record: RefCell<Record>,
+    pending: RefCell<Option<PendingLoss>>,
+    struck: RefCell<Option<Remains>>,
+}
+
+#[derive(Default)]
+struct Record {
+    contents: BTreeMap<Inode, Vec<u8>>,
+    /// The durable names of each directory, and then its later names, each with the moment at which they were seen.
+    directories: BTreeMap<Inode, Vec<(u64, Names)>>,
+    moment: u64,
+}
+
+struct PendingLoss {
+    syncs_left: u64,
+    draw: Draw,
+    notify: Box<dyn FnOnce()>,
+}
+
+/// Returns whether a simulated volume has taken the sync.
+pub(crate) fn sync(file: &File) -> io::Result<bool> {
+    let volumes = MOUNTED.with_borrow(|all| Vec::from_iter(all.iter().filter_map(Weak::upgrade)));
+    if volumes.is_empty() {
+        return Ok(false);
+    }
+    // This link also reaches a file that has been renamed or removed.
+    let link = PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()));
+    let path = fs::read_link(&link)?;
+    match volumes.iter().find(|volume| path.starts_with(&volume.root)) {
+        Some(volume) => volume.sync(&link, &path).map(|()| true),
+        None => Ok(false),
+    }
+}
+
+impl Volume {
+    /// Creates `root`. A volume that `ignores_syncs` is a planted fault.
+    pub fn mount(root: &Path, ignores_syncs: bool) -> io::Result<Rc<Self>> {
+        fs::create_dir_all(root)?;
+        let volume = Rc::new(Self {
+            root: root.canonicalize()?,
+            ignores_syncs,
+            record: RefCell::default(),
+            pending: RefCell::default(),
+            struck: RefCell::default(),
+        });
+        MOUNTED.with_borrow_mut(|all| {
+            all.retain(|volume| volume.strong_count() > 0);
+            all.push(Rc::downgrade(&volume));
+        });
+        Ok(volume)
+    }
+
+    /// What a power loss would leave now.
+    pub fn remains(&self, draw: &mut Draw) -> io::Result<Remains> {
+        let mut record = self.record.borrow_mut();
+        let present = record.observe_tree(&self.root)?;
+        let moment = match draw(4) {
+            0 => 0,
+            1 => {
+                let later = record.directories.values().flat_map(|seen| &seen[1..]);
+                let oldest = later.map(|(moment, _)| *moment).min();
+                oldest.map_or(0, |oldest| oldest + draw(record.moment - oldest + 1))
+            }
+            _ => record.moment,
+        };
+        let mut remains = Remains::default();
+        let mut open = vec![(self.root.clone(), fs::metadata(&self.root)?.ino())];
+        while let Some((path, inode)) = open.pop() {
+            let content = if let Some(seen) = record.directories.get(&inode) {
+                let (_, names) = seen
+                    .iter()
+                    .rfind(|(at, _)| *at <= moment)
+                    .unwrap_or(&seen[0]);
+                open.extend(names.iter().map(|(name, inode)| (path.join(name), *inode)));
+                None
+            } else {
+                let synced = record.contents.get(&inode).map_or(&[][..], Vec::as_slice);
+                Some(match present.get(&inode) {
+                    Some(path) => torn::content(synced, fs::read(path)?, draw),
+                    None => synced.to_vec(),
+                })
+            };
+            remains.0.insert(path, content);
+        }
+        Ok(remains)
+    }
+
+    /// Replaces all files by `remains`, durably. The process that used the volume must have ended.
+    pub fn restore(&self, remains: Remains) -> io::Result<()> {
+        self.cancel_loss();
+        self.struck.take();
+        fs::remove_dir_all(&self.root)?;
+        fs::create_dir(&self.root)?;
+        let mut record = Record::default();
+        for (path, content) in remains.0 {
+            match content {
+                None => fs::create_dir_all(path)?,
+                Some(content) => {
+                    fs::write(&path, &content)?;
+                    record.contents.insert(fs::metadata(path)?.ino(), content);
+                }
+            }
+        }
+        record.observe_tree(&self.root)?;
+        for seen in record.directories.values_mut() {
+            seen.drain(..seen.len() - 1);
+        }
+        self.record.replace(record);
+        Ok(())
+    }
+
+    /// The power fails after that many more syncs, just before the next one. `notify` is called from inside that sync.
+    pub fn lose_power_after(&self, syncs: u64, draw: Draw, notify: impl FnOnce() + 'static) {
+        self.pending.replace(Some(PendingLoss {
+            syncs_left: syncs,
+            draw,
+            notify: Box::new(notify),
+        }));
+    }
+
+    pub fn cancel_loss(&self) {
+        self.pending.take();
+    }
+
+    /// The remains of a loss by [`Self::lose_power_after`], once it has come.
+    pub fn take_struck(&self) -> Option<Remains> {
+        self.struck.take()
+    }
+
+    fn sync(&self, link: &Path, path: &Path) -> io::Result<()> {
+        match self.pending.take() {
+            Some(mut loss) if loss.syncs_left == 0 => {
+                self.struck.replace(Some(self.remains(&mut loss.draw)?));
+                (loss.notify)();
+            }
+            Some(mut loss) => {
+                loss.syncs_left -= 1;
+                self.pending.replace(Some(loss));
+            }
+            None => {}
+        }
+        if self.ignores_syncs {
+            return Ok(());
+        }
+        let (mut record, metadata) = (self.record.borrow_mut(), fs::metadata(link)?);
+        if metadata.is_dir() {
+            record.observe_tree(&self.root)?;
+            if let Some(seen) = record.directories.get_mut(&metadata.ino()) {
+                seen.drain(..seen.len() - 1);
+            }
+        } else {
+            record.contents.insert(metadata.ino(), fs::read(link)?);
+            if let Some(parent) = path.parent().filter(|parent| parent.exists()) {
+                record.moment += 1;
+                record.observe(parent)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Record {
+    /// Notes the present names in all directories, and returns the path of each file.
+    fn observe_tree(&mut self, root: &Path) -> io::Result<BTreeMap<Inode, PathBuf>> {
+        self.moment += 1;
+        let (mut files, mut open) = (BTreeMap::new(), vec![root.to_owned()]);
+        while let Some(directory) = open.pop() {
+            for entry in self.observe(&directory)? {
+                if entry.file_type()?.is_dir() {
+                    open.push(entry.path());
+                } else {
+                    files.insert(entry.ino(), entry.path());
+                }
+            }
+        }
+        Ok(files)
+    }
+
+    fn observe(&mut self, directory: &Path) -> io::Result<Vec<fs::DirEntry>> {
+        let entries = fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
+        let empty = || vec![(0, Names::new())];
+        let mut names = Names::new();
+        for entry in &entries {
+            names.insert(entry.file_name(), entry.ino());
+            if entry.file_type()?.is_dir() {
+                self.directories.entry(entry.ino()).or_insert_with(empty);
+            }
+        }
+        let inode = fs::metadata(directory)?.ino();
+        let seen = self.directories.entry(inode).or_insert_with(empty);
+        if seen.last().is_none_or(|(_, last)| *last != names) {
+            seen.push((self.moment, names));
+        }
+        Ok(entries)
+    }
+}

@@ -1,0 +1,64 @@
+#![allow(clippy::unwrap_used)]
+
+use std::cell::Cell;
+
+use super::*;
+use crate::{create_directory, sync_all, sync_directory};
+
+/// Draws the outcome in which only synced changes survive.
+fn worst() -> Draw {
+    Box::new(|_| 0)
+}
+
+fn write_synced(path: &Path, content: &str) {
+    fs::write(path, content).unwrap();
+    sync_all(&File::open(path).unwrap()).unwrap();
+}
+
+#[test]
+fn a_file_survives_only_with_a_sync_of_its_content_and_of_each_name_on_its_path() {
+    let root = tempfile::tempdir().unwrap();
+    let volume = Volume::mount(root.path(), false).unwrap();
+    let path = |name: &str| root.path().join(name);
+    create_directory(&path("named/inner")).unwrap();
+    write_synced(&path("named/inner/whole"), "synced");
+    fs::write(path("named/inner/whole"), "synced, and more").unwrap();
+    fs::write(path("named/inner/empty"), "not synced").unwrap();
+    sync_directory(&path("named/inner")).unwrap();
+    write_synced(&path("named/inner/unnamed"), "synced");
+    fs::create_dir(path("unnamed")).unwrap();
+    write_synced(&path("unnamed/file"), "synced");
+    sync_directory(&path("unnamed")).unwrap();
+
+    volume
+        .restore(volume.remains(&mut worst()).unwrap())
+        .unwrap();
+
+    let read = |name| fs::read_to_string(path(name)).ok();
+    assert_eq!(read("named/inner/whole").as_deref(), Some("synced"));
+    assert_eq!(read("named/inner/empty").as_deref(), Some(""));
+    assert_eq!(read("named/inner/unnamed"), None);
+    assert!(!path("unnamed").exists());
+}
+
+#[test]
+fn a_planned_loss_comes_before_its_sync_takes_effect() {
+    let root = tempfile::tempdir().unwrap();
+    let (volume, file) = (
+        Volume::mount(root.path(), false).unwrap(),
+        root.path().join("file"),
+    );
+    write_synced(&file, "first");
+    sync_directory(root.path()).unwrap();
+    let is_notified = Rc::new(Cell::new(false));
+    let notified = is_notified.clone();
+    volume.lose_power_after(1, worst(), move || notified.set(true));
+
+    write_synced(&file, "second");
+    assert!(!is_notified.get());
+    write_synced(&file, "third");
+    assert!(is_notified.get());
+
+    volume.restore(volume.take_struck().unwrap()).unwrap();
+    assert_eq!(fs::read_to_string(file).unwrap(), "second");
+}

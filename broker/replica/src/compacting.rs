@@ -1,0 +1,43 @@
+//! Decides how much of a replica's log may be compacted.
+
+use std::collections::HashMap;
+
+use commitlog::{Compaction, Error};
+use model::Offset;
+
+use crate::{AbortedIndex, Local};
+
+/// A compaction that is due, with the replica's part of its [`commitlog::Means`].
+pub struct CompactionTask {
+    pub compaction: Compaction,
+    pub aborted: AbortedIndex,
+    pub removes_markers: bool,
+    /// The last offset of each idempotent producer.
+    pub producers: HashMap<i64, Offset>,
+}
+
+impl Local {
+    /// # Errors
+    /// As [`commitlog::Log::begin_compaction`].
+    pub fn begin_compaction(
+        &mut self,
+        now_ms: i64,
+        wall_ms: i64,
+    ) -> Result<Option<CompactionTask>, Error> {
+        // A replica that copies the log needs every delayed record that was handed over.
+        if self.fault.is_some() || self.hidden_upto() > self.log.start_offset() {
+            return Ok(None);
+        }
+        // Neither a delayed record nor one of an open transaction may replace a readable record.
+        let upto = self.last_stable_offset();
+        self.log.roll_if_due(now_ms)?;
+        let membership = self.machine.membership();
+        let compaction = self.log.begin_compaction(upto, wall_ms)?;
+        Ok(compaction.map(|compaction| CompactionTask {
+            compaction,
+            aborted: self.aborted.clone(),
+            removes_markers: membership.in_sync.len() >= membership.replicas.len(),
+            producers: self.machine.producers().last_offsets().collect(),
+        }))
+    }
+}

@@ -1,0 +1,105 @@
+//! Each broker compacts its logs at its own pace. Other jobs and faults come between the three steps of a compaction.
+
+use std::io;
+use std::sync::atomic::AtomicBool;
+
+use bytes::Bytes;
+use commitlog::{Codec, Compacted, Error, Means, Policy};
+use model::TopicPartition;
+use model::batch::Batch;
+use replica::CompactionTask;
+
+use crate::Mutation;
+use crate::event::{Event, Job, NodeId};
+use crate::world::World;
+
+/// Markers go soon, so that replicas copy logs that have lost some.
+pub(crate) const POLICY: Policy = Policy {
+    dirty_ratio_min: 0.2,
+    lag_min_ms: 0,
+    lag_max_ms: i64::MAX,
+    tombstones_ms: 500,
+};
+
+pub(crate) enum Compacting {
+    Begun(Box<CompactionTask>),
+    Written(Compacted),
+}
+
+struct Uncompressed;
+
+impl Codec for Uncompressed {
+    fn inflate(&self, batch: &Batch) -> io::Result<Bytes> {
+        Ok(batch.payload())
+    }
+
+    fn deflate(&self, _codec: u8, _payload: &[u8]) -> io::Result<Bytes> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+}
+
+impl World {
+    pub(crate) fn schedule_compaction(&mut self) {
+        let after = self.plan.dice.between(5_000, 100_000);
+        self.later(after, Event::Compact);
+        let n = self.plan.dice.index(self.nodes.len());
+        for partition in Vec::from_iter(self.nodes[n].hosted.keys().copied()) {
+            self.job(n, Job::Compact { partition });
+        }
+    }
+
+    pub(crate) fn compact(&mut self, n: NodeId, partition: TopicPartition, now_ms: i64) {
+        // A real broker tries again after a full disk, and after a log was cut under its cleaner.
+        if let Err(error) = self.advance_compaction(n, partition, now_ms) {
+            let is_damage = error.is_damage();
+            self.note(|| format!("{n} does not compact {partition}; damage: {is_damage}"));
+            self.count("compaction failed");
+        }
+    }
+
+    fn advance_compaction(
+        &mut self,
+        n: NodeId,
+        partition: TopicPartition,
+        now_ms: i64,
+    ) -> Result<(), Error> {
+        let Some(hosted) = self.nodes[n].hosted.get_mut(&partition) else {
+            return Ok(());
+        };
+        match hosted.compacting.take() {
+            None => {
+                let task = hosted.local.begin_compaction(now_ms, now_ms)?;
+                hosted.compacting = task.map(|task| Compacting::Begun(Box::new(task)));
+            }
+            Some(Compacting::Begun(task)) => {
+                hosted.compacting = run(*task, self.mutation)?.map(Compacting::Written);
+            }
+            Some(Compacting::Written(done)) => {
+                hosted
+                    .local
+                    .aborted()
+                    .remove(done.removed_aborts())
+                    .unwrap();
+                hosted.local.log_mut().finish_compaction(done)?;
+                let upto = hosted.local.log().compacted_to();
+                self.note(|| format!("{n} has compacted {partition} to {upto}"));
+                self.count("compaction");
+            }
+        }
+        Ok(())
+    }
+}
+
+fn run(task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compacted>, Error> {
+    task.compaction.run(&Means {
+        codec: &Uncompressed,
+        keys_bytes_max: 1 << 16,
+        producers: task.producers,
+        aborted: &|range| match mutation {
+            Some(Mutation::CompactWithAborted) => Ok(Vec::new()),
+            _ => task.aborted.overlapping(range),
+        },
+        removes_markers: task.removes_markers,
+        stop: &AtomicBool::new(false),
+    })
+}
