@@ -5,9 +5,8 @@ from collections.abc import Callable
 
 import pika
 
-from admin import QUEUES, await_zero
+from admin import QUEUES, Admin, await_zero
 from brokers import Failure
-from stage import Stage
 from uses import Repeating, end
 
 QUEUE = "backlog"
@@ -17,8 +16,8 @@ PUBLISHERS = 4
 
 
 class Backlog:
-    def __init__(self, stage: Stage, kind: str) -> None:
-        self.stage, self.admin = stage, stage.admin
+    def __init__(self, admin: Admin, kind: str) -> None:
+        self.admin = admin
         self.confirmed: set[int] = set()
         self.numbers, self.is_blocked = itertools.count(1), False
         self.admin.put_queue(QUEUE, kind)
@@ -70,7 +69,7 @@ class Backlog:
         return 1 if queue["ready"] is None else int(queue["ready"] + queue["unacked"])
 
     def run(self, work: Callable[[Repeating], None], what: str, left: Callable[[], int], count: int = 1) -> None:
-        clients = [Repeating(self.stage.brokers, QUEUE, work) for _ in range(count)]
+        clients = [Repeating(self.admin.brokers, QUEUE, work) for _ in range(count)]
         for client in clients:
             client.start()
         try:

@@ -88,7 +88,7 @@ class Disasters:
         """Publishers must resume after the drain while the volumes are still small, and the disk use must return to its bound."""
         kind = self.dice.choice(["quorum", "classic"]) if self.backlogs else "quorum"
         self.backlogs += 1
-        backlog = Backlog(self.stage, kind)
+        backlog = Backlog(self.admin, kind)
         with contextlib.ExitStack() as small:
             for disk in self.brokers.disks.values():
                 small.enter_context(disk.full(RESERVE_BYTES + self.backlog_bytes))

@@ -65,8 +65,8 @@ class Injector:
         self.watch.await_service("the-start")
 
     def inject(self, name: str) -> None:
-        seconds = schedule.seconds(name)
-        second = self.dice.choice(seconds) if seconds and self.dice.random() < self.overlap else None
+        choices = schedule.second_faults(name)
+        second = self.dice.choice(choices) if choices and self.dice.random() < self.overlap else None
         further = FURTHER_RETURNS.get(name, 0) + bool(second)
         print(f"{time.strftime('%T')} at {self.watch.now():.0f} s: {name}" + (f" with {second}" if second else ""), flush=True)
         for _ in range(further):

@@ -5,8 +5,8 @@ Raft group survives, although it may not serve until both faults have ended."""
 
 DISASTERS = ("lost_disk", "old_disk", "flip_any_file", "backlog_fills_disks", "kill_all_one_late", "majority_away")
 CHANGES = ("remove_broker", "rebalance", "delete_topic", "delete_queue")
-SECONDS = ("kill_leader", "kill_controller", "pause_leader", "pause_controller", "isolate_leader", "isolate_controller",
-           "deaf_leader", "mute_leader", "cut_off_leader", "lossy")
+SECOND_FAULTS = ("kill_leader", "kill_controller", "pause_leader", "pause_controller", "isolate_leader", "isolate_controller",
+                 "deaf_leader", "mute_leader", "cut_off_leader", "lossy")
 # These faults have conditions that a second fault would break.
 ALONE = ("slow_syncs", "slow_dns", "step_clock", "majority_away")
 # Health reports cover neither full nor slow disks.
@@ -18,6 +18,6 @@ def possible(faults: list[str], brokers: int) -> list[str]:
     return [name for name in faults if name != "remove_broker" or brokers > 3]
 
 
-def seconds(first: str) -> list[str]:
+def second_faults(first: str) -> list[str]:
     """The faults that may overlap this one. The checker follows the held deliveries of only one paused broker."""
-    return [] if first in ALONE else [name for name in SECONDS if not (name.startswith("pause_") and first.startswith("pause_"))]
+    return [] if first in ALONE else [name for name in SECOND_FAULTS if not (name.startswith("pause_") and first.startswith("pause_"))]

@@ -201,11 +201,11 @@ class MixedLoad(Case):
 
 class Faults(unittest.TestCase):
     def test_a_second_fault_destroys_no_data(self):
-        self.assertFalse([name for name in schedule.SECONDS if "disk" in name or "flip" in name])
+        self.assertFalse([name for name in schedule.SECOND_FAULTS if "disk" in name or "flip" in name])
 
     def test_no_disaster_or_change_overlaps_another_fault(self):
         for first in schedule.DISASTERS + schedule.CHANGES:
-            self.assertFalse(set(schedule.seconds(first)) & {*schedule.DISASTERS, *schedule.CHANGES})
+            self.assertFalse(set(schedule.second_faults(first)) & {*schedule.DISASTERS, *schedule.CHANGES})
 
     def test_each_kind_of_file_gets_one_flipped_bit_in_turn(self):
         with tempfile.TemporaryDirectory() as directory:
