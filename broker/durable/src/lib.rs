@@ -6,6 +6,7 @@ pub mod simulated;
 
 use std::fs::{self, File};
 use std::io;
+use std::io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem};
 use std::path::Path;
 
 /// Makes the content and the attributes of a file durable, but not its name.
@@ -36,8 +37,12 @@ pub fn sync_parents(directory: &Path) -> io::Result<()> {
     let parents = directory.ancestors().skip(1).take(2);
     for parent in parents.filter(|parent| !parent.as_os_str().is_empty()) {
         match sync_directory(parent) {
-            // This process did not make a directory that it cannot read.
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+            // This process made nothing in a directory that it cannot read, or on a file system without syncs, such as squashfs.
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    PermissionDenied | ReadOnlyFilesystem | InvalidInput
+                ) => {}
             synced => synced?,
         }
     }

@@ -108,7 +108,7 @@ impl Queue {
             let means = Means {
                 codec: &Payloads,
                 keys_bytes_max,
-                producers: pending.task.producers,
+                producers: pending.task.producers.into_iter().collect(),
                 aborted: &|range| pending.task.aborted.overlapping(range),
                 removes_markers: pending.task.removes_markers,
                 stop: &pending.stop,

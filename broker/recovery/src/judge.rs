@@ -33,7 +33,7 @@ pub(crate) struct Statement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Stop {
     #[error(
-        "this data directory is older than broker {0} has seen it: it is a restored snapshot, a clone or a replaced disk, or the end of its write-ahead log is damaged. Start the broker again: it keeps its files, and rejoins as a broker that has lost data. If a newer copy of the directory exists, start it on that one"
+        "this data directory is older than broker {0} has seen it: it is a restored snapshot, a clone or a replaced disk, or the end of its write-ahead log is damaged. If a newer copy of the directory exists, start the broker on that copy. Otherwise start it again: it keeps its files, and rejoins as a broker that has lost data"
     )]
     WentBack(BrokerId),
     #[error(
@@ -70,13 +70,15 @@ impl Statement {
     }
 }
 
-pub(crate) const UNCONFIRMED_RECOVERY: &str = "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it";
+const UNCONFIRMED_RECOVERY: &str = "it reports a forced recovery that no broker at a known address has confirmed; if it is a clone, stop it; otherwise add its address to millrace.cluster.brokers";
 
 /// As [`judge`], for a peer that has dialed this broker. It may be a clone of the cluster that was recovered elsewhere.
-/// So a broker takes a recovery only from the peers at its known addresses.
+/// So a broker with data takes a recovery only from the peers at its known addresses. An empty broker admits the caller,
+/// because it would otherwise begin a second cluster if its configuration does not name the survivor.
 pub(crate) fn judge_caller(own: &Statement, peer: BrokerId, theirs: &Statement) -> Verdict {
     let order = theirs.order.as_ref();
-    if order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
+    let is_empty = own.is_new && !own.history.is_cut;
+    if !is_empty && order.is_some_and(|order| order.is_newer_than(own.order.as_ref())) {
         return Verdict::Refuse(UNCONFIRMED_RECOVERY);
     }
     judge(own, peer, theirs)

@@ -102,6 +102,12 @@ impl Recoverer {
         !self.witness.is_new() && report.is_some_and(|report| !report.remembers)
     }
 
+    /// The name of the latest forced recovery, unless the metadata have taken note of it. They count `completed` ones.
+    pub fn pending(&self, completed: u64) -> Option<String> {
+        let order = self.witness.order()?;
+        (order.resumes && order.number > completed).then_some(order.name)
+    }
+
     pub fn recover(
         &self,
         request: RecoveryRequest,

@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 use crate::fingerprint::Fingerprint;
 use crate::history::{History, Life};
-use crate::judge::{Statement, Stop, UNCONFIRMED_RECOVERY, Verdict, judge, judge_caller};
+use crate::judge::{Statement, Stop, Verdict, judge, judge_caller};
 use crate::plan::Order;
 use crate::record::Record;
 
@@ -302,8 +302,6 @@ impl Vetting for Witness {
         };
         let mut refused = self.refused.lock();
         match verdict {
-            // A broker that starts after a recovery hears of it in a moment, from a peer that it dials.
-            Verdict::Refuse(UNCONFIRMED_RECOVERY) if !self.is_serving.load(Ordering::Relaxed) => {}
             Verdict::Refuse(reason) if refused.insert(peer, reason) != Some(reason) => {
                 tracing::error!(%peer, reason, "peer refused");
             }

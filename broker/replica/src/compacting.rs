@@ -1,7 +1,5 @@
 //! Decides how much of a replica's log may be compacted.
 
-use std::collections::HashMap;
-
 use commitlog::{Compaction, Error};
 use model::Offset;
 
@@ -13,7 +11,7 @@ pub struct CompactionTask {
     pub aborted: AbortedIndex,
     pub removes_markers: bool,
     /// The last offset of each idempotent producer.
-    pub producers: HashMap<i64, Offset>,
+    pub producers: Vec<(i64, Offset)>,
 }
 
 impl Local {

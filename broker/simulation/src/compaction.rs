@@ -94,7 +94,7 @@ fn run(task: CompactionTask, mutation: Option<Mutation>) -> Result<Option<Compac
     task.compaction.run(&Means {
         codec: &Uncompressed,
         keys_bytes_max: 1 << 16,
-        producers: task.producers,
+        producers: task.producers.into_iter().collect(),
         aborted: &|range| match mutation {
             Some(Mutation::CompactWithAborted) => Ok(Vec::new()),
             _ => task.aborted.overlapping(range),

@@ -26,7 +26,7 @@ pub(crate) const LONG: Duration = Duration::from_secs(60);
 const CONFIG: &str = "MILLRACE_IT_CONFIG";
 
 /// Names a `millrace` for the brokers that are processes of their own, such as that of a release.
-const BINARY: &str = "MILLRACE_IT_BINARY";
+pub(crate) const BINARY: &str = "MILLRACE_IT_BINARY";
 /// Peer port of broker 0; the next ones follow. Below the range that systems hand out by themselves.
 const PEER_PORT: u16 = 17_644;
 

@@ -199,7 +199,9 @@ impl Scene {
     /// Waits until broker `witness` has stored a later state of these brokers than their copies have.
     async fn await_witness(&self, witness: usize, ids: &[usize]) {
         // Release 0.2.0 has no such file. With its binary, the test must go on to its own assertions.
-        if !self.cluster.data_dir(witness).join("history").exists() {
+        if std::env::var_os(crate::cluster::BINARY).is_some()
+            && !self.cluster.data_dir(witness).join("history").exists()
+        {
             return;
         }
         let record = |dir: &Path| -> serde_json::Value {

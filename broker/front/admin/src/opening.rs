@@ -154,8 +154,13 @@ impl Opening {
                     }
                     None => {
                         let ids: Vec<_> = out_of_reach.iter().map(BrokerId::to_string).collect();
+                        let completed = metadata.image().recoveries;
+                        let advice = match self.recovery().and_then(|recoverer| recoverer.pending(completed)) {
+                            Some(name) => format!("the forced recovery '{name}' waits for them; start them with empty data directories"),
+                            None => "start them, or see `millrace cluster recover --dry-run` if their disks are lost".to_owned(),
+                        };
                         format!(
-                            "starting: no controller, and these voters cannot be reached: {}\n",
+                            "starting: no controller, and these voters cannot be reached: {}; {advice}\n",
                             ids.join(", ")
                         )
                     }

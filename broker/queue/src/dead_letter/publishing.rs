@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker_runtime::clock::{self, sleep_until, timeout};
+use broker_runtime::task::fair_select;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::policy::PARKED_FROM;
@@ -84,20 +85,7 @@ impl Task {
             let again = self.again.front().map(|(at, _)| *at);
             let check = self.held.as_ref().map(Held::check_at);
             let mut due = Vec::new();
-            tokio::select! {
-                // New letters come last. They cause all other work, so they cannot starve.
-                biased;
-                events = self.events.recv() => self.hear(events),
-                () = sleep_until(again.unwrap_or_else(clock::now)), if again.is_some() => {
-                    if let Some((_, pending)) = self.again.pop_front() {
-                        self.publish(pending).await;
-                    }
-                }
-                () = sleep_until(check.unwrap_or_else(clock::now)), if check.is_some() => {
-                    let (image, now) = (self.links.image(), clock::now());
-                    let held = self.held.take_if(|held| held.is_due(&image, now));
-                    due = held.map(Held::into_letters).unwrap_or_default();
-                }
+            fair_select! {
                 count = inputs.recv_many(&mut taken, TAKEN_MAX) => {
                     if count == 0 {
                         return;
@@ -113,6 +101,17 @@ impl Task {
                             }
                         }
                     }
+                }
+                events = self.events.recv() => self.hear(events),
+                () = sleep_until(again.unwrap_or_else(clock::now)), if again.is_some() => {
+                    if let Some((_, pending)) = self.again.pop_front() {
+                        self.publish(pending).await;
+                    }
+                }
+                () = sleep_until(check.unwrap_or_else(clock::now)), if check.is_some() => {
+                    let (image, now) = (self.links.image(), clock::now());
+                    let held = self.held.take_if(|held| held.is_due(&image, now));
+                    due = held.map(Held::into_letters).unwrap_or_default();
                 }
             }
             self.session.flush();

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use broker_runtime::clock::{now, sleep_until};
+use broker_runtime::task::fair_select;
 use machine::metadata::image::Queue;
 
 use super::{Consumer, Event, Shared, delivery};
@@ -49,8 +50,7 @@ impl Events {
                     None => std::future::pending().await,
                 }
             };
-            let events = tokio::select! {
-                biased;
+            let events = fair_select! {
                 responses = self.shared.mailbox.take() => self.translate(responses),
                 () = late => {
                     let mut events = Vec::new();

@@ -112,6 +112,19 @@ fn a_recovered_clone_neither_stops_nor_commands_a_broker_that_it_dials() {
 }
 
 #[test]
+fn an_empty_broker_admits_a_recovered_survivor_that_it_does_not_dial() {
+    let survivor = Statement {
+        order: order(1, 1, &[1]),
+        ..statement(1, &[1])
+    };
+    let empty = Statement {
+        is_new: true,
+        ..statement(2, &[])
+    };
+    assert_eq!(judge_caller(&empty, PEER, &survivor), Verdict::Admit);
+}
+
+#[test]
 fn a_directory_that_joined_after_a_recovery_is_admitted_without_its_copy_of_the_order() {
     let mut order = order(1, 1, &[1]).expect("set");
     order.admit(PEER, Uuid::from_u128(2));

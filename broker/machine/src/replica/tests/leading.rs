@@ -445,7 +445,7 @@ fn a_new_replica_that_reports_before_the_leader_knows_of_the_move_joins_the_isr(
         held: Offset(0),
     };
     assert_eq!(replica.position_as_of(1, BrokerId(4), empty, 0), []);
-    assert_eq!(replica.next_deadline(), None);
+    assert_eq!(replica.next_deadline(), Some(LAG_MS + 1));
 
     let moving = Membership {
         replicas: ids(&[1, 2, 4, 3]),

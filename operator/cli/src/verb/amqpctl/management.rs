@@ -106,7 +106,7 @@ impl Management {
         match tls_advice(&error) {
             Some(advice) => anyhow!("no management API answers at {host}: {advice}"),
             None => anyhow!(error).context(format!(
-                "no management API answers at {host}; give its address with --management or MILLRACE_MANAGEMENT"
+                "no management API answers at {host}; give its address with --management or MILLRACE_MANAGEMENT, and check that the broker has a MANAGEMENT listener"
             )),
         }
     }

@@ -49,7 +49,7 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
     }
     let kept: Vec<String> = report.kept.iter().map(i32::to_string).collect();
     let planned = format!(
-        "nothing was changed; if no other broker has data, repeat this with --cluster-id and --keep {} in place of --dry-run",
+        "nothing was changed; if no other broker has data, repeat this with `--cluster-id ID --keep {}` in place of --dry-run; ID is the cluster id above",
         kept.join(",")
     );
     note(match report.state {
