@@ -39,6 +39,8 @@ struct Shared {
     brokers: Vec<BrokerId>,
     /// Microseconds that a frame takes at most.
     delay_max_us: u64,
+    /// The share of the requests whose handler stalls.
+    slow_per_mille: u64,
     state: Mutex<State>,
     topic: Leader,
 }
@@ -113,11 +115,17 @@ impl Wire for Network {
 }
 
 impl Network {
-    pub(super) fn new(run: Run, brokers: Vec<BrokerId>, delay_max_us: u64) -> Self {
+    pub(super) fn new(
+        run: Run,
+        brokers: Vec<BrokerId>,
+        delay_max_us: u64,
+        slow_per_mille: u64,
+    ) -> Self {
         Self(Arc::new(Shared {
             run,
             brokers,
             delay_max_us,
+            slow_per_mille,
             state: Mutex::default(),
             topic: Leader::new(PARTITIONS),
         }))
@@ -200,7 +208,11 @@ impl Network {
         };
         let begun = process::within(process, || mesh.take(from, frame.service, frame.request));
         // What it stands on is slow now and then: the sender may be gone, and another in its place, before it is done.
-        let held = self.0.run.chance(20).then(|| self.0.run.ms(50, 2_000));
+        let held = self
+            .0
+            .run
+            .chance(self.0.slow_per_mille)
+            .then(|| self.0.run.ms(50, 2_000));
         let network = self.clone();
         process::spawn(process, async move {
             if let Some(held) = held {

@@ -101,12 +101,19 @@ impl World {
             (plan.runs_raft, plan.is_mixed) = (mutation.needs_raft(), mutation.needs_mix());
         }
         run.note(|| format!("{plan:?}"));
-        let mut delay_max_us = run.one_of(&[1_000, 5_000, 60_000]).unwrap();
-        if mutation == Some(Mutation::AdmitFormerLife) {
-            // This mistake shows only if a frame is slower than a restart.
-            (plan.fault_every_ms, delay_max_us) = (30, 60_000);
-        }
-        let network = Network::new(run.clone(), plan.brokers.clone(), delay_max_us);
+        let delay_max_us = run.one_of(&[1_000, 5_000, 60_000]).unwrap();
+        // That mistake shows only if a request is slower than a restart of its sender.
+        let slow_per_mille = if mutation == Some(Mutation::AdmitFormerLife) {
+            300
+        } else {
+            20
+        };
+        let network = Network::new(
+            run.clone(),
+            plan.brokers.clone(),
+            delay_max_us,
+            slow_per_mille,
+        );
         let ledger = Ledger::new(run.clone());
         let log = Log::new(run.clone(), network.clone(), ledger.clone(), mutation);
         let level = Levels::BUILD.max;
