@@ -86,7 +86,7 @@ impl World {
         }
     }
 
-    fn state_of(&self, partition: TopicPartition) -> &Partition {
+    pub(crate) fn state_of(&self, partition: TopicPartition) -> &Partition {
         let number = usize::try_from(partition.partition).unwrap();
         &self.quorum.image().topics[&partition.topic].partitions[number]
     }

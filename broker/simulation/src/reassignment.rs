@@ -3,8 +3,9 @@
 use machine::metadata::command::{Command, Reassignment, Reply};
 use model::{BrokerId, TopicPartition};
 
-use crate::event::{Event, NodeId};
+use crate::event::{Event, NodeId, Wound};
 use crate::node::Node;
+use crate::quorum::place;
 use crate::world::World;
 
 impl World {
@@ -22,9 +23,12 @@ impl World {
         }
     }
 
-    /// No fault follows this move, so no new session repeats a report that the leader has missed.
+    /// The leader learns of this move last. No fault follows, so no new session repeats a report that it has missed.
     pub(crate) fn move_idle_partition(&mut self) {
         let (idle, target) = (self.partitions().pop().unwrap(), self.draw_replicas());
+        let leader = place(self.state_of(idle).leader.unwrap());
+        self.cut_from_quorum.push(leader);
+        self.later(250_000, Event::Mend(Wound::Quorum(leader)));
         self.submit_move(idle, Some(target));
     }
 
@@ -34,7 +38,7 @@ impl World {
         (0..3).map(draw).collect()
     }
 
-    fn submit_move(&mut self, place: TopicPartition, replicas: Option<Vec<BrokerId>>) {
+    fn submit_move(&mut self, moved: TopicPartition, replicas: Option<Vec<BrokerId>>) {
         let kind = if replicas.is_some() {
             "move"
         } else {
@@ -42,8 +46,8 @@ impl World {
         };
         let reply = self.command(Command::ReassignPartitions {
             partitions: vec![Reassignment {
-                topic: place.topic,
-                partition: place.partition,
+                topic: moved.topic,
+                partition: moved.partition,
                 replicas,
             }],
             allow_factor_change: false,
