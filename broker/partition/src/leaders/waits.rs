@@ -1,7 +1,7 @@
 //! Partitions led elsewhere whose next record somebody here waits for: their leader is told once, however
 //! many wait.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use broker_peer::Alive;
@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::{RENEW, leader};
 
 #[derive(Default)]
-pub(super) struct Waits(Mutex<HashMap<TopicPartition, Wait>>);
+pub(super) struct Waits(Mutex<BTreeMap<TopicPartition, Wait>>);
 
 struct Wait {
     leader: BrokerId,

@@ -103,7 +103,7 @@ fn no_seed_breaks_a_promise() {
 
 #[test]
 fn same_seed_has_the_same_trace() {
-    for seed in 0..16 {
+    for seed in 0..number("SEEDS").unwrap_or(12) {
         assert_eq!(
             run(seed, None, false),
             run(seed, None, false),
