@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         Arc, Weak,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU8, Ordering},
     },
     time::Duration,
 };
@@ -17,6 +17,8 @@ use prometheus_client::metrics::gauge::Gauge;
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// A shortage ends after this many looks in a row at or above the limit, although the margin is not reached.
+const LOOKS_ABOVE_MAX: u8 = 5;
 
 /// Cheap to clone. The disk is watched until the last clone is gone.
 #[derive(Clone, Debug)]
@@ -25,6 +27,8 @@ pub(super) struct Space(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     short: AtomicBool,
+    /// The last looks in a row that found at least the limit free.
+    looks_above: AtomicU8,
     exhausted: AtomicBool,
     free_bytes_min: u64,
     refuses: Gauge,
@@ -43,6 +47,7 @@ impl Space {
         });
         let space = Self(Arc::new(Inner {
             short: AtomicBool::new(false),
+            looks_above: AtomicU8::new(0),
             exhausted: AtomicBool::new(false),
             free_bytes_min,
             refuses,
@@ -98,7 +103,9 @@ impl Inner {
         let exhausted = disk.free_bytes < self.free_bytes_min / 8;
         self.exhausted.store(exhausted, Ordering::Relaxed);
         let was = self.short.load(Ordering::Relaxed);
-        let short = is_short(was, disk.free_bytes, self.free_bytes_min);
+        let mut looks_above = self.looks_above.load(Ordering::Relaxed);
+        let short = is_short(was, &mut looks_above, disk.free_bytes, self.free_bytes_min);
+        self.looks_above.store(looks_above, Ordering::Relaxed);
         if short == was {
             return;
         }
@@ -117,14 +124,16 @@ impl Inner {
     }
 }
 
-/// Comes back an eighth later than it goes, so that it does not flutter.
-fn is_short(was: bool, free_bytes: u64, free_bytes_min: u64) -> bool {
-    let enough = if was {
-        free_bytes_min.saturating_add(free_bytes_min / 8)
-    } else {
-        free_bytes_min
-    };
-    free_bytes < enough
+/// A shortage ends an eighth above the limit, so that it does not flutter. Within that margin it ends after a few looks,
+/// because no more space may ever become free.
+fn is_short(was: bool, looks_above: &mut u8, free_bytes: u64, free_bytes_min: u64) -> bool {
+    if free_bytes < free_bytes_min {
+        *looks_above = 0;
+        return true;
+    }
+    *looks_above = looks_above.saturating_add(1);
+    let has_margin = free_bytes >= free_bytes_min.saturating_add(free_bytes_min / 8);
+    was && !has_margin && *looks_above < LOOKS_ABOVE_MAX
 }
 
 #[cfg(test)]
@@ -139,7 +148,20 @@ mod tests {
             (true, 899, true),
             (true, 900, false),
         ] {
-            assert_eq!(is_short(was, free, 800), short, "{free} free, short: {was}");
+            let found = is_short(was, &mut 0, free, 800);
+            assert_eq!(found, short, "{free} free, short: {was}");
         }
+    }
+
+    #[test]
+    fn shortage_ends_when_the_free_space_stays_just_above_the_limit() {
+        let (mut short, mut looks_above) = (true, 0);
+        let free = [801, 801, 799, 801, 801, 801, 801, 801, 801];
+        let found = free.map(|free| {
+            short = is_short(short, &mut looks_above, free, 800);
+            short
+        });
+        assert_eq!(found.iter().position(|short| !short), Some(7));
+        assert!(!short);
     }
 }

@@ -351,6 +351,11 @@ impl Queues {
         self.links.budget().is_short(true)
     }
 
+    /// The brokers that are below their free-space reserve. `this` is the id of this broker.
+    pub fn full_disks(&self, this: BrokerId) -> Vec<BrokerId> {
+        self.links.pressure().full_disks(this)
+    }
+
     /// What some broker of the cluster is short of, so that publishers have to wait; see
     /// [`Session::is_blocked`].
     pub fn pressure(&self) -> watch::Receiver<Option<Shortage>> {

@@ -114,6 +114,15 @@ impl Pressure {
         self.here.subscribe()
     }
 
+    /// The brokers that are short of disk, in the order of their ids.
+    pub(crate) fn full_disks(&self, this: BrokerId) -> Vec<BrokerId> {
+        let known = self.known.lock();
+        let mut all = known.others.clone();
+        all.extend(known.here.map(|shortage| (this, shortage)));
+        all.retain(|_, shortage| shortage.has_disk());
+        all.into_keys().collect()
+    }
+
     pub(crate) fn set_here(&self, shortage: Option<Shortage>) {
         let mut known = self.known.lock();
         if known.here == shortage {

@@ -15,7 +15,7 @@ from load import SEGMENT_S, TOPIC
 from revival import promised
 from stage import Stage, empty
 
-# `millrace.disk.free.limit.bytes`. Producers resume only an eighth above it, which the drain of a small backlog must reach.
+# `millrace.disk.free.limit.bytes`
 RESERVE_BYTES = 16 << 20
 # A copy that is about a second older than its original may pass unnoticed.
 COPY_AGE_S = 4

@@ -174,6 +174,9 @@ BrokerCluster:
       UnderMinInSync: &under-minimum
         - Partitions have too few in-sync replicas, and refuse `acks=all`.
         - See the [runbook](../runbooks/partition-under-min-isr.md).
+      DiskFull:
+        - Brokers are below their free-space reserve. They refuse producers, and publishers are blocked.
+        - See the [runbook](../runbooks/disk-filling.md).
       BrokerLost:
         - The node or the volume of a broker is lost.
         - With `spec.rebuild.policy` set to `Auto`, the operator rebuilds the broker. The message says what it waits for.

@@ -144,6 +144,11 @@ pub(super) fn degraded(observed: &Observed<'_>) -> Finding {
             "partitions that refuse acks=all",
             &health.under_min_isr,
         ),
+        fault(
+            "DiskFull",
+            "brokers that refuse writes for lack of disk space",
+            &health.disks_full,
+        ),
     ];
     let mut faults: Vec<(&str, String)> = outages.into_iter().flatten().collect();
     let down = down(observed);

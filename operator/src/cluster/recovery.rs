@@ -47,7 +47,7 @@ pub(super) async fn step(
         } else if pass.is_paused() {
             (RecoveryPhase::Waiting, "the cluster is paused".to_owned())
         } else {
-            ask(pass, deployed, request).await
+            ask(pass, view, deployed, request).await
         };
         let outcome = settle(answer, is_whole(view, deployed));
         let status = record(
@@ -108,7 +108,7 @@ fn is_due(request: &Recovery, status: Option<&RecoveryStatus>, generation: Optio
 }
 
 /// Asks every broker for its plan, ready or not. Only then does one of them get the real request.
-async fn ask(pass: &Pass<'_>, deployed: &Deployed, asked: &Recovery) -> Outcome {
+async fn ask(pass: &Pass<'_>, view: &View, deployed: &Deployed, asked: &Recovery) -> Outcome {
     let mut request = RecoveryRequest {
         name: asked.name.clone(),
         cluster_id: asked.cluster_id.clone(),
@@ -122,6 +122,9 @@ async fn ask(pass: &Pass<'_>, deployed: &Deployed, asked: &Recovery) -> Outcome 
         Ok(agreed) => agreed,
         Err(outcome) => return outcome,
     };
+    if let Some(outcome) = ready_but_fenced(&plan, |id| view.pod(id).is_some_and(is_ready)) {
+        return outcome;
+    }
     if asked.dry_run {
         return (RecoveryPhase::Planned, plan.summary());
     }
@@ -167,6 +170,17 @@ fn agreed_plan(
         )),
         None => Ok(first),
     }
+}
+
+/// A broker whose pod is ready may serve in a majority that neither the operator nor the planning broker reaches.
+fn ready_but_fenced(plan: &RecoveryReport, is_ready: impl Fn(i32) -> bool) -> Option<Outcome> {
+    let ready: Vec<_> = plan.fenced.iter().filter(|id| is_ready(**id)).collect();
+    (!ready.is_empty()).then(|| {
+        let message = format!(
+            "the recovery would fence the brokers {ready:?}, whose pods are ready; repair the network, or stop them"
+        );
+        (RecoveryPhase::Waiting, message)
+    })
 }
 
 fn unanswered() -> Outcome {

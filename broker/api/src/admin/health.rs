@@ -20,6 +20,9 @@ pub struct Health {
     pub queues_unavailable: Named<QueueName>,
     /// Quorum queues that have a majority but miss a member.
     pub queues_degraded: Named<QueueName>,
+    /// Brokers below their free-space reserve. Each refuses producers, and blocks the publishers of the whole cluster.
+    #[serde(default)]
+    pub disks_full: Named<i32>,
 }
 
 /// A count, and the first [`NAMES_MAX`](super::NAMES_MAX) of what it counts.

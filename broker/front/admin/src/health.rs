@@ -20,7 +20,12 @@ use super::topic::min_insync;
 use super::{Api, Parts};
 
 pub(super) async fn show(State(api): State<Api>) -> Json<Health> {
-    Json(health(&api.parts.config, &api.parts.metadata.observed()))
+    let parts = &api.parts;
+    let mut health = health(&parts.config, &parts.metadata.observed());
+    for broker in parts.queues.full_disks(parts.metadata.this_broker()) {
+        health.disks_full.add(|| broker.0);
+    }
+    Json(health)
 }
 
 fn health(config: &Config, image: &Image) -> Health {

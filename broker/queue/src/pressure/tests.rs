@@ -38,6 +38,17 @@ fn a_shortage_anywhere_is_one_episode_until_the_last_has_ended() {
 }
 
 #[test]
+fn full_disks_are_named_and_a_lack_of_memory_is_not() {
+    let pressure = Pressure::default();
+    pressure.set_other(BrokerId(0), Some(Shortage::Memory));
+    pressure.set_other(BrokerId(2), Some(Shortage::Both));
+    pressure.set_here(Some(Shortage::Disk));
+    assert_eq!(pressure.full_disks(BrokerId(1)), [1, 2].map(BrokerId));
+    pressure.set_here(None);
+    assert_eq!(pressure.full_disks(BrokerId(1)), [BrokerId(2)]);
+}
+
+#[test]
 fn every_shortage_survives_the_mesh() {
     let all = [Shortage::Memory, Shortage::Disk, Shortage::Both].map(Some);
     for shortage in all.into_iter().chain([None]) {

@@ -59,15 +59,25 @@ async fn a_broker_starts_on_any_damaged_raft_file_and_copies_the_group_again() {
             .incarnation
     };
     let before = directory(&scene).await;
+    // The broker reads a body only when it delivers the message or sends a snapshot.
     let files = [
-        largest(&dir.join("shards/0"), "log").unwrap(),
-        largest(&dir.join("raft/wal"), "wal").unwrap(),
-        dir.join("raft/snapshots/0.snapshot"),
-        dir.join("raft/snapshots/1.snapshot"),
-        dir.join("history"),
-        dir.join("broker.properties"),
+        (largest(&dir.join("shards/0"), "log").unwrap(), None),
+        (
+            largest(&dir.join("raft/wal"), "wal").unwrap(),
+            Some("the write-ahead log is damaged"),
+        ),
+        (
+            dir.join("raft/snapshots/0.snapshot"),
+            Some("discards its damaged copy"),
+        ),
+        (
+            dir.join("raft/snapshots/1.snapshot"),
+            Some("discards its damaged copy"),
+        ),
+        (dir.join("history"), Some("the history file is damaged")),
+        (dir.join("broker.properties"), Some("the file is damaged")),
     ];
-    for file in files {
+    for (file, logged) in files {
         scene.write(1).await;
         until(&format!("{}", file.display()), async || {
             file.exists().then_some(())
@@ -77,6 +87,11 @@ async fn a_broker_starts_on_any_damaged_raft_file_and_copies_the_group_again() {
         flip(&file);
         scene.start_brokers(&[0]);
         scene.await_health().await;
+        let errors = std::fs::read_to_string(scene.cluster.errors(0)).unwrap();
+        assert!(
+            logged.is_none_or(|words| errors.contains(words)),
+            "{file:?}"
+        );
         // Broker 0 is needed for the majority now.
         scene.kill(&[1]);
         scene.assert_whole().await;

@@ -89,6 +89,16 @@ async fn one_of_three_survives(is_restarted: bool) {
         scene.recover(0, false).await.state,
         RecoveryState::StartedEarlier
     );
+    if is_restarted {
+        let waits = async || {
+            scene
+                .readiness(0)
+                .await?
+                .contains("'test' waits for them")
+                .then_some(())
+        };
+        until("the next step of the recovery", waits).await;
+    }
     scene.start_brokers(&[1, 2]);
     scene.await_health().await;
     scene.assert_whole().await;

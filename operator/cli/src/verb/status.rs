@@ -127,5 +127,7 @@ fn health(health: &Health) -> Table<3> {
     ] {
         table.row([what.to_owned(), named.count.to_string(), named.to_string()]);
     }
+    let (what, named) = ("brokers with a full disk", &health.disks_full);
+    table.row([what.to_owned(), named.count.to_string(), named.to_string()]);
     table
 }

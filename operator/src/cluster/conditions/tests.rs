@@ -79,6 +79,16 @@ fn faults_are_named_with_the_gravest_as_the_reason() {
 }
 
 #[test]
+fn a_full_disk_degrades_a_cluster_whose_replicas_are_in_sync() {
+    let [_, degraded] =
+        judged(|world| world["health"]["disks_full"] = json!({ "count": 2, "first": [0, 2] }));
+    assert_eq!(
+        degraded,
+        "true DiskFull: brokers that refuse writes for lack of disk space: 0, 2"
+    );
+}
+
+#[test]
 fn a_roll_excuses_only_its_own_broker_and_no_outage() {
     let during = |pod: &str, offline: bool| {
         let [_, degraded] = judged(|world| {

@@ -127,6 +127,19 @@ fn a_broker_that_is_cut_off_cannot_force_a_recovery() {
 }
 
 #[test]
+fn a_plan_that_fences_a_ready_pod_waits() {
+    let plan = RecoveryReport {
+        kept: vec![0],
+        fenced: vec![1, 2],
+        ..RecoveryReport::default()
+    };
+    assert_eq!(ready_but_fenced(&plan, |id| id == 0), None);
+    let (phase, message) = ready_but_fenced(&plan, |id| id != 1).unwrap();
+    assert_eq!(phase, Waiting);
+    assert!(message.contains("brokers [2]"), "{message}");
+}
+
+#[test]
 fn a_removed_request_no_longer_waits() {
     for (phase, expected) in [(Waiting, Refused), (Started, Started)] {
         let mut status = after(None, &request("a", false), phase);

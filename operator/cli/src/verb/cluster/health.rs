@@ -17,18 +17,18 @@ struct Report {
     #[serde(flatten)]
     health: Health,
     brokers_down: Named<i32>,
-    /// Below the free-space reserve, where a broker refuses producers and blocks publishers.
-    disks_full: Named<i32>,
 }
 
 pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Result<()> {
     let cluster = admin.cluster().await?;
-    let health = admin.health().await?;
+    let mut health = admin.health().await?;
     let figures = super::figures(admin).await.unwrap_or_default();
     let unanswered = figures.unanswered;
-    let mut disks_full = Named::default();
-    for (id, _) in figures.brokers.iter().filter(|(_, own)| own.disk_alarm) {
-        disks_full.add(|| *id);
+    // Brokers of release 0.2.0 report a full disk only in their figures.
+    if health.disks_full.count == 0 {
+        for (id, _) in figures.brokers.iter().filter(|(_, own)| own.disk_alarm) {
+            health.disks_full.add(|| *id);
+        }
     }
     let mut brokers_down = Named::default();
     for broker in cluster
@@ -46,14 +46,13 @@ pub(super) async fn run(admin: &Admin, format: Format, exit_zero: bool) -> Resul
         row("queues unavailable", &health.queues_unavailable),
         row("queues degraded", &health.queues_degraded),
         row("brokers down", &brokers_down),
-        row("brokers with a full disk", &disks_full),
+        row("brokers with a full disk", &health.disks_full),
     ];
     show(
         format,
         &Report {
             health,
             brokers_down,
-            disks_full,
         },
         |_| {
             let mut table = Table::new(["FAULT", "COUNT", "NAMES"]);
