@@ -149,6 +149,21 @@ impl Applier {
         self.0.snapshot_bytes.load(Ordering::Relaxed)
     }
 
+    /// A snapshot from the leader does not fit on the disk. The member's outdated copy may hold that space, so its owner
+    /// is asked to discard it once the other members have the group.
+    pub(super) fn make_room(&self) {
+        let Parts { group, shelf, .. } = &self.0.parts;
+        let state = self.0.state.try_lock();
+        let keeps_files = state.is_some_and(|state| state.machine.completion().is_some());
+        if keeps_files && self.damage().get() == Damage::None && shelf.size_bytes(*group) > 0 {
+            tracing::warn!(
+                group = group.0,
+                "the leader's snapshot does not fit beside this broker's outdated copy, so that copy is treated as damaged"
+            );
+            self.damage().raise(Damage::Latent);
+        }
+    }
+
     /// See [`super::Group::now_ms`].
     pub(super) fn now_ms(&self) -> i64 {
         self.0.advance_clock(steady_ms())
@@ -300,14 +315,13 @@ impl RaftStateMachine<TypeConfig> for Applier {
                 return Err(io::Error::other("the snapshot is not the one announced"));
             }
             shared.advance_clock(preamble.clock_ms);
-            // The long sync, before the lock.
-            durable::sync_all(&snapshot.file)?;
-            let mut state = shared.state.lock();
-            // Before the machine gives up what the snapshot until now stands on.
-            shared.parts.shelf.rename(shared.parts.group, &snapshot)?;
-            shared.parts.shelf.sync()?;
-            state.restore(preamble, &mut reader)?;
-            if let Some(last) = state.applied {
+            let keeps_files = shared.state.lock().machine.completion().is_some();
+            if keeps_files && !snapshot.has_room_for_copy()? {
+                shared.restore_in_place(preamble, &mut snapshot.consuming(reader))?;
+            } else {
+                shared.restore(preamble, &mut reader, &snapshot)?;
+            }
+            if let Some(last) = meta.last_log_id {
                 shared.applied.send_replace(last.index);
             }
             Ok(())
@@ -359,6 +373,32 @@ impl Shared {
     fn advance_clock(&self, to_ms: i64) -> i64 {
         let mut clock = self.clock.lock();
         clock.advance(to_ms, now().into_std())
+    }
+
+    /// Makes a received file the group's snapshot, and restores the machine from it.
+    fn restore(&self, preamble: Preamble, from: &mut dyn Read, file: &Stored) -> io::Result<()> {
+        // The long sync, before the lock.
+        durable::sync_all(&file.file)?;
+        let mut state = self.state.lock();
+        // Before the machine gives up what the snapshot until now stands on.
+        self.parts.shelf.rename(self.parts.group, file)?;
+        self.parts.shelf.sync()?;
+        state.restore(preamble, from)
+    }
+
+    /// Restores the machine from a file that shrinks meanwhile, and then takes a snapshot of its own.
+    /// After a crash between the two the member has no snapshot, and copies the group again.
+    fn restore_in_place(&self, preamble: Preamble, from: &mut dyn Read) -> io::Result<()> {
+        let Parts { group, shelf, .. } = &self.parts;
+        let captured = {
+            let mut state = self.state.lock();
+            if shelf.size_bytes(*group) > 0 {
+                shelf.remove(*group)?;
+            }
+            state.restore(preamble, from)?;
+            state.capture()
+        };
+        self.write(captured).map(drop)
     }
 
     /// Writes a snapshot; while the disk is full, again and again. To give up would stop the group for

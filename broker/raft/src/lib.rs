@@ -33,6 +33,7 @@ mod leading;
 mod local;
 mod membership;
 mod network;
+mod outgoing;
 mod proposer;
 mod rejoin;
 mod replay;

@@ -4,13 +4,10 @@
 //! request: type u8, group u32, body
 //! ```
 
-use std::io;
-use std::io::Read;
 use std::time::Duration;
 
 use broker_peer::{self as peer, Mesh, Service};
 use broker_runtime::clock::{self, sleep, timeout};
-use broker_runtime::task::spawn_blocking;
 use bytes::{BufMut, Bytes, BytesMut};
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -29,6 +26,7 @@ use super::campaign::{Campaign, Stage};
 use super::codec::{self, Malformed};
 use super::config::ELECTION_TIMEOUT;
 use super::damage::{Damage, Found, is_damage};
+use super::outgoing::{self, Outgoing};
 use super::rejoin::Standing;
 use super::snapshot::Stored;
 use super::types::{TypeConfig, Vote, broker_id, log_id};
@@ -40,7 +38,8 @@ mod tests;
 
 /// Appends under way to one follower. More would only grow what is lost when it fails.
 const APPENDS_IN_FLIGHT: usize = 16;
-const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
+/// The sender frees no bodies during a transfer, so it gives up on a receiver whose disk hangs.
+const CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// First byte of a request.
 pub(super) const APPEND: u8 = 1;
@@ -59,7 +58,7 @@ pub(super) const MEMBERS: u8 = 8;
 /// standing, which is longer.
 pub(super) const STAGE: u8 = 1;
 
-/// After a snapshot was made whole in vain (some disk is full), the next try waits so many times as long as that took.
+/// After a transfer has failed, the next try waits so many times as long as the transfer took.
 const REST_FACTOR: u32 = 4;
 const REST_MAX: Duration = Duration::from_secs(60);
 
@@ -194,45 +193,49 @@ impl Client {
     ) -> Result<SnapshotResponse<TypeConfig>, Failure> {
         let mut meta = BytesMut::new();
         codec::put_snapshot_meta(&mut meta, &snapshot.meta);
-        let stored = snapshot.snapshot;
-        if stored.is_whole() {
-            return self.send_file(vote, &meta, stored.file).await;
+        if snapshot.snapshot.completion.is_some() {
+            // A completion decodes the state of a shard, and openraft tries ten times a second.
+            self.call(request(PROBE, self.group)).await?;
         }
-        // Making it whole copies every body of a shard, and openraft tries ten times a second.
-        self.call(request(PROBE, self.group)).await?;
-        let began = clock::now();
-        let file = completed(stored, &self.damage).await;
-        let rest = ((clock::now() - began) * REST_FACTOR).min(REST_MAX);
-        let sent = async { self.send_file(vote, &meta, file?).await }.await;
+        let (outgoing, mut worked) = (Outgoing::of(snapshot.snapshot), Duration::ZERO);
+        let sent = self.send_chunks(vote, &meta, outgoing, &mut worked).await;
         if sent.is_err() {
-            sleep(rest).await;
+            sleep((worked * REST_FACTOR).min(REST_MAX)).await;
         }
         sent
     }
 
-    async fn send_file(
+    /// Sets `worked` to the time until the newest chunk was read.
+    async fn send_chunks(
         &self,
         vote: Vote,
         meta: &[u8],
-        mut file: std::fs::File,
+        mut outgoing: Outgoing,
+        worked: &mut Duration,
     ) -> Result<SnapshotResponse<TypeConfig>, Failure> {
-        let mut offset = 0_u64;
-        rewind(&mut file).map_err(|_| Failure::Absent)?;
+        let (began, mut offset) = (clock::now(), 0_u64);
         loop {
-            // One file read of a megabyte: the page cache has it or it is worth waiting for.
-            let (chunk, returned) = spawn_blocking(move || read_chunk(file))
-                .await
-                .map_err(|_| Failure::Absent)?;
-            file = returned;
-            let chunk = chunk.map_err(|_| Failure::Absent)?;
-            let last = chunk.len() < SNAPSHOT_CHUNK_BYTES;
+            let chunk = outgoing.next().await;
+            *worked = clock::now() - began;
+            let chunk = chunk.map_err(|error| {
+                if is_damage(&error) {
+                    self.damage.raise(Damage::Latent);
+                }
+                Failure::Incomplete(error.to_string())
+            })?;
+            let last = chunk.len() < outgoing::CHUNK_BYTES;
             let mut out = request(SNAPSHOT, self.group);
             codec::put_vote(&mut out, &vote);
             out.put_u64(offset);
             out.put_u8(u8::from(last));
             out.put_slice(meta);
             out.put_slice(&chunk);
-            let mut reply = self.call(out).await?;
+            let mut reply = if last {
+                self.call(out).await?
+            } else {
+                let answered = timeout(CHUNK_TIMEOUT, self.call(out)).await;
+                answered.map_err(|_| Failure::Absent)??
+            };
             let vote_there = codec::vote(&mut reply)?;
             if last || vote_there != vote {
                 return Ok(SnapshotResponse::new(vote_there));
@@ -240,27 +243,6 @@ impl Client {
             offset += chunk.len() as u64;
         }
     }
-}
-
-async fn completed(stored: Stored, damage: &Found) -> Result<std::fs::File, Failure> {
-    let whole = spawn_blocking(move || stored.whole()).await;
-    let whole = whole.unwrap_or_else(|error| Err(io::Error::other(error)));
-    if whole.as_ref().is_err_and(is_damage) {
-        damage.raise(Damage::Latent);
-    }
-    whole.map_err(|error| Failure::Incomplete(error.to_string()))
-}
-
-fn rewind(file: &mut std::fs::File) -> io::Result<()> {
-    io::Seek::rewind(file)
-}
-
-fn read_chunk(file: std::fs::File) -> (io::Result<Vec<u8>>, std::fs::File) {
-    let mut chunk = Vec::with_capacity(SNAPSHOT_CHUNK_BYTES);
-    let outcome = (&file)
-        .take(SNAPSHOT_CHUNK_BYTES as u64)
-        .read_to_end(&mut chunk);
-    (outcome.map(|_| chunk), file)
 }
 
 impl RaftNetworkV2<TypeConfig> for Client {

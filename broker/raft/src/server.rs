@@ -29,6 +29,7 @@ use super::network::{
 use super::rejoin::Part;
 use super::store::Store;
 use super::types::{Vote, node_id};
+use super::wal::is_out_of_space;
 use super::{Damage, GroupId, Raft};
 
 /// How long a candidate's request waits for a voter that has just started; a candidate waits 90 ms.
@@ -246,7 +247,11 @@ impl Served {
             is_last,
             bytes: request,
         };
-        let vote_here = match self.incoming.receive(chunk).await? {
+        let received = self.incoming.receive(chunk).await;
+        if received.as_ref().is_err_and(is_out_of_space) {
+            self.applier.make_room();
+        }
+        let vote_here = match received? {
             None => vote,
             Some(stored) => {
                 let snapshot = Snapshot {

@@ -10,9 +10,9 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use broker_runtime::disk::Disk;
 use bytes::{BufMut, Bytes, BytesMut};
 use crc_fast::{CrcAlgorithm, Digest};
-use parking_lot::Mutex;
 use rustix::fs::{FallocateFlags, fallocate};
 use uuid::Uuid;
 
@@ -28,6 +28,7 @@ const META_BYTES_MAX: usize = 1 << 20;
 /// A file that holds space for a snapshot on a full disk. A shard frees its bodies only behind a snapshot.
 const RESERVE: &str = "reserve";
 const RESERVE_BYTES: u64 = 1 << 20;
+const FREED_AT_ONCE_BYTES: u64 = 1 << 20;
 
 /// The directory of all groups' snapshots.
 #[derive(Debug)]
@@ -168,37 +169,15 @@ impl Shelf {
 }
 
 impl Stored {
-    /// Whether another broker can restore it as it is.
-    pub(super) fn is_whole(&self) -> bool {
-        self.completion.is_none()
-    }
-
-    /// The snapshot as another broker can restore it: its own file, or one without a name, of which nothing stays behind.
-    /// Writes files.
-    pub(super) fn whole(self) -> io::Result<File> {
-        let Some(Completion(complete)) = self.completion.clone() else {
-            return Ok(self.file);
+    /// Writes the snapshot as another broker can restore it.
+    pub(super) fn copy_whole(&self, to: &mut dyn Write) -> io::Result<()> {
+        let Some(Completion(complete)) = &self.completion else {
+            let mut file = &self.file;
+            file.rewind()?;
+            return io::copy(&mut file, to).map(drop);
         };
-        let path = self
-            .path
-            .with_extension(format!("{}.temporary", Uuid::new_v4()));
-        let mut options = OpenOptions::new();
-        let file = options
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .open(&path)?;
-        std::fs::remove_file(&path)?;
-        let mut whole = Self {
-            path,
-            file,
-            completion: None,
-            _temporary: None,
-        };
-        let (preamble, reader) = self.read()?;
-        let reader = Mutex::new(reader);
-        whole.write(&preamble, |out| complete(&mut *reader.lock(), out))?;
-        Ok(whole.file)
+        let (preamble, mut reader) = self.read()?;
+        encode(&preamble, |out| complete(&mut reader, out), to)
     }
 
     /// Writes a whole snapshot.
@@ -207,23 +186,23 @@ impl Stored {
         preamble: &Preamble,
         state: impl Fn(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        let mut meta = BytesMut::new();
-        codec::put_snapshot_meta(&mut meta, &preamble.meta);
-        let mut head = BytesMut::new();
-        head.put_u32(MAGIC);
-        head.put_u16(VERSION);
-        head.put_u32(u32::try_from(meta.len()).unwrap_or(u32::MAX));
-        head.put_slice(&meta);
-        head.put_i64(preamble.clock_ms);
-        let mut out = Summing {
-            inner: BufWriter::new(&mut self.file),
-            digest: Digest::new(CrcAlgorithm::Crc32Iscsi),
-        };
-        out.write_all(&head)?;
-        state(&mut out)?;
-        let sum = sum(&out.digest);
-        out.inner.write_all(&sum.to_be_bytes())?;
-        out.inner.flush()
+        encode(preamble, state, BufWriter::new(&mut self.file))
+    }
+
+    /// Whether the disk could hold the contents of the file once more, with as much to spare.
+    pub(super) fn has_room_for_copy(&self) -> io::Result<bool> {
+        let free_bytes = Disk::holding(&self.path)?.free_bytes;
+        Ok(free_bytes / 2 >= self.file.metadata()?.len())
+    }
+
+    /// Wraps the reader of [`Self::read`] so that the file gives up its blocks as they are read.
+    pub(super) fn consuming<R: Read>(&self, reader: R) -> impl Read + use<'_, R> {
+        Consuming {
+            reader,
+            file: &self.file,
+            read_bytes: 0,
+            freed_bytes: 0,
+        }
     }
 
     /// Checks every byte, then leaves the reader at the machine's state.
@@ -275,6 +254,53 @@ impl Stored {
             io::ErrorKind::InvalidData,
             format!("the snapshot {} is damaged: {how}", self.path.display()),
         )
+    }
+}
+
+fn encode(
+    preamble: &Preamble,
+    state: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    to: impl Write,
+) -> io::Result<()> {
+    let mut meta = BytesMut::new();
+    codec::put_snapshot_meta(&mut meta, &preamble.meta);
+    let mut head = BytesMut::new();
+    head.put_u32(MAGIC);
+    head.put_u16(VERSION);
+    head.put_u32(u32::try_from(meta.len()).unwrap_or(u32::MAX));
+    head.put_slice(&meta);
+    head.put_i64(preamble.clock_ms);
+    let mut out = Summing {
+        inner: to,
+        digest: Digest::new(CrcAlgorithm::Crc32Iscsi),
+    };
+    out.write_all(&head)?;
+    state(&mut out)?;
+    let sum = sum(&out.digest);
+    out.inner.write_all(&sum.to_be_bytes())?;
+    out.inner.flush()
+}
+
+struct Consuming<'a, R> {
+    reader: R,
+    file: &'a File,
+    /// Never ahead of the reader's position in the file.
+    read_bytes: u64,
+    freed_bytes: u64,
+}
+
+impl<R: Read> Read for Consuming<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(into)?;
+        self.read_bytes += count as u64;
+        if self.read_bytes >= self.freed_bytes + FREED_AT_ONCE_BYTES {
+            self.freed_bytes = self.read_bytes;
+            let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+            if let Err(error) = fallocate(self.file, flags, 0, self.freed_bytes) {
+                tracing::debug!(%error, "the file system frees no part of a received snapshot");
+            }
+        }
+        Ok(count)
     }
 }
 

@@ -92,9 +92,19 @@ impl Cluster {
 
     /// Starts `count` brokers, those in `apart` as processes, with further `key=value` settings.
     pub(crate) async fn start_with(count: usize, apart: &[usize], settings: &[&str]) -> Self {
+        Self::start_in(tempfile::tempdir().unwrap(), count, apart, settings).await
+    }
+
+    /// As [`Cluster::start_with`], with the data directories `0`, `1` and so on in `data`.
+    pub(crate) async fn start_in(
+        data: TempDir,
+        count: usize,
+        apart: &[usize],
+        settings: &[&str],
+    ) -> Self {
         let address = own_address();
         let mut cluster = Self {
-            data: tempfile::tempdir().unwrap(),
+            data,
             address,
             voters: voters_at(address, 0..count),
             settings: settings.iter().map(|s| (*s).to_owned()).collect(),
@@ -392,7 +402,9 @@ impl Cluster {
     /// Where a broker's listener can be reached.
     #[allow(dead_code)]
     pub(crate) fn address(&self, id: usize, listener: Listener) -> String {
-        let image = self.metadata(id).image();
+        let here = self.here();
+        let asked = if here.contains(&id) { id } else { here[0] };
+        let image = self.metadata(asked).image();
         let broker = &image.brokers[&BrokerId(i32::try_from(id).unwrap())];
         let endpoint = broker
             .endpoints

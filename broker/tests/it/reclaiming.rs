@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use amqp_wire::method::{Method, basic, confirm, connection, queue};
 use amqp_wire::{Properties, Table};
+use api::client::Admin;
 use tokio::time::{sleep, timeout};
 
 use crate::amqp_client::Client;
@@ -200,4 +201,66 @@ async fn a_publisher_that_a_full_disk_has_blocked_resumes_after_the_drain() {
         fill(&mut publisher(&cluster).await, kind, 1).await;
         drain(&mut consumer, kind).await;
     }
+}
+
+/// Waits until the member has the same state as the others.
+async fn await_copy(cluster: &Cluster, member: i32) {
+    let admin = Admin::new([cluster.admin(0)]).unwrap();
+    let has_copy = async || {
+        let digests = admin.digests(0).await.ok()?;
+        let of = |id| {
+            digests
+                .members
+                .iter()
+                .find(|one| one.broker == id)?
+                .digest
+                .as_ref()
+        };
+        let is_healthy = admin.health().await.ok()? == Default::default();
+        (is_healthy && of(member)? == of(0)?).then_some(())
+    };
+    let copied = async {
+        while has_copy().await.is_none() {
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+    let copied = timeout(LONG, copied).await;
+    assert!(copied.is_ok(), "{:?}", admin.health().await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs three volumes of 128 MiB: run e2e/faults/full-disk"]
+async fn a_member_copies_a_backlog_that_is_larger_than_the_free_space() {
+    let volumes = std::path::PathBuf::from(std::env::var_os("MILLRACE_IT_SMALL").unwrap());
+    let data = tempfile::tempdir().unwrap();
+    for id in ["0", "1", "2"] {
+        std::os::unix::fs::symlink(volumes.join(id), data.path().join(id)).unwrap();
+    }
+    let limit = ["millrace.disk.free.limit.bytes=4194304"];
+    // Only the end of a process is sure to close its deleted files.
+    let mut cluster = Cluster::start_in(data, 3, &[1, 2], &[SETTINGS, &limit].concat()).await;
+    let mut client = publisher(&cluster).await;
+    declare(&mut client, "work", "quorum").await;
+    fill(&mut client, "work", 260).await;
+    drop(client);
+
+    // An empty member.
+    cluster.kill_broker(2);
+    for entry in std::fs::read_dir(cluster.data_dir(2)).unwrap() {
+        let path = entry.unwrap().path();
+        let removed = std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir_all(&path));
+        removed.unwrap();
+    }
+    cluster.start_process(2);
+    await_copy(&cluster, 2).await;
+
+    // A member with most of the backlog, whose next entry the leader has purged.
+    cluster.kill_broker(1);
+    fill(&mut publisher(&cluster).await, "work", 56).await;
+    cluster.start_process(1);
+    await_copy(&cluster, 1).await;
+
+    let mut consumer = connect(&cluster, 1).await;
+    cluster.stop_broker(0).await;
+    assert_eq!(drain(&mut consumer, "work").await, 316);
 }

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+use std::io;
 use std::sync::Arc;
 
 use super::*;
