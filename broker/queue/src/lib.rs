@@ -56,6 +56,7 @@ mod threshold;
 mod time_in_queue;
 mod traffic;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
@@ -344,6 +345,11 @@ impl Queues {
     /// Who leads a shard, where this broker carries it.
     pub fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         self.links.shard_leader(shard)
+    }
+
+    /// The leaders of the shards that this broker does not carry, as their members report them.
+    pub async fn distant_leaders(&self) -> BTreeMap<ShardId, BrokerId> {
+        self.links.distant_leaders().await
     }
 
     /// This broker is, and not one of the others.

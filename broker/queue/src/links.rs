@@ -1,7 +1,7 @@
 //! From a queue to its host, and from a host back to the session: the only place that knows where a
 //! queue lives.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{SendError, Sender};
 use std::sync::{Arc, OnceLock, Weak};
@@ -312,6 +312,13 @@ impl Links {
 
     pub(crate) fn shard_leader(&self, shard: ShardId) -> Option<BrokerId> {
         self.remote.get()?.shard_leader(shard)
+    }
+
+    pub(crate) async fn distant_leaders(&self) -> BTreeMap<ShardId, BrokerId> {
+        match self.remote.get() {
+            Some(remote) => remote.distant_leaders().await,
+            None => BTreeMap::new(),
+        }
     }
 
     pub(super) fn progress(&self) -> Vec<Progress> {

@@ -92,6 +92,10 @@ impl Remote {
         *leader.borrow()
     }
 
+    pub(crate) async fn distant_leaders(&self) -> BTreeMap<ShardId, BrokerId> {
+        self.0.shards.distant_leaders().await
+    }
+
     #[cfg(test)]
     pub(crate) fn shards(&self) -> &Shards {
         &self.0.shards

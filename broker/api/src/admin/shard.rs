@@ -12,7 +12,7 @@ pub struct Shard {
     pub leaving: Option<i32>,
     /// Who leads when all are up.
     pub preferred: i32,
-    /// `None` without one, and where the broker that answers is no member.
+    /// `None` without one.
     pub leader: Option<i32>,
     /// How many queues it carries.
     pub queues: usize,

@@ -37,8 +37,9 @@ pub(super) async fn list(
 ) -> Result<Json<Vec<Queue>>, Failure> {
     let image = api.image();
     let queues = find_vhost(&image, &vhost)?.queues.values();
-    let shown = queues.map(|queue| shown(&api, &image, queue));
-    Ok(Json(join_all(shown).await))
+    Ok(Json(
+        shown_with_leaders(&api, &image, queues.collect()).await,
+    ))
 }
 
 pub(super) async fn show(
@@ -46,7 +47,8 @@ pub(super) async fn show(
     Path((vhost, name)): Path<(String, String)>,
 ) -> Result<Json<Queue>, Failure> {
     let (image, queue) = find(&api, &vhost, &name)?;
-    Ok(Json(shown(&api, &image, &queue).await))
+    let mut views = shown_with_leaders(&api, &image, vec![&queue]).await;
+    Ok(Json(views.remove(0)))
 }
 
 pub(super) fn declaration(
@@ -248,6 +250,26 @@ pub(super) fn find(
 async fn stats(api: &Api, queue: &Arc<image::Queue>) -> Option<Stats> {
     let asked = api.parts.queues.stats(queue);
     tokio::time::timeout(STATS_TIMEOUT, asked).await.ok()?.ok()
+}
+
+/// Also names the leaders of the shards that this broker does not carry.
+async fn shown_with_leaders(
+    api: &Api,
+    image: &Image,
+    queues: Vec<&Arc<image::Queue>>,
+) -> Vec<Queue> {
+    let mut views = join_all(queues.iter().map(|queue| shown(api, image, queue))).await;
+    let lacks_leader = |view: &Queue| view.kind == QueueKind::Quorum && view.leader.is_none();
+    if !views.iter().any(lacks_leader) {
+        return views;
+    }
+    let distant = api.parts.queues.distant_leaders().await;
+    for (view, queue) in views.iter_mut().zip(queues) {
+        if let image::QueueKind::Quorum { shard } = queue.kind {
+            view.leader = view.leader.or(distant.get(&shard).map(|leader| leader.0));
+        }
+    }
+    views
 }
 
 async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {

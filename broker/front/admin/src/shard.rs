@@ -17,9 +17,11 @@ use super::error::Failure;
 use super::{Api, SUBMIT_TIMEOUT};
 
 pub(super) async fn list(State(api): State<Api>) -> Json<Vec<Shard>> {
+    let distant = api.parts.queues.distant_leaders().await;
     let image = api.image();
     let shards = image.shards.values();
-    Json(shards.map(|shard| view(&api, &image, shard)).collect())
+    let views = shards.map(|shard| view(&api, &image, shard, distant.get(&shard.id).copied()));
+    Json(views.collect())
 }
 
 pub(super) async fn add_member(
@@ -71,7 +73,7 @@ fn find(api: &Api, id: u32) -> Result<Arc<shard::Shard>, Failure> {
     shard.ok_or_else(|| Failure::not_found("shard", &id.to_string()))
 }
 
-fn view(api: &Api, image: &Image, shard: &shard::Shard) -> Shard {
+fn view(api: &Api, image: &Image, shard: &shard::Shard, distant_leader: Option<BrokerId>) -> Shard {
     let queues = image
         .vhosts
         .values()
@@ -83,7 +85,8 @@ fn view(api: &Api, image: &Image, shard: &shard::Shard) -> Shard {
         None => (None, None),
     };
     let is_led = !shard.is_leaderless && api.parts.metadata.outage().is_none();
-    let leader = api.parts.queues.shard_leader(shard.id).filter(|_| is_led);
+    let leader = api.parts.queues.shard_leader(shard.id);
+    let leader = leader.or(distant_leader).filter(|_| is_led);
     Shard {
         id: shard.id.0,
         members: shard.members.iter().map(|member| member.0).collect(),

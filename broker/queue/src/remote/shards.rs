@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use broker_raft::{Group, Groups, ProposeError};
+use broker_raft::{Group, GroupId, Groups, ProposeError};
 use bytes::Bytes;
 use model::{BrokerId, ShardId};
 use parking_lot::RwLock;
@@ -20,6 +21,8 @@ use crate::quorum::command::Command;
 use crate::quorum::keeper::{self, Outlook};
 
 mod carrying;
+
+const SURVEY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -81,6 +84,25 @@ impl Shards {
             Some(carried) => carried.group.leader(),
             None => watch::channel(None).1,
         }
+    }
+
+    /// Asks the other brokers for the leaders of the shards that this one does not carry. Asks nothing if it carries all.
+    pub(super) async fn distant_leaders(&self) -> BTreeMap<ShardId, BrokerId> {
+        let mut distant: Vec<ShardId> = self.0.links.image().shards.keys().copied().collect();
+        distant.retain(|shard| !self.0.here.read().contains_key(shard));
+        if distant.is_empty() {
+            return BTreeMap::new();
+        }
+        let answers = self.0.groups.survey(SURVEY_TIMEOUT).await;
+        let leader = |shard: ShardId| {
+            let reports = answers
+                .iter()
+                .flat_map(|(broker, reports)| reports.iter().map(move |one| (*broker, one)));
+            let leading =
+                reports.filter(|(_, one)| one.group == GroupId::shard(shard) && one.leads);
+            Some((shard, leading.max_by_key(|(_, one)| one.term)?.0))
+        };
+        distant.into_iter().filter_map(leader).collect()
     }
 
     /// Of all that are here.
