@@ -34,6 +34,7 @@ pub(crate) mod retention;
 mod room;
 mod snapshot;
 pub(crate) mod source;
+mod source_cut;
 mod source_lag;
 pub(crate) mod stopped;
 #[cfg(test)]

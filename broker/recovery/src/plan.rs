@@ -58,6 +58,8 @@ pub(crate) struct Survivor {
     pub(crate) is_empty: bool,
     /// How much of its last life's data it has. The metadata know no better, because it could not register again.
     pub(crate) kept: Kept,
+    /// It has not registered in this life, so the other brokers may have gone on long after its last one.
+    pub(crate) is_restarted: bool,
     pub(crate) groups: Vec<Report>,
 }
 
@@ -213,6 +215,12 @@ fn count_losses(image: &Image, survivors: &Survivors, order: &Order, report: &mu
                 .is_some_and(|survivor| survivor.kept >= least)
             && !order.lost.iter().any(|(lost, _)| lost == id)
     };
+    let is_current = |id: &BrokerId| {
+        !order.cuts_metadata
+            || survivors
+                .get(id)
+                .is_some_and(|survivor| !survivor.is_restarted)
+    };
     for topic in image
         .topic_names
         .values()
@@ -223,11 +231,15 @@ fn count_losses(image: &Image, survivors: &Survivors, order: &Order, report: &mu
                 topic: topic.name.to_string(),
                 partition: number,
             };
+            let has_all_replicas = partition
+                .replicas
+                .iter()
+                .all(|id| has_kept(id, Kept::Synced));
             if partition
                 .isr
                 .iter()
                 .chain(&partition.elr)
-                .any(|id| has_kept(id, Kept::All))
+                .any(|id| has_kept(id, Kept::All) && (is_current(id) || has_all_replicas))
             {
                 report.partitions_kept += 1;
             } else if partition.replicas.iter().any(has_files) {

@@ -102,10 +102,17 @@ impl Recoverer {
         !self.witness.is_new() && report.is_some_and(|report| !report.remembers)
     }
 
-    /// The name of the latest forced recovery, unless the metadata have taken note of it. They count `completed` ones.
-    pub fn pending(&self, completed: u64) -> Option<String> {
+    /// The name of the latest forced recovery, and those of `brokers` that it has fenced and that have not joined again.
+    pub fn awaited(&self, brokers: &[BrokerId]) -> Option<(String, Vec<BrokerId>)> {
         let order = self.witness.order()?;
-        (order.resumes && order.number > completed).then_some(order.name)
+        let is_among = |list: &[(BrokerId, Uuid)], broker| list.iter().any(|(id, _)| *id == broker);
+        let is_awaited = |id: &BrokerId| {
+            is_among(&order.lost, *id)
+                && !is_among(&order.kept, *id)
+                && !is_among(&order.joined, *id)
+        };
+        let awaited: Vec<_> = brokers.iter().copied().filter(is_awaited).collect();
+        (!awaited.is_empty()).then_some((order.name, awaited))
     }
 
     pub fn recover(
@@ -267,6 +274,7 @@ impl Recoverer {
                     incarnation: statement.history.incarnation,
                     is_empty: statement.is_new && !statement.history.is_cut,
                     kept: statement.kept.unwrap_or(Kept::All),
+                    is_restarted: statement.kept.is_some(),
                     groups: reports.swap_remove(at).1,
                 };
                 survivors.insert(id, survivor);

@@ -4,6 +4,7 @@ mod damaged;
 mod forced;
 mod groups;
 mod outages;
+mod readers;
 mod restored;
 
 use std::ops::Range;
@@ -44,8 +45,12 @@ async fn until<T>(what: &str, mut found: impl AsyncFnMut() -> Option<T>) -> T {
 
 impl Scene {
     async fn start(count: usize) -> Self {
+        Self::start_with(count, &[]).await
+    }
+
+    async fn start_with(count: usize, more: &[&str]) -> Self {
         let all: Vec<_> = (0..count).collect();
-        let settings = [shards::SETTINGS, &["millrace.peer.suspect.ms=3000"]].concat();
+        let settings = [shards::SETTINGS, &["millrace.peer.suspect.ms=3000"], more].concat();
         let mut scene = Self {
             cluster: Cluster::start_with(count, &all, &settings).await,
             written: 0,

@@ -12,6 +12,7 @@ use crate::Failed;
 
 const JOIN: u8 = 1;
 const MARK: u8 = 2;
+const KNOW: u8 = 4;
 
 /// A refusal travels as its position here, plus 1. A reply that begins with 0 is a success.
 const REFUSALS: [Error; 6] = [
@@ -39,6 +40,8 @@ pub(crate) enum Request {
     },
     /// See [`NAME_PRODUCERS`].
     Name(Vec<i64>),
+    /// Asks for the transactions of these producer ids. Needs level 10.
+    Know(Vec<i64>),
 }
 
 impl Question for Request {
@@ -91,8 +94,12 @@ impl Request {
                 out.put_u8(u8::from(marker.raises_epoch));
                 put_partitions(&mut out, partitions);
             }
-            Self::Name(ids) => {
-                out.put_u8(NAME_PRODUCERS);
+            Self::Name(ids) | Self::Know(ids) => {
+                out.put_u8(if matches!(self, Self::Name(_)) {
+                    NAME_PRODUCERS
+                } else {
+                    KNOW
+                });
                 ids.iter().for_each(|id| out.put_i64(*id));
             }
         }
@@ -118,6 +125,7 @@ impl Request {
                 partitions: get_partitions(bytes)?,
             },
             NAME_PRODUCERS => Self::Name(std::iter::from_fn(|| bytes.try_get_i64().ok()).collect()),
+            KNOW => Self::Know(std::iter::from_fn(|| bytes.try_get_i64().ok()).collect()),
             _ => return None,
         })
     }
@@ -216,6 +224,7 @@ mod tests {
             },
             Request::Mark { marker, partitions },
             Request::Name(vec![7, 8]),
+            Request::Know(vec![7, 8]),
         ] {
             assert_eq!(Request::decode(request.encode()), Some(request));
         }

@@ -14,8 +14,11 @@ mod coordinator;
 mod frame;
 mod markers;
 mod metrics;
+mod orphans;
 mod record;
 mod remote;
+
+use std::time::Duration;
 
 use broker_coordinator::runtime::Runtime;
 use broker_coordinator::{Coordinators, Unavailable};
@@ -69,13 +72,26 @@ impl Transactions {
         };
         let transactions = Self {
             this: metadata.this_broker(),
-            runtime: Runtime::start(settings, config::options(config), metadata, roster),
+            runtime: Runtime::start(
+                settings,
+                config::options(config),
+                metadata.clone(),
+                roster.clone(),
+            ),
             markers,
             metrics,
             mesh: mesh.clone(),
         };
         let served = transactions.clone();
         mesh.serve_questions(move |request| served.clone().answer(request));
+        let timeout_max =
+            Duration::from_millis(config::machine(config).timeout_max_ms.unsigned_abs().into());
+        tokio::spawn(orphans::abort(
+            transactions.clone(),
+            metadata,
+            roster,
+            timeout_max,
+        ));
         transactions
     }
 

@@ -91,6 +91,7 @@ impl Transactions {
                 self.markers.write_here(marker, &partitions).await
             }
             Request::Name(producer_ids) => self.name(producer_ids).await,
+            Request::Know(producer_ids) => self.know(producer_ids).await,
         })
     }
 }

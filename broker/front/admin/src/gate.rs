@@ -119,7 +119,7 @@ async fn identify(
         ));
     }
     let Some(security) = opening.security() else {
-        return Err(opening.starting());
+        return Err(opening.starting_without_logins());
     };
     if !security.is_current().await {
         return Err(Failure::from(broker_metadata::Unavailable).into_response());

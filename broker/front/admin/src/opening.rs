@@ -115,6 +115,19 @@ impl Opening {
         self.0.handshake_timeout
     }
 
+    /// Reports nothing until the broker has its audit log.
+    pub(super) fn on_failed_handshake(
+        &self,
+        listener: &Arc<broker_auth::Listener>,
+    ) -> broker_net::http::OnFailedHandshake {
+        let (opening, listener) = (self.clone(), Arc::clone(listener));
+        Arc::new(move |address, error| {
+            if let Some(security) = opening.security() {
+                security.on_failed_handshake(&listener)(address, error);
+            }
+        })
+    }
+
     pub(super) fn mesh(&self) -> Option<&Mesh> {
         self.0.mesh.get()
     }
@@ -126,6 +139,16 @@ impl Opening {
 
     pub(super) fn starting(&self) -> Response {
         (StatusCode::SERVICE_UNAVAILABLE, self.reason()).into_response()
+    }
+
+    /// For a client that cannot log in yet.
+    pub(super) fn starting_without_logins(&self) -> Response {
+        let reason = self.reason();
+        let text = format!(
+            "{}; until then only the client certificate of the operator or of a broker can log in\n",
+            reason.trim_end()
+        );
+        (StatusCode::SERVICE_UNAVAILABLE, text).into_response()
     }
 
     fn reason(&self) -> String {
@@ -153,15 +176,16 @@ impl Opening {
                         "starting: the voters are electing a controller\n".to_owned()
                     }
                     None => {
-                        let ids: Vec<_> = out_of_reach.iter().map(BrokerId::to_string).collect();
-                        let completed = metadata.image().recoveries;
-                        let advice = match self.recovery().and_then(|recoverer| recoverer.pending(completed)) {
-                            Some(name) => format!("the forced recovery '{name}' waits for them; start them with empty data directories"),
+                        let listed = |ids: &[BrokerId]| {
+                            Vec::from_iter(ids.iter().map(BrokerId::to_string)).join(", ")
+                        };
+                        let advice = match self.recovery().and_then(|recoverer| recoverer.awaited(&out_of_reach)) {
+                            Some((name, ids)) => format!("start them, and give {} new volumes if they still have the data that the forced recovery '{name}' has fenced", listed(&ids)),
                             None => "start them, or see `millrace cluster recover --dry-run` if their disks are lost".to_owned(),
                         };
                         format!(
                             "starting: no controller, and these voters cannot be reached: {}; {advice}\n",
-                            ids.join(", ")
+                            listed(&out_of_reach)
                         )
                     }
                 }

@@ -175,6 +175,7 @@ fn skip_numbers(image: &mut Image) {
     }
     image.next_broker_epoch += i64::from(SKIPPED);
     image.next_producer_id += i64::from(SKIPPED) * i64::from(PRODUCER_ID_BLOCK);
+    image.registry.skip_ids(SKIPPED);
     let first = image.next_queue_id;
     image.next_queue_id += u64::from(SKIPPED.unsigned_abs()) * 100;
     image.skipped_queues.push(first..image.next_queue_id);

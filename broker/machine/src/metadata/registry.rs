@@ -36,6 +36,9 @@ pub struct Registry {
     guids: OrdSet<(Uuid, Arc<str>, i32)>,
     /// The log index of the last change of `settings`.
     settings_revision: u64,
+    /// A new context gives ids above this one. Raised by a forced recovery.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    skipped_ids: i32,
     /// Of all schemas, as [`Schema::bytes`] counts them.
     pub bytes: u64,
     /// Of all subjects, the soft-deleted ones included.
@@ -106,9 +109,22 @@ pub(super) struct Entry {
     pub(super) now_ms: i64,
 }
 
+fn is_zero(number: &i32) -> bool {
+    *number == 0
+}
+
 impl Registry {
     pub(super) fn is_unused(&self) -> bool {
-        self.contexts.is_empty() && self.settings_revision == 0
+        self.contexts.is_empty() && self.settings_revision == 0 && self.skipped_ids == 0
+    }
+
+    /// Records and clients may carry ids that the registry has forgotten.
+    pub(super) fn skip_ids(&mut self, count: i32) {
+        self.skipped_ids = self.skipped_ids.saturating_add(count);
+        for (name, mut context) in self.contexts.clone() {
+            context.last_id = context.last_id.saturating_add(count);
+            self.contexts.insert(name, context);
+        }
     }
 
     pub(super) fn carry_out(&mut self, request: Request, at: Entry) -> Result<Outcome, Refusal> {

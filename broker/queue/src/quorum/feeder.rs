@@ -12,7 +12,7 @@ use broker_raft::{Group, ProposeError, WORTH_BYTES};
 use broker_runtime::clock::sleep;
 use broker_runtime::task::{JoinHandle, spawn};
 use futures::FutureExt;
-use futures::future::{join, try_join_all};
+use futures::future::{join3, try_join_all};
 use machine::ledger::Terms;
 use machine::metadata::image::{Image, Queue};
 use machine::metadata::topology::retention;
@@ -24,7 +24,7 @@ use super::command::Command;
 use super::keeper::Outlook;
 use super::room::Room;
 use super::source::{Fed, Feed, Fill, Part, topic_of};
-use super::source_lag;
+use super::{source_cut, source_lag};
 use crate::ledger::stamping;
 use crate::links::Links;
 use crate::message::Message;
@@ -69,7 +69,13 @@ pub(crate) async fn run(outlook: Arc<Outlook>, group: Group, links: Arc<Links>, 
                     };
                     let fills = outlook.fed.subscribe();
                     let lag = source_lag::watch(*queue, fills, links.clone(), metrics.clone());
-                    Feeding(spawn(join(feeder.run(), lag).map(drop)))
+                    let cut = source_cut::watch(
+                        *queue,
+                        outlook.fed.subscribe(),
+                        group.clone(),
+                        links.clone(),
+                    );
+                    Feeding(spawn(join3(feeder.run(), lag, cut).map(drop)))
                 });
             }
         }

@@ -16,6 +16,7 @@ fn survivor(id: i32, last: u64, remembers: bool) -> (BrokerId, Survivor) {
         incarnation: Uuid::from_u128(id.unsigned_abs().into()),
         is_empty: false,
         kept: Kept::All,
+        is_restarted: false,
         groups: vec![report],
     };
     (BrokerId(id), survivor)

@@ -79,10 +79,15 @@ async fn one_of_three_survives(is_restarted: bool) {
     assert_eq!(
         (
             plan.partitions_kept,
+            plan.partitions_at_risk.count,
             plan.partitions_lost.count,
             plan.queues_at_risk.count
         ),
-        (2, 2, 1)
+        if is_restarted {
+            (1, 1, 2, 1)
+        } else {
+            (2, 0, 2, 1)
+        }
     );
     assert_eq!(scene.recover(0, false).await.state, RecoveryState::Started);
     assert_eq!(
@@ -94,7 +99,7 @@ async fn one_of_three_survives(is_restarted: bool) {
             scene
                 .readiness(0)
                 .await?
-                .contains("'test' waits for them")
+                .contains("give 1, 2 new volumes")
                 .then_some(())
         };
         until("the next step of the recovery", waits).await;
@@ -102,6 +107,18 @@ async fn one_of_three_survives(is_restarted: bool) {
     scene.start_brokers(&[1, 2]);
     scene.await_health().await;
     scene.assert_whole().await;
+
+    // A later outage has nothing to do with the recovery.
+    scene.kill(&[0, 1, 2]);
+    scene.start_brokers(&[0]);
+    scene
+        .await_readiness(
+            0,
+            "starting: no controller, and these voters cannot be reached: 1, 2; start them, or see",
+        )
+        .await;
+    scene.start_brokers(&[1, 2]);
+    scene.await_health().await;
 
     scene.kill(&[2]);
     scene.restore(&[2]);
@@ -160,6 +177,23 @@ async fn the_cluster_goes_on_from_a_broker_without_a_vote() {
         scene.admin(0).topic("later").await.unwrap().partitions[0].leader,
         Some(1)
     );
+}
+
+#[tokio::test]
+async fn a_broker_names_the_leaders_of_shards_that_it_does_not_carry() {
+    let scene = Scene::start(5).await;
+    for id in 0..5 {
+        let admin = scene.admin(id);
+        let all_are_led = async || {
+            let shards = admin.shards().await.unwrap();
+            let queues = admin.queues("/").await.unwrap();
+            assert!(shards.iter().all(|shard| shard.members.len() == 3) && !queues.is_empty());
+            let leaders = shards.iter().map(|shard| shard.leader);
+            let mut leaders = leaders.chain(queues.iter().map(|queue| queue.leader));
+            leaders.all(|leader| leader.is_some()).then_some(())
+        };
+        until("every leader", all_are_led).await;
+    }
 }
 
 #[tokio::test]

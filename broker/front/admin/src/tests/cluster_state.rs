@@ -108,3 +108,12 @@ async fn a_drain_can_be_cancelled() {
     assert!(metadata.image().is_active(BrokerId(1)));
     assert!(admin.cancel_drain(7).await.unwrap_err().is_not_found());
 }
+
+#[tokio::test]
+async fn an_internal_topic_is_not_created_on_request() {
+    let Served { admin, .. } = &serve_it().await;
+    let spec = TopicSpec::default();
+    let refused = admin.put_topic("__transaction_state", &spec).await;
+    assert_eq!(refused.unwrap_err().code(), Some(ErrorCode::Invalid));
+    admin.put_topic("__mine", &spec).await.unwrap();
+}

@@ -85,7 +85,7 @@ impl Registry {
         }: &Registration,
     ) -> Result<i32, Refusal> {
         let Some(context) = self.contexts.get(name::context(subject)) else {
-            return Ok(id.unwrap_or(1));
+            return Ok(id.unwrap_or(self.skipped_ids.saturating_add(1)));
         };
         let known = || context.ids_of(schema.fingerprint).next();
         let id = id
@@ -144,7 +144,7 @@ impl Registry {
             stored.places.insert(place);
             return;
         }
-        context.last_id = context.last_id.max(id);
+        context.last_id = context.last_id.max(id).max(self.skipped_ids);
         context.fingerprints.insert((schema.fingerprint, id));
         self.guids.insert((schema.guid, name, id));
         self.bytes += schema.bytes();

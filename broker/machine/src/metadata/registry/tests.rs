@@ -280,3 +280,18 @@ fn the_registry_needs_its_level_and_leaves_older_snapshots_as_they_are() {
         })
     );
 }
+
+#[test]
+fn a_forced_recovery_gives_no_forgotten_id_to_another_schema() {
+    let mut log = Log::default();
+    assert_eq!(log.register("a", 1), Ok((1, 1)));
+    let resume = crate::metadata::recovery::Request::Resume {
+        number: 1,
+        lost: Vec::new(),
+        is_cut: true,
+    };
+    log.0.apply(Command::Recovery(resume), 0, log.0.index + 1);
+    assert_eq!(log.register("b", 1), Ok((1, 1)));
+    assert_eq!(log.register("a", 2), Ok((10_002, 2)));
+    assert_eq!(log.register(":.new:a", 3), Ok((10_001, 1)));
+}

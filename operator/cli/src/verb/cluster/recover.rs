@@ -47,6 +47,11 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
             "a damaged copy may still hold messages of the queues that start empty; stop its broker and save them with `millrace dump` first",
         );
     }
+    if report.partitions_at_risk.count + report.partitions_lost.count > 0 {
+        note(
+            "a partition that loses records gives their offsets to new ones; stop its producers until the cluster serves and you have reset its consumer groups and share groups",
+        );
+    }
     let kept: Vec<String> = report.kept.iter().map(i32::to_string).collect();
     let planned = format!(
         "nothing was changed; if no other broker has data, repeat this with `--cluster-id ID --keep {}` in place of --dry-run; ID is the cluster id above",
