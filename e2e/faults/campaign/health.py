@@ -21,6 +21,9 @@ def claims(cluster: Mapping[str, Any], health: Mapping[str, Any], partitions: li
         named = {one.get("name") or f"{one['topic']}-{one['partition']}" for of in lists for one in of["first"]}
         is_complete = all(of["count"] == len(of["first"]) for of in lists)
         by_health |= {subject: DOWN if subject in named else UP for subject in subjects if subject in named or is_complete}
+    if health.get("disks_full", {}).get("count"):
+        # The route has named a cause for which any write may be refused.
+        return {"health": {subject: state for subject, state in by_health.items() if state == DOWN}, "cluster": {}}
     counts = cluster["partitions"]
     is_sound = cluster["controller"] is not None and not counts["offline"] and not counts["under_min_isr"]
     return {"health": by_health, "cluster": dict.fromkeys(partitions if is_sound else [], UP)}

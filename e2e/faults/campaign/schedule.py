@@ -9,8 +9,8 @@ SECOND_FAULTS = ("kill_leader", "kill_controller", "pause_leader", "pause_contro
                  "deaf_leader", "mute_leader", "cut_off_leader", "lossy")
 # These faults have conditions that a second fault would break.
 ALONE = ("slow_syncs", "slow_dns", "step_clock", "majority_away")
-# Health reports cover neither full nor slow disks.
-UNREPORTED = ("disk_full", "disk_full_everywhere", "backlog_fills_disks", "slow_syncs")
+# Health reports do not cover slow disks.
+UNREPORTED = ("slow_syncs",)
 
 
 def possible(faults: list[str], brokers: int) -> list[str]:

@@ -65,15 +65,15 @@ class Health(Case):
     def test_a_silent_broker_claims_nothing(self):
         self.accepts(minute(serves=outside(10, 40), claims=range(60), silent=range(12, 38)))
 
-    def test_only_the_time_of_a_full_disk_is_excused(self):
+    def test_only_the_time_of_a_slow_disk_is_excused(self):
         events = minute(serves=outside(10, 50), claims=range(60))
 
-        def full_until(second):
+        def slow_until(second):
             at = events.index(f"served {second}")
             return [events[0], "suspend", *events[1:at], f"resume {second}", *events[at:]]
 
-        self.accepts(full_until(45))
-        self.catches("reported as healthy", full_until(20))
+        self.accepts(slow_until(45))
+        self.catches("reported as healthy", slow_until(20))
 
     def test_answers_become_claims(self):
         cluster = {"controller": 0, "partitions": {"offline": 0, "under_min_isr": 0}}
@@ -81,6 +81,7 @@ class Health(Case):
         subjects = ["t-0", "t-1"], ["q", "unlisted"]
         self.assertEqual(health.claims(cluster, report, *subjects),
                          {"health": {"t-0": "down", "t-1": "up", "q": "down"}, "cluster": {"t-0": "up", "t-1": "up"}})
+        self.assertEqual(health.claims(cluster, report | {"disks_full": named(2)}, *subjects), {"health": {"t-0": "down", "q": "down"}, "cluster": {}})
         self.assertEqual(health.claims(cluster | {"controller": None}, report, *subjects)["cluster"], {})
         self.assertEqual(health.claims(cluster | {"cut_off": {"silent": []}}, report, *subjects), {"health": {}, "cluster": {}})
 
