@@ -73,7 +73,10 @@ impl<'a> Envelope<'a> {
             .get("data")
             .map_or(&[][..], |data| data.get().as_bytes())
             .into();
-        if !is_structured {
+        // Some SDKs send no content type, or that of the data.
+        let names_itself =
+            members.get("specversion").is_some() && members.get("contractVersion").is_none();
+        if !is_structured && !names_itself {
             return Ok(Self {
                 id: members.text("id")?,
                 source: members.text("source")?,

@@ -1,6 +1,6 @@
 //! Parses a schema with all the versions that it refers to, directly or not.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use machine::metadata::registry::{Place, Reference, Refusal, Registry, Schema};
 use model::schema::Format;
@@ -19,7 +19,8 @@ pub(crate) struct Imports<'a> {
     registry: &'a Registry,
     format: Format,
     found: Vec<Import<'a>>,
-    seen: BTreeSet<(&'a str, Place)>,
+    /// With its place in `found`, once its own references are there.
+    seen: BTreeMap<(&'a str, Place), Option<usize>>,
     bytes_left: usize,
 }
 
@@ -34,42 +35,40 @@ impl<'a> Imports<'a> {
             registry,
             format,
             found: Vec::new(),
-            seen: BTreeSet::new(),
+            seen: BTreeMap::new(),
             bytes_left: BYTES_MAX,
         };
-        imports.add(subject, references, 1)?;
-        // The last text of a name counts, and that must be the schema's own reference.
-        for reference in references {
-            let (referred, number) = reference.place(subject);
-            let last = imports
-                .found
-                .iter()
-                .rfind(|import| import.name == reference.name);
-            let own = registry
-                .schema_at(&referred, number)
-                .filter(|own| last.is_some_and(|last| last.text != own.text));
-            imports.found.extend(own.map(|own| Import {
-                name: &reference.name,
-                text: &own.text,
-            }));
+        for index in imports.add(subject, references, 1)? {
+            let Some(own) = imports.found.get_mut(index) else {
+                continue;
+            };
+            own.is_direct = true;
+            // The last text of a name counts, and that must be the schema's own reference.
+            let own = own.clone();
+            let last = imports.found.iter().rfind(|import| import.name == own.name);
+            if last.is_some_and(|last| last.text != own.text) {
+                imports.found.push(own);
+            }
         }
         Ok(imports)
     }
 
+    /// Returns the places of `references` in `found`.
     fn add(
         &mut self,
         referrer: &str,
         references: &'a [Reference],
         depth: usize,
-    ) -> Result<(), Refused> {
+    ) -> Result<Vec<usize>, Refused> {
+        let mut places = Vec::new();
         for reference in references {
             let (subject, number) = reference.place(referrer);
-            if !self
-                .seen
-                .insert((&reference.name, (subject.clone(), number)))
-            {
+            let key = (&*reference.name, (subject.clone(), number));
+            if let Some(place) = self.seen.get(&key) {
+                places.extend(place);
                 continue;
             }
+            self.seen.insert(key.clone(), None);
             let schema = self.registry.schema_at(&subject, number);
             let schema =
                 schema.ok_or_else(|| Refusal::UnknownReference(subject.to_string(), number))?;
@@ -85,13 +84,17 @@ impl<'a> Imports<'a> {
                     "its references are more than {DEPTH_MAX} deep, more than {IMPORTS_MAX} in all, or larger than {BYTES_MAX} bytes"
                 ))
             })?;
-            self.add(&subject, &schema.references, depth + 1)?;
+            let references = self.add(&subject, &schema.references, depth + 1)?;
+            places.push(self.found.len());
+            self.seen.insert(key, Some(self.found.len()));
             self.found.push(Import {
                 name: &reference.name,
                 text: &schema.text,
+                references,
+                is_direct: false,
             });
         }
-        Ok(())
+        Ok(places)
     }
 
     pub(crate) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Refused> {

@@ -12,6 +12,8 @@ use crate::frame::{Frame, SchemaId};
 
 /// Bytes of schema text that are kept in parsed form. Beyond that the cache starts empty.
 const TEXT_BYTES_MAX: usize = 8 << 20;
+/// The same for their compiled patterns.
+const PATTERN_BYTES_MAX: usize = 64 << 20;
 const ENTRY_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
@@ -22,6 +24,7 @@ struct Cache {
     /// By the address of the registry's schema, which the entry keeps alive. Equal texts may refer to different versions.
     parsed: HashMap<usize, (Arc<Schema>, Arc<Parsed>)>,
     text_bytes: usize,
+    pattern_bytes: usize,
 }
 
 pub(crate) struct Parsed {
@@ -46,10 +49,14 @@ impl Schemas {
             format: stored.schema.format,
             schema,
         });
+        let pattern_bytes = parsed.schema.compile_patterns();
         let mut cache = self.0.write();
-        if cache.text_bytes > TEXT_BYTES_MAX {
+        if cache.text_bytes > TEXT_BYTES_MAX
+            || cache.pattern_bytes + pattern_bytes > PATTERN_BYTES_MAX
+        {
             *cache = Cache::default();
         }
+        cache.pattern_bytes += pattern_bytes;
         cache.text_bytes +=
             ENTRY_BYTES * (1 + stored.schema.references.len()) + stored.schema.text.len();
         cache

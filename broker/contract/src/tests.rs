@@ -51,7 +51,7 @@ fn every_prefix_of_the_binary_mode_is_read() {
 }
 
 #[test]
-fn a_structured_event_is_known_by_its_content_type_in_any_case() {
+fn a_structured_event_is_known_by_its_content_type_or_its_specversion() {
     let members = ATTRIBUTES
         .map(|(name, value)| format!("{name:?}:{value:?}"))
         .join(",");
@@ -70,9 +70,10 @@ fn a_structured_event_is_known_by_its_content_type_in_any_case() {
         ),
         Ok(Some(2))
     );
+    assert_eq!(of(b"application/json", ""), Ok(Some(2)));
     assert_eq!(
-        of(b"application/json", ""),
-        Err("missing-contractVersion".to_owned())
+        of(b"application/json", r#","contractVersion":"1""#),
+        Err("missing-occurredAt".to_owned())
     );
     for more in [
         r#","\u0069d":"b""#,

@@ -10,11 +10,14 @@ mod equal;
 mod evaluate;
 mod imports;
 mod members;
+mod meta;
+mod pattern;
 mod rule;
 mod unevaluated;
 mod validate;
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
 
 use model::schema::Policy;
 use referencing::{Draft, Registry};
@@ -38,16 +41,19 @@ pub(crate) struct Schema {
     /// [`Rule::weight`] of each rule.
     weights: Vec<usize>,
     root: Id,
+    patterns: Arc<pattern::Set>,
+    defaults: compile::Defaults,
 }
 
 impl Schema {
     pub(crate) fn parse(source: Source<'_>) -> Result<Self, Invalid> {
-        let document = parse_json(source.text)?;
+        let mut document = parse_json(source.text)?;
         let draft = draft_of(&document);
         if source.rules == Rules::New {
-            check_keywords(&document, draft)?;
+            meta::check(&document, draft)?;
         }
         imports::check_uris(&document, 0)?;
+        imports::escape_fragments(&mut document);
         let mut identity = DefaultHasher::new();
         document.hash(&mut identity);
         source
@@ -55,22 +61,28 @@ impl Schema {
             .iter()
             .for_each(|import| import.text.hash(&mut identity));
         let registry = Registry::new()
-            .retriever(Imports::parse(source.imports)?)
+            .retriever(Imports::parse(source.imports, &document)?)
             .draft(draft);
         let registry = registry.add(BASE, draft.create_resource_ref(&document));
         let registry = registry
             .and_then(|registry| registry.prepare())
             .map_err(unresolved)?;
-        let (rules, root) = compile::compile(&registry)?;
+        let compiled = compile::compile(&registry)?;
         drop(registry);
         Ok(Self {
             text: without_white_space(source.text),
             document,
             identity: identity.finish(),
-            weights: rules.iter().map(Rule::weight).collect(),
-            rules,
-            root,
+            weights: compiled.rules.iter().map(Rule::weight).collect(),
+            rules: compiled.rules,
+            root: compiled.root,
+            patterns: compiled.patterns,
+            defaults: compiled.defaults,
         })
+    }
+
+    pub(crate) fn compile_patterns(&self) -> usize {
+        self.patterns.compiled_bytes()
     }
 
     pub(crate) fn canonical(&self) -> String {
@@ -102,17 +114,6 @@ fn draft_of(document: &Value) -> Draft {
         draft @ (Draft::Draft4 | Draft::Draft6 | Draft::Draft201909 | Draft::Draft202012) => draft,
         _ => Draft::Draft7,
     }
-}
-
-fn check_keywords(document: &Value, draft: Draft) -> Result<(), Invalid> {
-    let checked = match draft {
-        Draft::Draft4 => jsonschema::draft4::meta::validate(document),
-        Draft::Draft6 => jsonschema::draft6::meta::validate(document),
-        Draft::Draft201909 => jsonschema::draft201909::meta::validate(document),
-        Draft::Draft202012 => jsonschema::draft202012::meta::validate(document),
-        _ => jsonschema::draft7::meta::validate(document),
-    };
-    checked.map_err(|error| Invalid::new(format!("at '{}': {error}", error.instance_path())))
 }
 
 fn unresolved(error: referencing::Error) -> Invalid {

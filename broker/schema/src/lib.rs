@@ -35,11 +35,15 @@ pub struct Source<'a> {
     pub rules: Rules,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Import<'a> {
     /// An Avro type's full name, a Protobuf import path, or the URI of a `$ref`.
     pub name: &'a str,
     pub text: &'a str,
+    /// The places of this import's own references among the imports.
+    pub references: Vec<usize>,
+    /// The schema itself refers to this import.
+    pub is_direct: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -150,6 +154,14 @@ impl Schema {
             Parsed::Avro(schema) => schema.check(payload),
             Parsed::Protobuf(schema) => schema.check(payload, message).map(drop),
             Parsed::Json(schema) => schema.check(payload),
+        }
+    }
+
+    /// Compiles the patterns that [`Self::check`] would compile at their first use. Returns the bytes that they take.
+    pub fn compile_patterns(&self) -> usize {
+        match &self.0 {
+            Parsed::Json(schema) => schema.compile_patterns(),
+            _ => 0,
         }
     }
 

@@ -3,6 +3,7 @@
 mod bounds;
 mod builtin;
 mod compare;
+mod json_names;
 mod option;
 mod print;
 mod render;
@@ -137,13 +138,21 @@ impl FileResolver for Files {
 
 fn read(path: &str, text: &str) -> Result<File, Invalid> {
     bounds::check_text(text)?;
-    let file = File::from_source(path, text).map_err(refused)?;
-    bounds::check_file(file.file_descriptor_proto())?;
-    if text.len() <= LOCATED_BYTES_MAX {
+    let file = File::from_source(path, text).map_err(|error| {
+        match error.to_string().ends_with("found 'edition'") {
+            true => Invalid::new(bounds::NO_EDITIONS),
+            false => refused(error),
+        }
+    })?;
+    if text.len() <= LOCATED_BYTES_MAX && !json_names::collide(file.file_descriptor_proto()) {
+        bounds::check_file(file.file_descriptor_proto())?;
         return Ok(file);
     }
     let mut descriptor = FileDescriptorProto::from(file);
+    // Before the check, which copies the descriptor into a far larger form.
     descriptor.source_code_info = None;
+    bounds::check_file(&descriptor)?;
+    json_names::separate(&mut descriptor);
     Ok(descriptor.into())
 }
 

@@ -1,5 +1,6 @@
 mod drawn_json;
 mod hostile;
+mod ordinary;
 mod payloads;
 mod text;
 
@@ -10,7 +11,11 @@ use super::*;
 fn parse_with(format: Format, text: &str, imports: &[(&str, &str)]) -> Result<Schema, Invalid> {
     let imports: Vec<_> = imports
         .iter()
-        .map(|(name, text)| Import { name, text })
+        .map(|(name, text)| Import {
+            name,
+            text,
+            ..Import::default()
+        })
         .collect();
     Schema::parse(Source {
         format,

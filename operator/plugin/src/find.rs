@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result, bail};
 use crds::broker_cluster::BrokerCluster;
 use kube::api::ListParams;
-use kube::config::{KubeConfigOptions, Kubeconfig};
-use kube::{Api, Client, Config, ResourceExt as _};
+use kube::{Api, Client, ResourceExt as _};
 
-use super::{Cluster, answer, is_hidden};
+use super::{Cluster, answer, is_hidden, kubeconfig};
 use operator::Parsed;
 use operator_migrate::{parse_cluster, parse_namespace};
 
@@ -33,26 +32,16 @@ pub struct Selection {
 impl Selection {
     /// A client, and the namespace to look in.
     pub(crate) async fn connect(&self) -> Result<(Client, String)> {
-        let config = Box::pin(self.config()).await;
+        let config = Box::pin(kubeconfig::load(
+            self.kubeconfig.as_deref(),
+            self.context.as_deref(),
+        ))
+        .await;
         let config = config.context("cannot load the kubeconfig; KUBECONFIG names its file")?;
         let namespace = self.namespace.as_ref();
         let namespace = namespace.unwrap_or(&config.default_namespace).clone();
         let client = Client::try_from(config).context("cannot use the kubeconfig")?;
         Ok((client, namespace))
-    }
-
-    async fn config(&self) -> Result<Config> {
-        let chosen = KubeConfigOptions {
-            context: self.context.clone(),
-            ..KubeConfigOptions::default()
-        };
-        Ok(match (&self.kubeconfig, &self.context) {
-            (Some(file), _) => {
-                Config::from_custom_kubeconfig(Kubeconfig::read_from(file)?, &chosen).await?
-            }
-            (None, Some(_)) => Config::from_kubeconfig(&chosen).await?,
-            (None, None) => Config::infer().await?,
-        })
     }
 
     /// Takes a cluster of another namespace only if neither a flag nor the context has chosen a namespace.

@@ -15,6 +15,7 @@ pub mod forward;
 
 mod credentials;
 mod find;
+mod kubeconfig;
 mod logs;
 mod redact;
 mod report;

@@ -1,6 +1,7 @@
 //! From JSON to a [`Schema`]. The JSON parser bounds the depth.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read as _;
 
 use serde_json::{Map, Value};
 
@@ -45,7 +46,7 @@ pub(super) fn parse(source: Source<'_>) -> Result<Schema, Invalid> {
 impl Parser {
     fn text(&mut self, text: &str) -> Result<Id, Invalid> {
         self.first = self.nodes.len();
-        self.value(parse_json(text)?, "")
+        self.value(parse_json(&without_comments(text))?, "")
     }
 
     fn value(&mut self, value: Value, namespace: &str) -> Result<Id, Invalid> {
@@ -304,4 +305,15 @@ fn check_unique<'a>(
         Some(name) => Err(Invalid::new(format!("{owner} has '{name}' twice"))),
         None => Ok(()),
     }
+}
+
+/// Avro's Java parser takes comments. A text with an unclosed one is returned as it is, for the JSON parser to refuse.
+fn without_comments(text: &str) -> String {
+    let mut stripped = String::with_capacity(text.len());
+    // A line comment needs its line end.
+    let lines = text.as_bytes().chain(&b"\n"[..]);
+    let mut reader = json_comments::CommentSettings::c_style().strip_comments(lines);
+    reader
+        .read_to_string(&mut stripped)
+        .map_or_else(|_| text.to_owned(), |_| stripped)
 }

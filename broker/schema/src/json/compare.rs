@@ -139,7 +139,7 @@ impl<'a> Comparison<'a> {
                 .into_iter()
                 .try_for_each(|value| self.accepts_value(wanted, value));
         }
-        let direct = self.implied(rule, written, depth);
+        let direct = self.implied(wanted, written, depth);
         if succeeded(direct.clone())? {
             return Ok(());
         }
@@ -224,20 +224,15 @@ impl<'a> Comparison<'a> {
         Ok(Some(cases))
     }
 
-    /// Whether `rule` follows from the writer's rules as they stand, without a look into their branches.
-    fn implied(
-        &mut self,
-        rule: &'a Rule,
-        written: &Written,
-        depth: usize,
-    ) -> Result<(), Difference> {
-        let known = self.rules(written);
+    /// Whether the rule `wanted` follows from the writer's rules as they stand, without a look into their branches.
+    fn implied(&mut self, wanted: Id, written: &Written, depth: usize) -> Result<(), Difference> {
+        let (rule, known) = (self.reader.rule(wanted), self.rules(written));
         let (is_implied, name, detail) = match rule {
             Rule::All(_) => return Ok(()),
             Rule::Any(_) | Rule::One(_) => return self.one_branch(rule, written, depth),
             Rule::Properties(properties) => return self.properties(properties, &known, depth),
             Rule::Items { first, rest } => return self.items(first, *rest, &known, depth),
-            Rule::Required(names) => return self.required(names, &known),
+            Rule::Required(names) => return self.required(wanted, names, &known),
             Rule::Types(types) => {
                 let lost = written.types.without(*types);
                 (

@@ -1,12 +1,14 @@
 //! From a document to its [`Rule`]s. A list of open subschemas takes the place of recursion, so a chain of `$ref` needs no stack.
 
 use std::cmp::Ordering::{self, Greater, Less};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use referencing::{Draft, Registry, Resolver};
 use serde_json::{Map, Value, json};
 
-use super::rule::{Bound, Id, Pattern, Properties, Rule, Types};
+use super::pattern::{self, Collector};
+use super::rule::{Bound, Id, Properties, Rule, Types};
 use super::{BASE, unresolved};
 use crate::Invalid;
 
@@ -28,8 +30,20 @@ const BOUNDS: [(&str, Types, Ordering); 10] = [
     ("maxProperties", Types::OBJECT, Less),
 ];
 
+pub(super) struct Compiled {
+    pub(super) rules: Vec<Rule>,
+    pub(super) root: Id,
+    pub(super) patterns: Arc<pattern::Set>,
+    pub(super) defaults: Defaults,
+}
+
+/// For a [`Rule::Required`], the properties of its object that have a `default`.
+pub(super) type Defaults = BTreeMap<Id, BTreeSet<String>>;
+
 struct Compiler<'r> {
     rules: Vec<Rule>,
+    patterns: Collector,
+    defaults: Defaults,
     /// By the address of the subschema.
     ids: BTreeMap<*const Value, Id>,
     open: Vec<(Id, Object<'r>)>,
@@ -42,7 +56,7 @@ struct Object<'r> {
     draft: Draft,
 }
 
-pub(super) fn compile(registry: &Registry<'_>) -> Result<(Vec<Rule>, Id), Invalid> {
+pub(super) fn compile(registry: &Registry<'_>) -> Result<Compiled, Invalid> {
     let base = referencing::uri::from_str(BASE).map_err(unresolved)?;
     let (document, resolver, draft) = registry
         .resolver(base)
@@ -51,6 +65,8 @@ pub(super) fn compile(registry: &Registry<'_>) -> Result<(Vec<Rule>, Id), Invali
         .into_inner();
     let mut compiler = Compiler {
         rules: vec![Rule::All(Vec::new())],
+        patterns: Collector::default(),
+        defaults: Defaults::new(),
         ids: BTreeMap::new(),
         open: Vec::new(),
     };
@@ -68,7 +84,12 @@ pub(super) fn compile(registry: &Registry<'_>) -> Result<(Vec<Rule>, Id), Invali
     for id in 0..heights.len() {
         height(&compiler.rules, id, &mut heights, 0)?;
     }
-    Ok((compiler.rules, root))
+    Ok(Compiled {
+        rules: compiler.rules,
+        root,
+        patterns: compiler.patterns.finish(),
+        defaults: compiler.defaults,
+    })
 }
 
 /// The longest chain of operands below a rule. A cycle is a chain without end.
@@ -110,6 +131,12 @@ impl<'r> Object<'r> {
             .and_then(Value::as_object)
             .into_iter()
             .flatten()
+    }
+
+    fn defaulted(&self) -> BTreeSet<String> {
+        let properties = self.entries("properties");
+        let defaulted = properties.filter(|(_, schema)| schema.get("default").is_some());
+        defaulted.map(|(name, _)| name.clone()).collect()
     }
 }
 
@@ -195,7 +222,7 @@ impl<'r> Compiler<'r> {
         if !parts.is_empty() && object.draft <= Draft::Draft7 {
             return Ok(parts);
         }
-        let mut rules = assertions(object);
+        let mut rules = assertions(object, &mut self.patterns);
         rules.extend(self.properties(object)?);
         rules.extend(self.items(object)?);
         rules.extend(self.children(object, "anyOf")?.map(Rule::Any));
@@ -209,7 +236,12 @@ impl<'r> Compiler<'r> {
             rules.push(Rule::Not(self.child(object, value)?));
         }
         rules.extend(self.opaque(object)?);
-        parts.extend(rules.into_iter().map(|rule| self.add(rule)));
+        for rule in rules {
+            if matches!(rule, Rule::Required(_)) {
+                self.defaults.insert(self.rules.len(), object.defaulted());
+            }
+            parts.push(self.add(rule));
+        }
         parts.extend(self.children(object, "allOf")?.unwrap_or_default());
         for keyword in ["unevaluatedProperties", "unevaluatedItems"] {
             if let Some(value) = object.get(keyword) {
@@ -235,7 +267,7 @@ impl<'r> Compiler<'r> {
         for (pattern, value) in object.entries("patternProperties") {
             properties
                 .patterns
-                .push((Pattern::new(pattern), self.child(object, value)?));
+                .push((self.patterns.pattern(pattern), self.child(object, value)?));
         }
         let keywords = ["properties", "patternProperties", "additionalProperties"];
         let is_given = keywords.iter().any(|keyword| object.get(keyword).is_some());
@@ -307,7 +339,7 @@ fn opaque(keyword: &'static str, value: Value, parts: Vec<Id>) -> Rule {
 }
 
 /// The keywords without subschemas. One whose value has a wrong type is left out; the meta-schema refuses it in a new schema.
-fn assertions(object: &Object<'_>) -> Vec<Rule> {
+fn assertions(object: &Object<'_>, patterns: &mut Collector) -> Vec<Rule> {
     let mut rules = Vec::new();
     if let Some(given) = object.get("type") {
         let names = given
@@ -360,7 +392,7 @@ fn assertions(object: &Object<'_>) -> Vec<Rule> {
         object
             .get("pattern")
             .and_then(Value::as_str)
-            .map(Pattern::new)
+            .map(|text| patterns.pattern(text))
             .map(Rule::Pattern),
     );
     if object.get("uniqueItems") == Some(&Value::Bool(true)) {

@@ -64,7 +64,7 @@ impl Evaluation<'_> {
             (Rule::MultipleOf(of), Value::Number(number)) => Some(rule::is_multiple(number, of)),
             (Rule::Pattern(pattern), Value::String(text)) => {
                 self.budget.spend(pattern.cost(text), depth)?;
-                pattern.matches(text)
+                pattern.matches(text).ok()
             }
             (Rule::Unique, Value::Array(items)) => (items.len() < 2).then_some(true),
             (Rule::Required(names), Value::Object(members)) => {

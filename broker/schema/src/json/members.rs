@@ -15,16 +15,23 @@ const USE_LENIENT: &str =
     "set compatibilityPolicy to LENIENT (Lenient in a manifest) to allow this";
 
 impl Comparison<'_> {
+    /// As in Confluent's registry, the reader is expected to fill in a default.
     pub(super) fn required(
         &mut self,
+        wanted: Id,
         names: &BTreeSet<String>,
         known: &[&Rule],
     ) -> Result<(), Difference> {
         self.budget.spend(names.len() * known.len(), 0)?;
-        match names.iter().find(|name| !is_required(name, known)) {
+        let defaults = self.reader.defaults.get(&wanted);
+        let has_default = |name: &String| defaults.is_some_and(|names| names.contains(name));
+        match names
+            .iter()
+            .find(|name| !is_required(name, known) && !has_default(name))
+        {
             Some(name) => Err(Difference::new(
                 "REQUIRED_PROPERTY_ADDED",
-                "only the reader requires this property",
+                "only the reader requires this property; give it a default, or make it optional",
             )
             .at(name)),
             None => Ok(()),

@@ -3,10 +3,10 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::OnceLock;
 
-use regex::{Regex, RegexBuilder};
 use serde_json::{Number, Value};
+
+use super::pattern::Pattern;
 
 /// An index into the rules of one schema.
 pub(super) type Id = usize;
@@ -61,13 +61,6 @@ pub(super) struct Properties {
     pub(super) named: BTreeMap<String, Id>,
     pub(super) patterns: Vec<(Pattern, Id)>,
     pub(super) others: Id,
-}
-
-#[derive(Debug)]
-pub(super) struct Pattern {
-    pub(super) text: String,
-    /// `None` for what the linear-time engine lacks, such as look-around.
-    compiled: OnceLock<Option<Regex>>,
 }
 
 impl Types {
@@ -202,7 +195,7 @@ impl Properties {
     pub(super) fn rules_for(&self, name: &str) -> Option<Vec<Id>> {
         let mut rules: Vec<Id> = self.named.get(name).copied().into_iter().collect();
         for (pattern, rule) in &self.patterns {
-            if pattern.matches(name)? {
+            if pattern.matches(name).ok()? {
                 rules.push(*rule);
             }
         }
@@ -220,48 +213,6 @@ impl Properties {
                 .find(|(pattern, _)| pattern.text == text)?
                 .1,
         )
-    }
-}
-
-impl Pattern {
-    const COMPILED_BYTES_MAX: usize = 128 << 10;
-
-    pub(super) fn new(text: &str) -> Self {
-        Self {
-            text: text.to_owned(),
-            compiled: OnceLock::new(),
-        }
-    }
-
-    /// The steps that a match counts for. The first one compiles the pattern, and keeps it in memory.
-    pub(super) fn cost(&self, text: &str) -> usize {
-        1 + text.len() / 16
-            + if self.compiled.get().is_none() {
-                10_000
-            } else {
-                0
-            }
-    }
-
-    pub(super) fn matches(&self, text: &str) -> Option<bool> {
-        let compiled = self.compiled.get_or_init(|| {
-            // In ECMAScript these two classes are ASCII.
-            let ascii = self
-                .text
-                .replace(r"\d", "[0-9]")
-                .replace(r"\w", "[0-9A-Za-z_]");
-            let pattern = if self.text.contains(r"\\") {
-                &self.text
-            } else {
-                &ascii
-            };
-            let mut builder = RegexBuilder::new(pattern);
-            builder
-                .size_limit(Self::COMPILED_BYTES_MAX)
-                .dfa_size_limit(Self::COMPILED_BYTES_MAX);
-            builder.build().ok()
-        });
-        compiled.as_ref().map(|regex| regex.is_match(text))
     }
 }
 

@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 
 use super::Schema;
 use super::evaluate::{is_same, measure};
-use super::rule::{self, Id, Pattern, Properties, Rule, Types};
+use super::pattern::Pattern;
+use super::rule::{self, Id, Properties, Rule, Types};
 use crate::payload::{JSON_BYTES_MAX, Mismatch, Steps};
 
 /// Rules within each other. One level of a payload takes two or three.
@@ -114,9 +115,10 @@ impl Validation<'_> {
     }
 
     pub(super) fn matches(&mut self, pattern: &Pattern, text: &str) -> Result<bool, Failure> {
-        self.spend(1 + text.len() / 4)?;
-        pattern.matches(text).ok_or_else(|| {
-            Failure::Stopped(Mismatch::new(format!("the pattern '{}' cannot be checked: it is too large, or needs look-around or back-references", pattern.text)))
+        self.spend(pattern.cost(text))?;
+        pattern.matches(text).map_err(|cause| {
+            let detail = format!("a pattern cannot be checked: {cause}: {}", pattern.text);
+            Failure::Stopped(Mismatch::new(detail))
         })
     }
 

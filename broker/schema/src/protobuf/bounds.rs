@@ -14,15 +14,24 @@ use crate::{Invalid, NAME_BYTES_MAX};
 const BRACKETS_MAX: usize = 40;
 /// Messages, enums, enum values, fields and methods of one file.
 const DEFINITIONS_MAX: usize = 20_000;
+/// `=`, `{` and `,` in a text. The parser takes memory for each, before [`DEFINITIONS_MAX`] can be checked.
+const MARKS_MAX: usize = 2 * DEFINITIONS_MAX;
 /// The parts of an option's name. The compiler nests one message for each.
 const OPTION_PARTS_MAX: usize = 8;
 /// `import public` in a file and its imports. The compiler follows every path through them.
 pub(super) const PUBLIC_IMPORTS_MAX: usize = 64;
 
+pub(super) const NO_EDITIONS: &str = "editions are not supported; use the syntax proto2 or proto3";
+
 pub(super) fn check_text(text: &str) -> Result<(), Invalid> {
     let (mut rest, mut open) = (text.chars(), 0_usize);
+    let mut marks = 0;
     while let Some(next) = rest.next() {
         let after = rest.as_str();
+        marks += usize::from(matches!(next, '=' | '{' | ','));
+        if marks > MARKS_MAX {
+            return Err(too_many_definitions());
+        }
         match next {
             '{' | '[' | '<' | '(' => open += 1,
             '}' | ']' | '>' | ')' => open = open.saturating_sub(1),
@@ -60,9 +69,7 @@ fn skip_string(rest: &mut std::str::Chars<'_>, quote: char) {
 
 pub(super) fn check_file(file: &FileDescriptorProto) -> Result<(), Invalid> {
     if !matches!(file.syntax(), "" | "proto2" | "proto3") {
-        return Err(Invalid::new(
-            "editions are not supported; use the syntax proto2 or proto3",
-        ));
+        return Err(Invalid::new(NO_EDITIONS));
     }
     let scope = file.package().len();
     let mut sizes = Sizes::default();
@@ -97,11 +104,15 @@ pub(super) fn check_file(file: &FileDescriptorProto) -> Result<(), Invalid> {
         )));
     }
     if sizes.definitions + options.len() > DEFINITIONS_MAX {
-        return Err(Invalid::new(format!(
-            "the file has more than {DEFINITIONS_MAX} types, fields, values and options; split it"
-        )));
+        return Err(too_many_definitions());
     }
     Ok(())
+}
+
+fn too_many_definitions() -> Invalid {
+    Invalid::new(format!(
+        "the file has more than {DEFINITIONS_MAX} types, fields, values and options; split it"
+    ))
 }
 
 /// A compiler has made the descriptor, so it has no option in source form. Such an option would pass [`check_text`] by.

@@ -55,8 +55,12 @@ fn json_rules_that_multiply_or_never_end_are_stopped() {
 #[test]
 fn a_pattern_that_cannot_be_evaluated_refuses_the_payload() {
     assert!(
-        refusal(Format::Json, r#"{"not":{"pattern":"(?=a)"}}"#, br#""a""#)
-            .contains("cannot be checked")
+        refusal(
+            Format::Json,
+            r#"{"not":{"pattern":"^a(b{100}){100}c$"}}"#,
+            br#""a""#
+        )
+        .contains("cannot be checked")
     );
 }
 

@@ -1,6 +1,7 @@
 //! `millrace schema`. It speaks Confluent's REST API, so it can read another registry too.
 
 mod delete;
+mod file;
 mod mode;
 mod registry;
 mod transfer;
@@ -210,7 +211,8 @@ async fn check(registry: &Registry, format: Format, source: &Source) -> Result<(
 impl Source {
     fn body(&self) -> Result<Value> {
         let file = self.file.display();
-        let bytes = std::fs::read(&self.file)
+        const MIB_MAX: u64 = 16;
+        let bytes = file::read(&self.file, MIB_MAX)
             .with_context(|| format!("cannot read {file}; the arguments are SUBJECT FILE"))?;
         let text = String::from_utf8(bytes).with_context(|| format!("save {file} as UTF-8"))?;
         // A comment ends at a line feed, so it would swallow a file with the line ends of classic Mac OS.

@@ -63,8 +63,10 @@ pub(super) async fn import(
     file: &Path,
     is_forced: bool,
 ) -> Result<()> {
-    let text =
-        std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
+    const MIB_MAX: u64 = 256;
+    let text = super::file::read(file, MIB_MAX)
+        .and_then(|bytes| String::from_utf8(bytes).map_err(std::io::Error::other))
+        .with_context(|| format!("cannot read {}", file.display()))?;
     let export: Export =
         serde_json::from_str(text.trim_start_matches('\u{feff}')).with_context(|| {
             format!(
