@@ -243,3 +243,25 @@ def test_the_console_works_under_the_prefix_of_a_proxy(read_only, browser):
         assert [cookie["path"] for cookie in tab.page.context.cookies()] == ["/mq/console"]
         tab.page.close()
         proxy.shutdown()
+
+
+def test_a_form_needs_the_rights_of_its_effect_on_a_topic(start):
+    everything = {"vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}
+    grants = [*acls("Read"), {"resource": "Topic", "name": "mine", "operations": ["Write"]}]
+    resources = [resource("User", "ann", {"tags": ["management"], "permissions": [everything], "acls": grants}),
+                 resource("EventContract", "unattached", {})]
+    cluster = start(1, "--tls", manifests=yaml.safe_dump_all(json.loads(json.dumps(resources))))
+    cluster.env = {key: value for key, value in cluster.env.items() if not key.startswith("MILLRACE_")} | {"MILLRACE_CREDENTIALS": str(cluster.data / "users/admin")}
+    for command in ("topic put billing.dlq", "topic put mine", "queue put log --type stream", "queue put plain", "queue put letters"):
+        cluster.run(*command.split())
+    ann, job = session_of(cluster, "ann"), {"id": "job", "counted": "1"}
+    limit = {"shown": "", "arguments": "x-max-length-bytes=1"}
+    statuses = {
+        "send letters elsewhere": ann.request("replay?kind=topic&name=billing.dlq&to=mine", job).status,
+        "limit a stream": ann.request("queue-edit?kind=queue&name=log", limit).status,
+        "replay to a stream": ann.request("replay?kind=queue&name=letters&source=log", job).status,
+        "see a contract without objects": ann.request("contract?name=unattached").status,
+    }
+    assert statuses == dict.fromkeys(statuses, 403) | {"see a contract without objects": 404}
+    assert ann.request("queue-edit?kind=queue&name=plain", limit).status == 303
+    assert ann.request("replay?kind=queue&name=letters&source=plain", job).status == 303

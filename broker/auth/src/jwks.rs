@@ -46,7 +46,8 @@ impl Provider {
         let mut keys = self.keys.subscribe();
         let known = keys.borrow().clone();
         let verified = verify(known);
-        if verified != Err(Rejected::UnknownKey) {
+        // A provider may put a new key under the old id, or use no ids.
+        if !matches!(verified, Err(Rejected::UnknownKey | Rejected::Signature)) {
             return verified;
         }
         self.wanted.notify_one();
@@ -64,8 +65,13 @@ impl Provider {
                 .unwrap_or_else(|late| Err(late.into()));
             match fetched {
                 Ok(keys) => {
+                    if keys.is_empty() && !has_failed {
+                        tracing::warn!(
+                            "sasl.oauthbearer.jwks.endpoint.url has no RSA, P-256, P-384 or Ed25519 key for signatures; all tokens are refused"
+                        );
+                    }
+                    has_failed = keys.is_empty();
                     self.keys.send_replace(Arc::new(keys));
-                    has_failed = false;
                 }
                 Err(error) => {
                     if !std::mem::replace(&mut has_failed, true) {
@@ -140,7 +146,67 @@ impl Provider {
                 }
             }
         }
-        Ok(KeySet::parse(&json)
-            .ok_or("the answer has no RSA, P-256, P-384 or Ed25519 key for signatures")?)
+        Ok(KeySet::parse(&json).ok_or("the answer is no JSON object with a list of keys")?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::jwt::Expected;
+    use crate::testing::Issuer;
+
+    #[tokio::test]
+    async fn a_new_key_under_the_old_id_is_fetched_and_a_withdrawn_one_ends() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("jwks.json");
+        let provider = Provider::new(OAuth {
+            jwks_url: format!("file://{}", file.display()),
+            truststore: None,
+            refresh: Duration::from_secs(3_600),
+            expected: Expected {
+                issuer: None,
+                audiences: Vec::new(),
+                name_claim: "sub".to_owned(),
+                skew_s: 0,
+            },
+        });
+        let (old, new) = (Issuer::new("k"), Issuer::new("k"));
+        let verify = async |issuer: &Issuer| {
+            let token = issuer.sign(&json!({"sub": "ann", "exp": i32::MAX}));
+            provider.verify(token.as_bytes()).await.map(drop)
+        };
+        // The token that asks for the fetch may stop waiting before it ends.
+        let publish = async |keys: &str, asking: &Issuer| {
+            let mut fetched = provider.keys.subscribe();
+            std::fs::write(&file, keys).unwrap();
+            let _asked = verify(asking).await;
+            timeout(Duration::from_secs(60), fetched.changed())
+                .await
+                .unwrap()
+                .unwrap();
+        };
+        let steps = async {
+            provider
+                .keys
+                .subscribe()
+                .wait_for(|keys| !keys.is_empty())
+                .await
+                .unwrap();
+            assert_eq!(verify(&old).await, Ok(()));
+            publish(&new.jwks(), &new).await;
+            assert_eq!(verify(&new).await, Ok(()));
+            publish("<html>", &old).await;
+            assert_eq!(verify(&new).await, Ok(()));
+            publish(r#"{"keys":[]}"#, &old).await;
+            assert_eq!(verify(&new).await, Err(Rejected::UnknownKey));
+        };
+        std::fs::write(&file, old.jwks()).unwrap();
+        tokio::select! {
+            () = provider.follow() => {}
+            () = steps => {}
+        }
     }
 }

@@ -84,11 +84,15 @@ pub fn looks_like_token(text: &[u8]) -> bool {
 }
 
 impl KeySet {
-    /// Leaves out keys of unknown types and keys for encryption. `None` if no key is left.
+    /// Leaves out keys of unknown types and keys for encryption. `None` if the text is no key set.
     pub fn parse(json: &[u8]) -> Option<Self> {
         let set: Value = serde_json::from_slice(json).ok()?;
         let keys = set.get("keys")?.as_array()?.iter().filter_map(Key::parse);
-        Some(Self(keys.take(KEYS_MAX).collect())).filter(|set| !set.0.is_empty())
+        Some(Self(keys.take(KEYS_MAX).collect()))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// # Errors

@@ -28,6 +28,7 @@ mod settings;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod throttle;
+pub mod topics;
 mod users;
 
 pub use attempts::{Attempts, Outcomes};

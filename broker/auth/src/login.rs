@@ -9,7 +9,7 @@ use machine::metadata::image::Image;
 use tokio::time::Instant;
 
 /// Tag of users who may do everything in the management API.
-const ADMINISTRATOR: &str = "administrator";
+pub(crate) const ADMINISTRATOR: &str = "administrator";
 /// A longer life than this counts as this long, so that it fits every clock.
 const LIFETIME_MAX: Duration = Duration::from_secs(10 * 365 * 86_400);
 

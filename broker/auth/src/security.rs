@@ -1,6 +1,7 @@
 //! Authenticates the clients of every front, and signals changes of access.
 
 mod changes;
+mod handshake;
 mod header;
 mod password;
 mod session;
@@ -46,6 +47,7 @@ struct Inner {
     audit: Audit,
     metrics: Metrics,
     throttle: Mutex<Throttle>,
+    handshake_lines: Mutex<handshake::Lines>,
     derivations: password::Derivations,
     local_sessions: Mutex<Sessions>,
     changes: watch::Receiver<()>,
@@ -98,6 +100,7 @@ impl Security {
                 .unwrap_or_default(),
             metrics,
             throttle: Mutex::default(),
+            handshake_lines: Mutex::default(),
             derivations: password::Derivations::default(),
             local_sessions: Mutex::default(),
             changes,

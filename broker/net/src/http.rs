@@ -23,9 +23,13 @@ use super::{PendingLogin, PendingLogins, Transport};
 /// Bytes of a request's headers, and of what is read or written at once.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
 
-#[derive(Clone, Debug)]
+/// Learns of each connection that ends in its handshake.
+pub type OnFailedHandshake = Arc<dyn Fn(SocketAddr, &std::io::Error) + Send + Sync>;
+
+#[derive(Clone)]
 pub struct Server {
     pub transport: Transport,
+    pub on_failed_handshake: OnFailedHandshake,
     /// `None`: connections are never evicted.
     pub pending: Option<PendingLogins>,
     pub handshake_timeout: Duration,
@@ -92,7 +96,7 @@ impl Server {
         let Some(stream) = self.stop.run_until_cancelled(opening).await else {
             return Ok(());
         };
-        let stream = stream??;
+        let stream = stream?.inspect_err(|error| (self.on_failed_handshake)(address, error))?;
         if let Some(pending) = &pending {
             pending.progress();
         }

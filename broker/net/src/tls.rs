@@ -6,6 +6,7 @@
 mod hello;
 mod material;
 mod pem;
+mod refusal;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -27,6 +28,7 @@ use super::{Certificate, Stream};
 pub use hello::{Hello, begins};
 pub use material::Unusable;
 use material::{Loaded, Material};
+pub use refusal::refusal;
 pub use settings::{ClientAuth, Settings, Source};
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);

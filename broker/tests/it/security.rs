@@ -94,6 +94,9 @@ impl Secured {
         if kind == Listener::Management {
             return self.cluster.management(broker).parse().unwrap();
         }
+        if kind == Listener::Registry {
+            return self.cluster.registry(broker).parse().unwrap();
+        }
         let image = self.cluster.metadata(self.guide).image();
         let mut endpoints = image.brokers[&BrokerId(broker.try_into().unwrap())]
             .endpoints

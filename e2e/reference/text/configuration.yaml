@@ -17,7 +17,7 @@ descriptions:
   message.timestamp.after.max.ms: Maximum time by which a record's timestamp may be ahead of the broker's clock.
   message.timestamp.before.max.ms: Maximum time by which a record's timestamp may be behind the broker's clock.
   message.timestamp.type: "`CreateTime` keeps the producer's timestamps, and `LogAppendTime` replaces them with the broker's time."
-  millrace.dead.letter: Whether metrics and alerts treat the topic as a dead-letter topic. Without the key, they do if its name ends in `.dlq`, `-dlq`, `_dlq`, `.DLQ`, `-DLQ` or `.dead-letter`.
+  millrace.dead.letter: Whether metrics and alerts treat the topic as a dead-letter topic. Without the key, they do if its name ends in `.dlq`, `-dlq`, `_dlq`, `.DLQ`, `-DLQ`, `.dead-letter`, `-dlt` or `.DLT`.
   millrace.delivery.at.max.ms: Maximum time by which the `millrace-deliver-at` header of a record may lie in the future.
   millrace.delivery.delay.ms: Time from the append of a record until consumers can read it. With a delay, records carry the broker's append time.
   millrace.delivery.held.bytes: Maximum bytes of records in a partition that wait for their `millrace-deliver-at` time. Further such records get a retriable error.

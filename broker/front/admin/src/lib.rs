@@ -135,6 +135,7 @@ pub fn serve(
         let accepting = listeners.into_iter().map(|(socket, listener)| {
             let server = http::Server {
                 transport: listener.transport.clone(),
+                on_failed_handshake: opening.on_failed_handshake(&listener),
                 pending: (listener.protocol != Protocol::Plaintext).then(|| pending.clone()),
                 handshake_timeout: opening.handshake_timeout(),
                 idle_timeout: IDLE_TIMEOUT,

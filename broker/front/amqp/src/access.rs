@@ -7,7 +7,6 @@ mod topics;
 use std::sync::Arc;
 
 use broker_auth::{Login, Origin, Permissions};
-use machine::access::acl::Operation;
 use machine::access::{Action, Rights};
 use machine::metadata::image::{Exchange, ExchangeKind, Vhost};
 use machine::metadata::user::Granted;
@@ -19,8 +18,6 @@ use crate::tracking::Which;
 
 /// Tag of users who may publish in the name of others.
 const IMPERSONATOR: &str = "impersonator";
-/// The virtual host whose permissions hold for topics that belong to no other.
-const TOPICS_OF: &str = "/";
 
 /// An action that is refused, in RabbitMQ's words.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -54,9 +51,12 @@ pub(super) struct Access {
     pub(super) login: Login,
     pub(super) permissions: Permissions,
     known: Mutex<Option<Known>>,
+    /// In the last other virtual host that owned a topic of this connection.
+    elsewhere: Mutex<Option<Known>>,
 }
 
 struct Known {
+    name: Box<str>,
     vhost: Arc<Vhost>,
     granted: Granted,
     rights: Rights,
@@ -110,6 +110,7 @@ impl Access {
             permissions: Permissions::new(&front.security, origin, &login),
             login,
             known: Mutex::new(None),
+            elsewhere: Mutex::new(None),
         }
     }
 
@@ -119,7 +120,28 @@ impl Access {
 
     /// Asks the rights that hold in `vhost` as it is now.
     fn ask(&self, name: &str, vhost: &Arc<Vhost>, ask: impl FnOnce(&mut Rights) -> bool) -> bool {
-        let mut known = self.known.lock();
+        self.ask_of(&self.known, name, vhost, ask)
+    }
+
+    /// As [`Self::ask`], in a virtual host that is not the connection's.
+    fn ask_elsewhere(
+        &self,
+        name: &str,
+        vhost: &Arc<Vhost>,
+        ask: impl FnOnce(&mut Rights) -> bool,
+    ) -> bool {
+        self.elsewhere.lock().take_if(|known| *known.name != *name);
+        self.ask_of(&self.elsewhere, name, vhost, ask)
+    }
+
+    fn ask_of(
+        &self,
+        known: &Mutex<Option<Known>>,
+        name: &str,
+        vhost: &Arc<Vhost>,
+        ask: impl FnOnce(&mut Rights) -> bool,
+    ) -> bool {
+        let mut known = known.lock();
         let is_newest = known
             .as_ref()
             .is_some_and(|known| Arc::ptr_eq(&known.vhost, vhost));
@@ -130,6 +152,7 @@ impl Access {
                 known => {
                     let (user, trusted) = (&self.login.name, self.login.is_trusted());
                     *known = Some(Known {
+                        name: name.into(),
                         vhost: Arc::clone(vhost),
                         rights: Rights::new(user, name, &granted, trusted),
                         granted,
@@ -180,38 +203,6 @@ impl Client {
             Resource::Exchange(_) => "exchange",
         };
         Err(self.denied(action, format!("{kind} '{name}'")))
-    }
-
-    /// Whether a queue of this virtual host may show, or be fed from, one of Kafka's topics. Those whose names begin
-    /// with its own belong to it, and all to `/`: for another one the permissions there count. With an authorizer the topic's
-    /// ACLs count instead.
-    pub(super) fn may_topic(&self, action: Action, topic: &str) -> Result<(), Denied> {
-        if self.access.permissions.origin.listener.checks_acls {
-            let operation = if action == Action::Read {
-                Operation::Read
-            } else {
-                Operation::Write
-            };
-            return self.may_by_acl(operation, topic);
-        }
-        let prefix = topic.strip_prefix(&*self.vhost);
-        let is_own = *self.vhost == *TOPICS_OF || prefix.is_some_and(|rest| rest.starts_with('.'));
-        let allowed = if is_own {
-            let ask = |rights: &mut Rights| rights.allow(action, topic);
-            self.access.ask(&self.vhost, &self.vhost(), ask)
-        } else {
-            let image = self.front.metadata.image();
-            let login = &self.access.login;
-            image.vhosts.get(TOPICS_OF).is_some_and(|vhost| {
-                let granted = vhost.granted(&login.name);
-                let mut rights = Rights::new(&login.name, TOPICS_OF, &granted, login.is_trusted());
-                rights.allow(action, topic)
-            })
-        };
-        if allowed {
-            return Ok(());
-        }
-        Err(self.denied(action, format!("topic '{topic}'")))
     }
 
     /// Whether the user may publish or bind to an exchange by this routing key: asked of topic exchanges only.

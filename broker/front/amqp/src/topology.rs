@@ -193,7 +193,7 @@ impl BindingRequest {
 pub(super) async fn bind(client: &Client, request: BindingRequest) -> Result<(), Error> {
     let source = check_ends(client, &request)?;
     if let Destination::Queue(name) = &request.destination {
-        client.may_use_stream(Operation::Write, &*client.queue(name)?)?;
+        client.may_reach_topic(Operation::Write, &*client.queue(name)?)?;
     }
     arguments::check_binding(&source, &request.arguments)?;
     if request.is_met(&client.vhost()) {

@@ -3,16 +3,16 @@
 //! Queues and exchanges go by RabbitMQ's permissions. Topics and groups go by their ACLs. Without an authorizer they go
 //! by the permissions of the virtual host `/`, as they do for an AMQP client.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub(crate) use broker_auth::topics::behind as topic_behind;
+use broker_auth::topics::{self, DEFAULT_VHOST, Use, action};
 use broker_auth::{Login, Permissions};
-use machine::access::acl::{CLUSTER, Operation, ResourceType};
+use machine::access::acl::{Operation, ResourceType};
 use machine::access::{Action, Rights};
-use machine::metadata::image::{Image, Queue, QueueKind};
-use machine::metadata::topology::{SOURCE_TOPIC, retention};
-use machine::value::Value;
+use machine::metadata::image::Image;
 
 use crate::object::{Kind, Object};
 use crate::problem::{Problem, Result};
@@ -31,7 +31,6 @@ pub(crate) struct Access {
     permissions: Permissions,
     /// By virtual host.
     rights: RefCell<BTreeMap<Arc<str>, Rights>>,
-    queues_by_topic: OnceCell<BTreeMap<Arc<str>, Arc<Queue>>>,
 }
 
 impl Role {
@@ -52,7 +51,6 @@ impl Access {
             login,
             permissions,
             rights: RefCell::default(),
-            queues_by_topic: OnceCell::new(),
         }
     }
 
@@ -88,7 +86,11 @@ impl Access {
         let Some(object) = self.denied(operation, object) else {
             return Ok(());
         };
-        let (vhost, _) = self.permission_name(object);
+        let vhost = match object.kind {
+            Kind::Queue | Kind::Exchange => object.vhost.into(),
+            Kind::Group => DEFAULT_VHOST.into(),
+            Kind::Topic => topic_use(operation, object).permission_name(&self.image).0,
+        };
         let needed = match action(operation) {
             _ if self.has_acls() && !object.kind.is_amqp() => {
                 format!("an ACL for {operation:?} on the {object}")
@@ -116,7 +118,7 @@ impl Access {
         if !is_allowed {
             return Some(object);
         }
-        if object.kind != Kind::Queue || operation != Operation::Read || !self.has_acls() {
+        if object.kind != Kind::Queue {
             return None;
         }
         let queue = self
@@ -125,7 +127,8 @@ impl Access {
             .get(object.vhost)?
             .queues
             .get(object.name)?;
-        self.denied(operation, Object::topic(topic_behind(&self.image, queue)?))
+        let topic = topics::reached(&self.image, &self.permissions, operation, queue)?;
+        self.denied(operation, Object::topic(topic))
     }
 
     fn allows_in_kafka(&self, operation: Operation, object: Object<'_>) -> bool {
@@ -137,48 +140,30 @@ impl Access {
         if operation == Operation::Create && object.name.starts_with("__") {
             return false;
         }
-        if self.has_acls() {
-            let allows = |resource, name| {
-                self.permissions
-                    .allowed(&self.image, resource, name)
-                    .contains(operation)
-            };
-            return match (object.kind, operation) {
-                (Kind::Group, _) => allows(ResourceType::Group, object.name),
-                (_, Operation::Create | Operation::Delete) => {
-                    allows(ResourceType::Topic, object.name)
-                        || allows(ResourceType::Cluster, CLUSTER)
-                }
-                _ => allows(ResourceType::Topic, object.name),
-            };
+        if action(operation).is_none() && self.is(Role::Monitoring) && !self.has_acls() {
+            return true;
         }
-        // The brokers' own topics hold data of all virtual hosts.
-        let is_internal = object.kind == Kind::Topic && object.name.starts_with("__");
-        let (vhost, name) = self.permission_name(object);
-        let allows = |action| !is_internal && self.allows(vhost, action, name);
+        if object.kind == Kind::Topic {
+            let permits = |vhost: &str, action, name: &str| self.allows(vhost, action, name);
+            return topic_use(operation, object).is_allowed(
+                &self.image,
+                &self.login,
+                &self.permissions,
+                permits,
+            );
+        }
+        if self.has_acls() {
+            let allowed = self
+                .permissions
+                .allowed(&self.image, ResourceType::Group, object.name);
+            return allowed.contains(operation);
+        }
+        let allows = |action| self.allows(DEFAULT_VHOST, action, object.name);
         match action(operation) {
             Some(action) => allows(action),
-            None => {
-                self.is(Role::Monitoring)
-                    || [Action::Read, Action::Write, Action::Configure]
-                        .into_iter()
-                        .any(allows)
-            }
-        }
-    }
-
-    /// The virtual host and the name that permissions match. A topic that holds the messages of a queue goes by that queue.
-    fn permission_name<'a>(&'a self, object: Object<'a>) -> (&'a str, &'a str) {
-        match object.kind {
-            Kind::Queue | Kind::Exchange => (object.vhost, object.label()),
-            Kind::Group => ("/", object.name),
-            Kind::Topic => {
-                let queue = self
-                    .queues_by_topic
-                    .get_or_init(|| queues_by_topic(&self.image))
-                    .get(object.name);
-                queue.map_or(("/", object.name), |queue| (&queue.vhost, &queue.name))
-            }
+            None => [Action::Read, Action::Write, Action::Configure]
+                .into_iter()
+                .any(allows),
         }
     }
 
@@ -200,37 +185,10 @@ impl Access {
     }
 }
 
-/// The topic of a stream, or the topic that feeds a queue.
-pub(crate) fn topic_behind<'a>(image: &'a Image, queue: &'a Queue) -> Option<&'a str> {
-    match (queue.kind, queue.arguments.get(SOURCE_TOPIC)) {
-        (QueueKind::Stream { topic, .. }, _) => Some(&image.topics.get(&topic)?.name),
-        (_, Some(Value::String(source))) => Some(source),
-        _ => None,
-    }
-}
-
-/// The streams with topics of their own, and the queues that retain their messages.
-fn queues_by_topic(image: &Image) -> BTreeMap<Arc<str>, Arc<Queue>> {
-    let queues = image
-        .vhosts
-        .values()
-        .flat_map(|vhost| vhost.queues.values().chain(vhost.histories.values()));
-    let with_topic = queues.filter_map(|queue| {
-        let topic = match queue.kind {
-            QueueKind::Stream { topic, owned } => owned.then_some(topic),
-            _ => retention::topic_of(image, queue),
-        };
-        Some((image.topics.get(&topic?)?.name.clone(), queue.clone()))
-    });
-    with_topic.collect()
-}
-
-/// `None` for an operation that only describes.
-fn action(operation: Operation) -> Option<Action> {
-    match operation {
-        Operation::Describe | Operation::DescribeConfigs => None,
-        Operation::Read => Some(Action::Read),
-        Operation::Write => Some(Action::Write),
-        _ => Some(Action::Configure),
+fn topic_use(operation: Operation, topic: Object<'_>) -> Use<'_> {
+    Use {
+        operation,
+        topic: topic.name,
+        vhost: DEFAULT_VHOST,
     }
 }

@@ -14,7 +14,7 @@ pub(super) fn routes() -> Router<Api> {
     Router::new()
         .route("/overview", get(overview))
         .route("/cluster-name", get(cluster_name))
-        .route("/feature-flags", get(nothing))
+        .route("/feature-flags", get(feature_flags))
         .route("/deprecated-features", get(nothing))
         .route("/deprecated-features/used", get(nothing))
         .route("/extensions", get(nothing))
@@ -27,7 +27,33 @@ pub(super) async fn index() -> Html<&'static str> {
     )
 }
 
-/// Nothing is extended, and features follow the cluster's level.
+/// The flags of RabbitMQ whose features are here. Frameworks such as NServiceBus do not start without them.
+async fn feature_flags(_visitor: Visitor) -> Json<Value> {
+    let flags = [
+        (
+            "implicit_default_bindings",
+            "Every queue is bound to the default exchange",
+        ),
+        ("quorum_queue", "Queues of the type quorum"),
+        ("stream_queue", "Queues of the type stream"),
+        (
+            "user_limits",
+            "Limits on the connections and channels of a user",
+        ),
+        (
+            "virtual_host_metadata",
+            "Descriptions and tags of virtual hosts",
+        ),
+    ];
+    let flag = |(name, description)| {
+        json!({
+            "name": name, "desc": description, "doc_url": "", "state": "enabled", "stability": "required", "provided_by": "rabbit",
+        })
+    };
+    Json(flags.into_iter().map(flag).collect())
+}
+
+/// Nothing is extended or deprecated.
 async fn nothing(_visitor: Visitor) -> Json<Value> {
     Json(json!([]))
 }

@@ -65,6 +65,7 @@ pub(super) async fn serve(
     let accepting = listeners.into_iter().map(|(socket, listener)| {
         let server = http::Server {
             transport: listener.transport.clone(),
+            on_failed_handshake: security.on_failed_handshake(&listener),
             pending: listener.protocol.has_tls().then(|| pending.clone()),
             handshake_timeout: security.limits().login_timeout,
             idle_timeout: config.idle_timeout,

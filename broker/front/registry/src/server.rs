@@ -37,6 +37,7 @@ pub fn serve(listeners: Vec<Bound>, api: Api, stop: CancellationToken) -> BoxFut
         let accepting = listeners.into_iter().map(|(socket, listener)| {
             let server = http::Server {
                 transport: listener.transport.clone(),
+                on_failed_handshake: api.security.on_failed_handshake(&listener),
                 pending: listener.protocol.has_tls().then(|| pending.clone()),
                 handshake_timeout: api.security.limits().login_timeout,
                 idle_timeout: IDLE_TIMEOUT,

@@ -41,6 +41,14 @@ pub enum Unusable {
         chain: Source,
         cause: Box<rustls::Error>,
     },
+    #[error(
+        "the key in {0} is of an unsupported kind; use RSA with 2,048 to 4,096 bits, P-256, P-384 or Ed25519"
+    )]
+    UnsupportedKey(Source),
+    #[error(
+        "the certificate in {0} is of an unsupported kind ({1}); issue an X.509 v3 certificate, such as one with a subjectAltName"
+    )]
+    UnsupportedCertificate(Source, Box<rustls::Error>),
     #[error("the certificate in {0} expired on {1}; renew it")]
     Expired(Source, String),
     #[error("the certificate in {0} is not valid before {1}; check the clocks")]
@@ -115,11 +123,16 @@ impl Loaded {
         let (certificate, leaf) =
             leaf.ok_or_else(|| Unusable::NoCertificate(settings.chain.clone()))?;
         let key = private_key(&material.key, &settings.key)?;
-        let own = CertifiedKey::from_der(chain.clone(), key, &provider);
-        let own = own.map_err(|cause| Unusable::Mismatch {
-            key: settings.key.clone(),
-            chain: settings.chain.clone(),
-            cause: Box::new(cause),
+        let key = provider.key_provider.load_private_key(key);
+        let key = key.map_err(|_| Unusable::UnsupportedKey(settings.key.clone()))?;
+        let own = CertifiedKey::new(chain.clone(), key);
+        own.keys_match().map_err(|cause| match cause {
+            rustls::Error::InconsistentKeys(_) => Unusable::Mismatch {
+                key: settings.key.clone(),
+                chain: settings.chain.clone(),
+                cause: Box::new(cause),
+            },
+            _ => Unusable::UnsupportedCertificate(settings.chain.clone(), Box::new(cause)),
         })?;
         let algorithm = own.key.algorithm();
         if !provider

@@ -279,3 +279,55 @@ async fn the_audit_log_has_logins_denials_and_changes_and_no_secret() {
         ]
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_handshake_is_audited_on_every_listener() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    let secured = Secured::start(1, &[]).await;
+    let expired = secured.ca.issue_expired();
+    let kinds = [
+        Listener::Kafka,
+        Listener::Amqp,
+        Listener::Admin,
+        Listener::Management,
+        Listener::Registry,
+    ];
+    for kind in kinds {
+        let address = secured.address(0, kind);
+        // A probe only opens the port.
+        drop(tokio::net::TcpStream::connect(address).await.unwrap());
+        if kind == Listener::Kafka {
+            // A SASL_SSL listener asks for no certificate. This client does not use TLS.
+            let mut plain = tokio::net::TcpStream::connect(address).await.unwrap();
+            let api_versions = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 1, 0, 0];
+            plain.write_all(&api_versions).await.unwrap();
+        } else if let Ok(mut stream) = secured.connect(HERE, address, Some(&expired)).await {
+            assert!(stream.reader.read_u8().await.is_err(), "{kind:?}");
+        }
+    }
+    let mut polls = tokio::time::interval(std::time::Duration::from_millis(10));
+    let refused = async {
+        loop {
+            polls.tick().await;
+            let text = std::fs::read_to_string(secured.dir.path().join("audit.log")).unwrap();
+            let lines = text.lines().filter(|line| line.contains("login_failed"));
+            let lines: Vec<Value> = lines.flat_map(serde_json::from_str).collect();
+            if lines.len() >= kinds.len() {
+                return lines;
+            }
+        }
+    };
+    let mut listeners = Vec::new();
+    for line in timeout(LONG, refused).await.unwrap() {
+        let is_kafka = line["listener"] == "KAFKA";
+        let advice = if is_kafka { "switch TLS on" } else { "renew" };
+        assert!(line["reason"].to_string().contains(advice), "{line}");
+        listeners.push(line["listener"].as_str().unwrap().to_owned());
+    }
+    listeners.sort();
+    assert_eq!(
+        listeners,
+        ["ADMIN", "AMQP", "KAFKA", "MANAGEMENT", "REGISTRY"]
+    );
+}

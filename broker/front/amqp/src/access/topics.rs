@@ -1,12 +1,10 @@
-//! The topic behind a stream or a fed queue. With an authorizer its ACLs hold for AMQP as they do for Kafka, on top of the
-//! permission for the queue or the exchange.
+//! The topic behind a stream or a fed queue. The right to it comes on top of the permission for the queue or the exchange.
 
-use machine::access::Action;
-use machine::access::acl::{CLUSTER, Operation, ResourceType};
-use machine::metadata::image::{Queue, QueueKind};
-use machine::metadata::topology::SOURCE_TOPIC;
+use broker_auth::topics::{self, Use};
+use machine::access::acl::{Operation, ResourceType};
+use machine::access::{Action, Rights};
+use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::routing::Routed;
-use machine::value::Value;
 
 use super::{Denied, Resource};
 use crate::topology::Client;
@@ -23,52 +21,72 @@ impl Client {
     }
 
     pub(crate) fn may_read_topic(&self, queue: &Queue) -> Result<(), Denied> {
-        match queue.arguments.get(SOURCE_TOPIC) {
-            Some(Value::String(source)) => self.may_by_acl(Operation::Read, source),
-            _ => self.may_use_stream(Operation::Read, queue),
-        }
+        self.may_reach_topic(Operation::Read, queue)
     }
 
     /// One denied stream refuses the whole publish.
     #[inline]
     pub(crate) fn may_write_topics(&self, routed: &Routed) -> Result<(), Denied> {
-        if !self.access.permissions.is_restricted() {
-            return Ok(());
-        }
+        let is_restricted = self.access.permissions.is_restricted();
         let later = routed.later.iter().flat_map(|later| &later.queues);
-        routed
-            .queues
-            .iter()
-            .chain(later)
-            .try_for_each(|queue| self.may_use_stream(Operation::Write, queue))
+        let queues = routed.queues.iter().chain(later);
+        // Without ACLs, a stream's own topic needs no further right.
+        queues
+            .filter(|queue| matches!(queue.kind, QueueKind::Stream { owned, .. } if is_restricted || !owned))
+            .try_for_each(|queue| self.may_reach_topic(Operation::Write, queue))
     }
 
-    /// Passes for a queue that is no stream.
-    pub(crate) fn may_use_stream(&self, operation: Operation, queue: &Queue) -> Result<(), Denied> {
-        let QueueKind::Stream { topic, .. } = queue.kind else {
-            return Ok(());
-        };
-        match self.front.metadata.image().topics.get(&topic) {
-            Some(topic) => self.may_by_acl(operation, &topic.name),
-            None => Ok(()),
+    /// Passes if `operation` on the queue has no effect on a topic.
+    pub(crate) fn may_reach_topic(
+        &self,
+        operation: Operation,
+        queue: &Queue,
+    ) -> Result<(), Denied> {
+        let image = self.front.metadata.image();
+        let topic = topics::reached(&image, &self.access.permissions, operation, queue);
+        topic.map_or(Ok(()), |topic| self.may_topic(operation, topic))
+    }
+
+    /// Without an authorizer, the permission to configure the stream covers its new topic.
+    pub(crate) fn may_create_topic(&self, topic: &str) -> Result<(), Denied> {
+        match self.access.permissions.origin.listener.checks_acls {
+            true => self.may_topic(Operation::Create, topic),
+            false => Ok(()),
         }
     }
 
-    /// `Create` and `Delete` on the cluster cover every topic, as in Kafka.
-    pub(crate) fn may_by_acl(&self, operation: Operation, topic: &str) -> Result<(), Denied> {
-        let (permissions, image) = (&self.access.permissions, self.front.metadata.image());
-        let action = match operation {
-            Operation::Read => Action::Read,
-            Operation::Write => Action::Write,
-            _ => Action::Configure,
+    pub(crate) fn may_topic(&self, operation: Operation, topic: &str) -> Result<(), Denied> {
+        let (access, image) = (&self.access, self.front.metadata.image());
+        let asked = Use {
+            operation,
+            topic,
+            vhost: &self.vhost,
         };
-        let by_cluster = action == Action::Configure
-            && permissions
-                .allowed(&image, ResourceType::Cluster, CLUSTER)
-                .contains(operation);
-        if by_cluster || permissions.check(&image, operation, ResourceType::Topic, topic) {
+        let permits = |vhost: &str, action, name: &str| self.permits(&image, vhost, action, name);
+        if asked.is_allowed(&image, &access.login, &access.permissions, permits) {
             return Ok(());
         }
-        Err(self.denial(action, format!("topic '{topic}'")))
+        let action = topics::action(operation).unwrap_or(Action::Read);
+        let what = format!("topic '{topic}'");
+        if !access.permissions.origin.listener.checks_acls {
+            return Err(self.denied(action, what));
+        }
+        let resource = format!("{:?}:{topic}", ResourceType::Topic);
+        access
+            .permissions
+            .report_denial(&format!("{operation:?}"), &resource);
+        Err(self.denial(action, what))
+    }
+
+    /// In any virtual host.
+    fn permits(&self, image: &Image, vhost: &str, action: Action, name: &str) -> bool {
+        let ask = |rights: &mut Rights| rights.allow(action, name);
+        let Some(found) = image.vhosts.get(vhost) else {
+            return false;
+        };
+        match vhost == &*self.vhost {
+            true => self.access.ask(vhost, found, ask),
+            false => self.access.ask_elsewhere(vhost, found, ask),
+        }
     }
 }

@@ -50,7 +50,8 @@ pub(super) async fn shake(
     front: Arc<Front>,
     clock: &Clock,
 ) -> std::io::Result<Option<Opened>> {
-    let stream = origin.listener.transport.open(stream).await?;
+    let stream = origin.listener.transport.open(stream).await;
+    let stream = stream.inspect_err(|error| front.security.handshake_failed(&origin, error))?;
     let (peer, local, certificate) = (origin.address, stream.local, stream.certificate());
     let mut socket = Socket::new(stream);
     let config = Config {

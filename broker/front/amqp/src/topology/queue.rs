@@ -45,7 +45,7 @@ pub(crate) async fn delete(
         Err(error) => return Err(error),
     };
     if let QueueKind::Stream { owned: true, .. } = queue.kind {
-        client.may_use_stream(Operation::Delete, &queue)?;
+        client.may_reach_topic(Operation::Delete, &queue)?;
     }
     let stats = if if_unused || if_empty {
         let stats = hosts.stats(&queue).await;

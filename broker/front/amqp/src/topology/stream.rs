@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use broker_queue::stream::Defaults;
-use machine::access::acl::Operation;
 use machine::metadata::command::Command;
 use machine::metadata::image::{Queue, QueueKind};
 use machine::value::Table;
@@ -32,7 +31,7 @@ pub(super) async fn declare(
     if let Command::DeclareStream { topic, .. } = &command
         && !image.topic_names.contains_key(&*topic.name)
     {
-        client.may_by_acl(Operation::Create, &topic.name)?;
+        client.may_create_topic(&topic.name)?;
     }
     client.submit(command).await?;
     client.queue(name)

@@ -4,16 +4,19 @@ use machine::metadata::contract::Contract;
 use machine::metadata::owner;
 
 use super::{ledger, manifest, schema};
+use crate::access::Role;
 use crate::object::Object;
 use crate::problem::{Problem, Result};
 use crate::view::unit::{count, joined};
 use crate::view::{Card, Command, Facts, Line, Link, Page, Span, Table, Tone, line, row};
 use crate::visit::Visit;
 
-/// A user sees a contract if it sees the subject and all objects that the contract applies to.
+/// A user sees a contract if it sees the subject and all objects that the contract applies to. Without any, it needs the tag `monitoring`.
 pub(super) fn visible(visit: &Visit) -> impl Iterator<Item = &Contract> {
     let sees = |contract: &&Contract| {
-        targets(contract).all(|object| visit.access.sees(object))
+        let has_object = targets(contract).next().is_some() || contract.subject.is_some();
+        (has_object || visit.access.is(Role::Monitoring))
+            && targets(contract).all(|object| visit.access.sees(object))
             && contract
                 .subject
                 .iter()

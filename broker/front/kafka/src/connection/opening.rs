@@ -68,7 +68,11 @@ async fn route(
         }
     }
     let stream = match origin.listener.transport.tls() {
-        Some(tls) => waiting(&pending, tls.accept(socket, &hello)).await?,
+        Some(tls) => {
+            let report = |error: &std::io::Error| front.security.handshake_failed(&origin, error);
+            let accepting = async { tls.accept(socket, &hello).await.inspect_err(report) };
+            waiting(&pending, accepting).await?
+        }
         None => Stream::plain(socket)?,
     };
     waiting(&pending, identify(stream, origin, front, &pending)).await

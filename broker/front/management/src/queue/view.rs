@@ -5,7 +5,7 @@ use broker_queue_store::values::json;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::policy::Matcher;
-use machine::queue::Oldest;
+use machine::queue::{Config, Kind, Oldest};
 use model::BrokerId;
 use serde_json::{Value, json};
 
@@ -48,6 +48,7 @@ pub(super) fn of(
     let parts = [
         json!({ "exclusive": queue.exclusive.is_some() }),
         governed(queue, policies),
+        delivery_limit(queue, policies),
         placed(api, image, queue, host),
         contents
             .as_ref()
@@ -78,6 +79,14 @@ fn governed(queue: &Queue, policies: &Matcher) -> Value {
         "operator_policy": operator.map(|policy| &policy.name),
         "effective_policy_definition": json::object(&held.definition()),
     })
+}
+
+fn delivery_limit(queue: &Queue, policies: &Matcher) -> Value {
+    if !matches!(queue.kind, QueueKind::Quorum { .. }) {
+        return Value::Null;
+    }
+    let (config, _unfit) = Config::fitting(Kind::Quorum, &policies.queue_arguments(queue));
+    json!({ "delivery_limit": config.delivery_limit.map_or_else(|| json!("unlimited"), Value::from) })
 }
 
 fn placed(api: &Api, image: &Image, queue: &Queue, host: Option<BrokerId>) -> Value {

@@ -86,3 +86,19 @@ async fn a_policy_that_cannot_hold_is_refused() {
         .check("PUT /operator-policies/%2F/o", foreign, expected)
         .await;
 }
+
+/// The requests with which an endpoint of NServiceBus starts.
+#[tokio::test]
+async fn a_framework_finds_streams_and_lifts_the_delivery_limit() {
+    let fixture = Fixture::new().await;
+    let flags = fixture.get("/feature-flags").await;
+    let is_on = |flag: &Value| flag["name"] == "stream_queue" && flag["state"] == "enabled";
+    assert!(flags.as_array().unwrap().iter().any(is_on));
+    let quorum = json!({ "durable": true, "arguments": { "x-queue-type": "quorum" } });
+    fixture.check("PUT /queues/%2F/q", quorum, "201").await;
+    assert_eq!(fixture.get("/queues/%2F/q").await["delivery_limit"], 20);
+    let lifted = json!({ "pattern": "q", "definition": { "delivery-limit": -1 }, "apply-to": "quorum_queues" });
+    fixture.check("PUT /policies/%2F/p", lifted, "201").await;
+    let queue = fixture.get("/queues/%2F/q").await;
+    assert_eq!(queue["delivery_limit"], "unlimited");
+}

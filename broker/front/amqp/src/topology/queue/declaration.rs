@@ -6,6 +6,7 @@ use amqp_wire::method::queue as method;
 use broker_queue::{Caller, Stats, group_size};
 use broker_queue_store::values;
 use machine::access::Action;
+use machine::access::acl::Operation;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::image::{Queue, QueueKind};
 use machine::metadata::topology::{SHOWN_TOPIC, SOURCE_TOPIC, equivalence};
@@ -296,11 +297,11 @@ fn same(
 /// Who has a queue show a topic may publish to it and read it by that queue, so it needs the permission to.
 fn check_topics(client: &Client, arguments: &Table) -> Result<(), Error> {
     if let Some(Value::String(shown)) = arguments.get(SHOWN_TOPIC) {
-        client.may_topic(Action::Read, shown)?;
-        client.may_topic(Action::Write, shown)?;
+        client.may_topic(Operation::Read, shown)?;
+        client.may_topic(Operation::Write, shown)?;
     }
     if let Some(Value::String(source)) = arguments.get(SOURCE_TOPIC) {
-        client.may_topic(Action::Read, source)?;
+        client.may_topic(Operation::Read, source)?;
     }
     Ok(())
 }

@@ -132,7 +132,11 @@ pub(super) fn check(visit: &Visit, selection: &Selection<'_>, action: &LetterAct
         (LetterAction::Drop, ..) => Ok(()),
         // The job of `millrace queue move`.
         (LetterAction::ReplayTo(_), Kind::Queue, _) => access.must_be(access::Role::Administrator),
-        (LetterAction::ReplayTo(topic), ..) => access.check(Operation::Write, Object::topic(topic)),
+        // The group never gets these letters, as after a drop.
+        (LetterAction::ReplayTo(topic), ..) => {
+            access.check(Operation::Delete, *store)?;
+            access.check(Operation::Write, Object::topic(topic))
+        }
         (LetterAction::Replay, Kind::Topic, _) => check_group(visit, selection),
         (LetterAction::Replay, _, Some(source)) => {
             access.check(Operation::Write, Object::queue(store.vhost, source))

@@ -1,0 +1,138 @@
+//! Whether a user may do something to a topic. AMQP, the management API and the console all ask here.
+//!
+//! With an authorizer the topic's ACLs decide. Without one, RabbitMQ's permissions for the topic's owner do.
+
+use std::sync::Arc;
+
+use machine::access::Action;
+use machine::access::acl::{CLUSTER, Operation, ResourceType};
+use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::metadata::topology::{SOURCE_TOPIC, retention};
+use machine::value::Value;
+
+use super::login::ADMINISTRATOR;
+use super::{Login, Permissions};
+
+/// The virtual host whose permissions hold for a topic that belongs to no other.
+pub const DEFAULT_VHOST: &str = "/";
+
+/// One use of a topic.
+#[derive(Clone, Copy, Debug)]
+pub struct Use<'a> {
+    pub operation: Operation,
+    pub topic: &'a str,
+    /// The virtual host in which the user works. A topic without an owner belongs to it if its name begins with `VHOST.`.
+    pub vhost: &'a str,
+}
+
+impl Use<'_> {
+    /// `permits` says whether the user has a permission in a virtual host, for a name. A denial is not reported.
+    pub fn is_allowed(
+        self,
+        image: &Image,
+        login: &Login,
+        permissions: &Permissions,
+        mut permits: impl FnMut(&str, Action, &str) -> bool,
+    ) -> bool {
+        if permissions.origin.listener.checks_acls {
+            let allows = |resource, name| {
+                permissions
+                    .allowed(image, resource, name)
+                    .contains(self.operation)
+            };
+            // As in Kafka, these two on the cluster cover every topic.
+            let is_wide = matches!(self.operation, Operation::Create | Operation::Delete);
+            return allows(ResourceType::Topic, self.topic)
+                || (is_wide && allows(ResourceType::Cluster, CLUSTER));
+        }
+        // The brokers' own topics hold data of all virtual hosts.
+        if self.topic.starts_with("__") && !login.has_tag(ADMINISTRATOR) {
+            return false;
+        }
+        let (vhost, name) = self.permission_name(image);
+        let mut permits = |action| permits(&vhost, action, &name);
+        match action(self.operation) {
+            Some(action) => permits(action),
+            None => [Action::Read, Action::Write, Action::Configure]
+                .into_iter()
+                .any(permits),
+        }
+    }
+
+    /// The virtual host and the name that permissions match.
+    pub fn permission_name(self, image: &Image) -> (Arc<str>, Arc<str>) {
+        if let Some(queue) = owner(image, self.topic) {
+            return (Arc::clone(&queue.vhost), Arc::clone(&queue.name));
+        }
+        let rest = self.topic.strip_prefix(self.vhost);
+        let is_own = rest.is_some_and(|rest| rest.starts_with('.'));
+        let vhost = if is_own { self.vhost } else { DEFAULT_VHOST };
+        (vhost.into(), self.topic.into())
+    }
+}
+
+/// The permission that stands for an operation. `None` for one that only describes.
+pub fn action(operation: Operation) -> Option<Action> {
+    match operation {
+        Operation::Describe | Operation::DescribeConfigs => None,
+        Operation::Read => Some(Action::Read),
+        Operation::Write => Some(Action::Write),
+        _ => Some(Action::Configure),
+    }
+}
+
+/// The topic of a stream, or the topic that feeds a queue.
+pub fn behind<'a>(image: &'a Image, queue: &'a Queue) -> Option<&'a str> {
+    match (queue.kind, queue.arguments.get(SOURCE_TOPIC)) {
+        (QueueKind::Stream { topic, .. }, _) => Some(&image.topics.get(&topic)?.name),
+        (_, Some(Value::String(source))) => Some(source),
+        _ => None,
+    }
+}
+
+/// The topic on which `operation` on a queue has the same effect, if the user needs a right to it beside that to the queue.
+///
+/// Without an authorizer, the declaration of the queue has settled that for every topic but those of another virtual host's queues.
+/// Such a topic may be younger than the queue.
+pub fn reached<'a>(
+    image: &'a Image,
+    permissions: &Permissions,
+    operation: Operation,
+    queue: &'a Queue,
+) -> Option<&'a str> {
+    let has_effect = match (operation, queue.kind) {
+        (Operation::Read, _) | (Operation::Write, QueueKind::Stream { .. }) => true,
+        (Operation::Delete | Operation::AlterConfigs, QueueKind::Stream { owned, .. }) => owned,
+        _ => false,
+    };
+    let topic = behind(image, queue).filter(|_| has_effect)?;
+    let is_foreign = || {
+        image.vhosts.len() > 1
+            && owner(image, topic).is_some_and(|owner| owner.vhost != queue.vhost)
+    };
+    (permissions.origin.listener.checks_acls || is_foreign()).then_some(topic)
+}
+
+/// The stream that has made the topic for itself, the queue that retains in it, or the history of an exchange.
+fn owner(image: &Image, topic: &str) -> Option<Arc<Queue>> {
+    let id = *image.topic_names.get(topic)?;
+    let owns = |queue: &Arc<Queue>| {
+        queue.kind
+            == QueueKind::Stream {
+                topic: id,
+                owned: true,
+            }
+    };
+    let indexes = image.indexes();
+    if retention::is_topic(id) {
+        return indexes.queues.get(id.0.as_u64_pair().1).cloned();
+    }
+    if image.topics.get(&id)?.internal {
+        let mut histories = image
+            .vhosts
+            .values()
+            .flat_map(|vhost| vhost.histories.values());
+        return histories.find(|history| owns(history)).cloned();
+    }
+    indexes.queues.streams_of(id).into_iter().find(owns)
+}
