@@ -24,7 +24,16 @@ use super::{Coordinators, Inner, Report};
 /// Topic config that makes a topic a dead-letter topic whatever its name.
 const DEAD_LETTER_CONFIG: &str = "millrace.dead.letter";
 /// Endings by which people name theirs.
-const DEAD_LETTER_SUFFIXES: [&str; 6] = [".dlq", "-dlq", "_dlq", ".DLQ", "-DLQ", ".dead-letter"];
+const DEAD_LETTER_SUFFIXES: [&str; 8] = [
+    ".dlq",
+    "-dlq",
+    "_dlq",
+    ".DLQ",
+    "-DLQ",
+    ".dead-letter",
+    "-dlt",
+    ".DLT",
+];
 
 pub(super) fn register(telemetry: &Telemetry, coordinators: &Coordinators) {
     let groups = Groups(Arc::downgrade(&coordinators.0));

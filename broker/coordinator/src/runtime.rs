@@ -235,7 +235,7 @@ impl<M: Machine> Runtime<M> {
     }
 
     /// As [`Self::each`], with the partition of each machine.
-    pub(crate) async fn each_by_partition<T: Send + 'static>(
+    pub async fn each_by_partition<T: Send + 'static>(
         &self,
         look: impl Fn(&M) -> T + Clone + Send + 'static,
     ) -> (BTreeMap<i32, T>, Option<Unavailable>) {

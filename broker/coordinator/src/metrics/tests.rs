@@ -125,6 +125,7 @@ fn a_topic_is_for_dead_letters_by_config_or_by_name() {
     let is = |image: &Image, name: &str| is_dead_letter(image, &name.into());
     assert!(is(&image, "orders.dlq"));
     assert!(is(&image, "orders-dlq"));
+    assert!(is(&image, "orders-dlt") && is(&image, "orders.DLT"));
     assert!(!is(&image, "orders"));
     let set = |image: &mut Image, name: &str, value: &str| {
         image

@@ -13,6 +13,8 @@ use crate::cluster::{build, ownership};
 use crate::error::{Doing, Error};
 
 const GROUP: &str = "cert-manager.io";
+/// X.509's bound.
+const COMMON_NAME_BYTES_MAX: usize = 64;
 const KIND: &str = "Certificate";
 
 /// The name of the Certificate, and of the Secret that cert-manager writes for it.
@@ -85,7 +87,11 @@ async fn get(api: &Api<DynamicObject>, name: &str) -> Result<Option<DynamicObjec
 fn spec(secret: &str, server: &Server, issuer: &IssuerRef) -> Value {
     let is_address = |host: &&String| host.parse::<IpAddr>().is_ok();
     let (addresses, names): (Vec<_>, Vec<_>) = server.hosts.iter().partition(is_address);
-    json!({
+    // Vault and Venafi refuse a request without a subject. ACME asks that the common name is one of the DNS names.
+    let common_name = names
+        .iter()
+        .find(|name| name.len() <= COMMON_NAME_BYTES_MAX);
+    let mut spec = json!({
         "secretName": secret,
         "dnsNames": names,
         "ipAddresses": addresses,
@@ -96,7 +102,11 @@ fn spec(secret: &str, server: &Server, issuer: &IssuerRef) -> Value {
             "kind": issuer.kind.as_deref().unwrap_or("Issuer"),
             "group": issuer.group.as_deref().unwrap_or(GROUP),
         },
-    })
+    });
+    if let Some(name) = common_name {
+        spec["commonName"] = json!(name);
+    }
+    spec
 }
 
 /// Others may have added fields to the spec, and an empty list may be left out.
@@ -118,4 +128,24 @@ fn reason(certificate: &DynamicObject) -> Option<String> {
         "cert-manager says: {}",
         ready.get("message")?.as_str()?
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::wanted::Source;
+    use super::*;
+
+    #[test]
+    fn the_common_name_is_the_first_dns_name_that_fits() {
+        let issuer: IssuerRef = serde_json::from_value(json!({"name": "vault"})).unwrap();
+        let server = Server {
+            name: "clients".to_owned(),
+            source: Source::Issuer(issuer.clone()),
+            hosts: ["10.0.0.1", &"a".repeat(65), "main.shop.svc", "main"]
+                .map(String::from)
+                .into(),
+            advertised: Vec::new(),
+        };
+        assert_eq!(spec("s", &server, &issuer)["commonName"], "main.shop.svc");
+    }
 }

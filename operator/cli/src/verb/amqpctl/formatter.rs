@@ -64,9 +64,17 @@ fn csv_text(lines: impl Iterator<Item = Vec<String>>) -> Result<String> {
         .quote_style(csv::QuoteStyle::Always)
         .from_writer(Vec::new());
     for cells in lines {
-        writer.write_record(cells)?;
+        writer.write_record(cells.into_iter().map(without_formula))?;
     }
     Ok(String::from_utf8(writer.into_inner()?)?)
+}
+
+/// A spreadsheet runs such a cell, unless an apostrophe comes first.
+fn without_formula(cell: String) -> String {
+    match cell.starts_with(['=', '+', '-', '@', '\t', '\r']) && cell.parse::<f64>().is_err() {
+        true => format!("'{cell}"),
+        false => cell,
+    }
 }
 
 /// One object a line, with its fields in the order of the columns.
@@ -116,6 +124,13 @@ mod tests {
     use serde_json::json;
 
     use super::Formatter;
+
+    #[test]
+    fn a_name_in_csv_is_no_formula() {
+        let rows = [vec![json!("=1+1"), json!(-1)]];
+        let text = Formatter::Csv.rows(&["name", "priority"], &rows, true);
+        assert!(text.unwrap().ends_with("\"'=1+1\",\"-1\"\n"));
+    }
 
     /// The expected texts are those of `rabbitmqctl` 4.2.5.
     #[test]
