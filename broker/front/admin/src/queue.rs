@@ -266,7 +266,9 @@ async fn shown_with_leaders(
     let distant = api.parts.queues.distant_leaders().await;
     for (view, queue) in views.iter_mut().zip(queues) {
         if let image::QueueKind::Quorum { shard } = queue.kind {
-            view.leader = view.leader.or(distant.get(&shard).map(|leader| leader.0));
+            view.leader = distant
+                .get(&shard)
+                .map_or(view.leader, |leader| Some(leader.0));
         }
     }
     views
