@@ -8,7 +8,7 @@ import sys
 
 from counts import Counts, Moment
 from health import Agreement
-from held import HeldCopies
+from held import HeldCopies, LateAcknowledgements
 from losses import Losses
 from outcomes import Outcomes
 from revival import Revival
@@ -17,6 +17,8 @@ from space import excess_bytes
 # A record is its producer and number in one integer; 0 is an offset of which nothing was heard.
 NUMBER_BITS = 40
 SHOWN = 3
+# As in load.py, which needs the clients to be installed.
+WORKED_CLASSIC, PREFETCH = "worked-classic", 20
 
 
 def record(producer: str, n: str) -> int:
@@ -76,7 +78,7 @@ class Checker:
         self.taken = collections.defaultdict(list)
         self.taken_as_new = collections.defaultdict(set)
         self.counts = Counts()
-        self.held = HeldCopies()
+        self.held, self.late = HeldCopies(), LateAcknowledgements(WORKED_CLASSIC, PREFETCH)
         self.losses, self.outcomes = Losses(), Outcomes()
         self.agreement, self.revival = Agreement(0), Revival(0)
         self.retained: dict[str, set] = {}
@@ -95,12 +97,14 @@ class Checker:
 
     def on_fault(self, *_: str) -> None:
         self.held.fault_began()
+        self.late.fault_began()
 
     def on_connect(self, worker: str, queue: str, broker: str) -> None:
         self.held.connected((worker, queue), broker)
 
     def on_pause(self, broker: str) -> None:
         self.held.paused(broker)
+        self.late.paused(self.held.stalled)
 
     def on_heal(self) -> None:
         self.held.healed()
@@ -152,8 +156,11 @@ class Checker:
         self.delivered[queue].add(int(n))
 
     def on_take(self, worker, queue, n, again):
-        if not self.held.taken((worker, queue), (queue, int(n)), again == "1"):
+        is_held = self.held.taken((worker, queue), (queue, int(n)), again == "1")
+        is_taken_back = not is_held and again == "1" and int(n) in self.settled[queue] and self.late.excuses(queue, int(n))
+        if not is_held and not is_taken_back:
             self.may_come(queue, int(n))
+        self.late.taken((worker, queue), int(n))
         if again == "0":
             if int(n) in self.taken_as_new[queue]:
                 self.found.add("a message came again and was not marked as redelivered", f"{queue}: {n}")
@@ -215,6 +222,7 @@ class Checker:
 
     def on_settle(self, queue, n):
         self.settled[queue].add(int(n))
+        self.late.settled(queue, int(n))
 
     def on_retains(self, queue):
         self.retained[queue] = set()

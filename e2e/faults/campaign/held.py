@@ -39,3 +39,40 @@ class HeldCopies:
             return False
         self.excused.add(message)
         return True
+
+
+class LateAcknowledgements:
+    """A classic queue takes its messages back from a broker that pauses for long. Acknowledgements through that broker then have no effect."""
+
+    def __init__(self, queue: str, prefetch: int) -> None:
+        self.queue, self.prefetch = queue, prefetch
+        self.unsettled: dict[int, Connection] = {}
+        # The rest lasts from a pause until the next fault. A stalled connection may still get one prefetch of deliveries.
+        self.deliveries_left: dict[Connection, int] = {}
+        self.unproved: set[int] = set()
+        self.excused: set[int] = set()
+
+    def fault_began(self) -> None:
+        self.deliveries_left, self.unproved, self.excused = {}, set(), set()
+
+    def paused(self, stalled: set[Connection]) -> None:
+        self.deliveries_left = dict.fromkeys(stalled, self.prefetch)
+        self.unproved = {n for n, connection in self.unsettled.items() if connection in stalled}
+
+    def taken(self, connection: Connection, n: int) -> None:
+        if connection[1] == self.queue:
+            self.unsettled[n] = connection
+            if self.deliveries_left.get(connection):
+                self.deliveries_left[connection] -= 1
+                self.unproved.add(n)
+
+    def settled(self, queue: str, n: int) -> None:
+        if queue == self.queue:
+            self.unsettled.pop(n, None)
+
+    def excuses(self, queue: str, n: int) -> bool:
+        """Whether a settled message may be redelivered, which is true at most once for a message."""
+        if queue != self.queue or n not in self.unproved or n in self.excused:
+            return False
+        self.excused.add(n)
+        return True

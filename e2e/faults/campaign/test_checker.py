@@ -230,6 +230,25 @@ class Planted(unittest.TestCase):
             with self.subTest(events=events):
                 self.assertEqual(rules(["publish w 1", "connect one w 1", *events]) & {late, unmarked}, expected)
 
+    def test_only_a_classic_queue_takes_messages_back_from_a_paused_broker(self):
+        late = "a message came again after its acknowledgement"
+        pause, settle = ["fault pause_leader", "pause 2"], ["finish Q 1", "settle Q 1"]
+        others = [f"take two Q {n} 0" for n in range(2, 22)]
+        for queue, events, expected in (
+            ("worked-classic", ["take two Q 1 0", *pause, *settle, "take one Q 1 1"], set()),
+            ("worked-classic", [*pause, "take two Q 1 0", *settle, "take two Q 1 1"], set()),
+            ("worked-quorum", ["take two Q 1 0", *pause, *settle, "take one Q 1 1"], {late}),
+            ("worked-classic", ["take one Q 1 0", *pause, *settle, "take one Q 1 1"], {late}),
+            ("worked-classic", ["take two Q 1 0", *settle, *pause, "take one Q 1 1"], {late}),
+            ("worked-classic", ["take two Q 1 0", *pause, *settle, "take two Q 1 0"], {late}),
+            ("worked-classic", ["take two Q 1 0", *pause, *settle, "take two Q 1 1", *settle, "take two Q 1 1"], {late}),
+            ("worked-classic", ["take two Q 1 0", *pause, *settle, "heal", "fault kill_leader", "take one Q 1 1"], {late}),
+            ("worked-classic", [*pause, *others, "take two Q 1 0", *settle, "take one Q 1 1"], {late}),
+        ):
+            with self.subTest(queue=queue, events=events):
+                lines = ["publish Q 30", "connect one Q 1", "connect two Q 2", *events]
+                self.assertEqual(rules([line.replace("Q", queue) for line in lines]) & {late}, expected)
+
     def test_too_little_or_too_much_is_retained(self):
         def spoil(events, dice):
             del events[pick(events, dice, "retained")]
