@@ -40,3 +40,62 @@ def test_a_subject_from_its_first_version_to_its_import(private_cluster, tmp_pat
     assert cluster.json("schema", "import", export) == {"imported": 2}
     assert cluster.run("schema", "import", export, "--force").stdout == "2 versions are imported\n"
     assert cluster.json("schema", "list", "s")[1]["id"] == second["id"]
+
+
+def record(name, field):
+    return json.dumps({"type": "record", "name": name, "namespace": "shop", "fields": [{"name": "a", "type": field}]})
+
+
+def proto(name, field, *imports):
+    return 'syntax = "proto3";' + "".join(f'import "{path}";' for path in imports) + f"message {name} {{ {field} a = 1; }}"
+
+
+# The files, with the main one last; the subjects of the others; a text that breaks the first file.
+FOLDERS = {
+    "protobuf": (
+        {"base/money.proto": proto("Money", "int32"), "shop/line.proto": proto("Line", "Money", "base/money.proto"),
+         "shop/order.proto": proto("Order", "Line", "shop/line.proto", "base/money.proto", "google/protobuf/timestamp.proto")},
+        ["base/money.proto", "shop/line.proto"], proto("Money", "double")),
+    "avro": (
+        {"a/money.avsc": record("Money", "int"), "line.avsc": record("Line", ["null", "Money"]), "order.avsc": record("Order", "shop.Line")},
+        ["shop.Money", "shop.Line"], record("Money", "boolean")),
+    "json": (
+        {"buyer/id.json": '{"type": "string"}', "buyer/main.json": '{"$ref": "id.json"}',
+         "parcel/id.json": '{"type": "integer"}', "parcel/main.json": '{"$ref": "id.json"}',
+         "money.json": '{"$id": "https://shop.example/money", "type": "number"}',
+         "order.json": json.dumps({"properties": {"a": {"$ref": "buyer/main.json"}, "b": {"$ref": "parcel/main.json"},
+                                                  "c": {"$ref": "https://shop.example/money"}}})},
+        ["buyer/id.json", "buyer/main.json", "money.json", "parcel/id.json", "parcel/main.json"], '{"type": "boolean"}'),
+}
+
+
+def write_folder(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+    return root / list(files)[-1]
+
+
+def test_a_folder_is_checked_and_registered_with_one_command(private_cluster, tmp_path):
+    cluster = private_cluster()
+    for kind, (files, subjects, broken) in FOLDERS.items():
+        root = tmp_path / kind
+        arguments = kind, write_folder(root, files), "--root", root, "--prefix", f"{kind}."
+        before = cluster.json("schema", "list")
+        assert "is compatible" in cluster.run("schema", "check", *arguments).stdout
+        assert cluster.json("schema", "list") == before
+        registered = cluster.json("schema", "register", *arguments)
+        assert [one["subject"] for one in registered] == [f"{kind}.{subject}" for subject in subjects] + [kind]
+        assert cluster.json("schema", "register", *arguments) == registered
+        assert "is compatible" in cluster.run("schema", "check", *arguments).stdout
+        (root / next(iter(files))).write_text(broken)
+        assert f"not compatible with subject '{kind}.{subjects[0]}'" in cluster.fails("schema", "check", *arguments)
+        assert f"is not registered as '{kind}.{subjects[0]}'" in cluster.fails("schema", "register", *arguments)
+        assert "give --root" in cluster.fails("schema", "register", kind, root)
+
+    for files, cause in [
+        ({"b.proto": proto("B", "int32", "a.proto"), "a.proto": proto("A", "int32", "b.proto")}, "refers to itself"),
+        ({"a.proto": proto("A", "int32", "none.proto")}, "a.proto refers to none.proto"),
+        ({"a.json": '{"$ref": "../json/money.json"}'}, "give a wider --root"),
+    ]:
+        assert cause in cluster.fails("schema", "register", "bad", write_folder(tmp_path / "bad", files), "--root", tmp_path / "bad")

@@ -2,14 +2,18 @@
 
 mod delete;
 mod file;
+mod folder;
+mod imports;
 mod mode;
 mod registry;
 mod transfer;
+mod tree;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 use clap::{Subcommand, ValueEnum};
+use model::schema::Format as Language;
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -90,6 +94,12 @@ struct Source {
     /// A schema that the file refers to; may be repeated
     #[arg(long = "reference", value_name = "NAME=SUBJECT:VERSION", value_parser = reference)]
     references: Vec<Reference>,
+    /// Also take the files below this folder that the file refers to, each as a subject of its own
+    #[arg(long, value_name = "FOLDER", conflicts_with = "references")]
+    root: Option<PathBuf>,
+    /// Begins the subjects of those files
+    #[arg(long, value_name = "TEXT", requires = "root")]
+    prefix: Option<String>,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -115,19 +125,11 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             }
         }
         Verb::Register(source) => {
-            let (body, subject) = (source.body()?, source.subject.as_str());
-            registry
-                .send::<Value>(
-                    Method::POST,
-                    &["subjects", subject, "versions"],
-                    "",
-                    Some(&body),
-                )
-                .await?;
-            // An older registry answers a registration with the id alone.
-            let found: Version = registry
-                .send(Method::POST, &["subjects", subject], "", Some(&body))
-                .await?;
+            if let Some(files) = source.files()? {
+                let all = tree::register(&registry, &files, source.language()?).await?;
+                return show(format, &all, |all| table(all));
+            }
+            let found = registry.register(&source.subject, &source.body()?).await?;
             show(format, &found, |found| table(std::slice::from_ref(found)))
         }
         Verb::Check(source) => check(&registry, format, &source).await,
@@ -175,6 +177,19 @@ async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Versio
 }
 
 async fn check(registry: &Registry, format: Format, source: &Source) -> Result<()> {
+    match source.files()? {
+        Some(files) => tree::check(registry, &files, source.language()?).await?,
+        None => check_one(registry, source).await?,
+    }
+    let (file, subject) = (source.file.display(), &source.subject);
+    done(
+        format,
+        &json!({"subject": subject, "is_compatible": true}),
+        &format!("{file} is compatible with subject '{subject}'"),
+    )
+}
+
+async fn check_one(registry: &Registry, source: &Source) -> Result<()> {
     let path = ["compatibility", "subjects", &source.subject, "versions"];
     let answer: Value = registry
         .send(Method::POST, &path, "verbose=true", Some(&source.body()?))
@@ -201,45 +216,39 @@ async fn check(registry: &Registry, format: Format, source: &Source) -> Result<(
             "the subject '{subject}' has no versions, so nothing was compared"
         ));
     }
-    done(
-        format,
-        &json!({"subject": subject, "is_compatible": true}),
-        &format!("{file} is compatible with subject '{subject}'"),
-    )
+    Ok(())
 }
 
 impl Source {
-    fn body(&self) -> Result<Value> {
+    fn language(&self) -> Result<Language> {
+        let given = self.kind.map(|kind| match kind {
+            Kind::Avro => Language::Avro,
+            Kind::Protobuf => Language::Protobuf,
+            Kind::Json => Language::Json,
+        });
         let file = self.file.display();
-        const MIB_MAX: u64 = 16;
-        let bytes = file::read(&self.file, MIB_MAX)
-            .with_context(|| format!("cannot read {file}; the arguments are SUBJECT FILE"))?;
-        let text = String::from_utf8(bytes).with_context(|| format!("save {file} as UTF-8"))?;
-        // A comment ends at a line feed, so it would swallow a file with the line ends of classic Mac OS.
-        let text = if text.contains('\n') {
-            text
-        } else {
-            text.replace('\r', "\n")
-        };
-        let kind = match self.kind.or_else(|| kind_of(&self.file)) {
-            Some(Kind::Avro) => "AVRO",
-            Some(Kind::Protobuf) => "PROTOBUF",
-            Some(Kind::Json) => "JSON",
-            None => bail!(
-                "{} does not end in .avsc, .proto or .json; give --type",
-                self.file.display()
-            ),
-        };
-        Ok(json!({"schema": text, "schemaType": kind, "references": self.references}))
+        let language = given.or_else(|| file::format_of(&self.file));
+        language
+            .with_context(|| format!("{file} does not end in .avsc, .proto or .json; give --type"))
     }
-}
 
-fn kind_of(file: &Path) -> Option<Kind> {
-    match file.extension()?.to_ascii_lowercase().to_str()? {
-        "avsc" => Some(Kind::Avro),
-        "proto" => Some(Kind::Protobuf),
-        "json" => Some(Kind::Json),
-        _ => None,
+    fn body(&self) -> Result<Value> {
+        let text = file::text(&self.file)?;
+        Ok(json!({"schema": text, "schemaType": self.language()?, "references": self.references}))
+    }
+
+    /// `None` without `--root`.
+    fn files(&self) -> Result<Option<Vec<folder::File>>> {
+        let file = self.file.display();
+        ensure!(
+            !self.file.is_dir(),
+            "{file} is a folder; name the schema's own file, and give --root {file} for its imports"
+        );
+        let Some(root) = &self.root else {
+            return Ok(None);
+        };
+        let prefix = self.prefix.as_deref().unwrap_or_default();
+        folder::read(root, &self.file, &self.subject, prefix, self.language()?).map(Some)
     }
 }
 

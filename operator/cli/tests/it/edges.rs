@@ -375,9 +375,11 @@ const ARROWS: [(&str, &[&str]); 43] = [
         &[
             "api",
             "broker",
+            "model",
             "operator",
             "operator-migrate",
             "operator-plugin",
+            "schema",
         ],
     ),
 ];

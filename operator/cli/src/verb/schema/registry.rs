@@ -109,6 +109,16 @@ impl Registry {
         }
     }
 
+    /// Registers the schema, or finds the version that has it already.
+    pub(super) async fn register(&self, subject: &str, body: &Value) -> Result<Version> {
+        let path = ["subjects", subject, "versions"];
+        self.send::<Value>(Method::POST, &path, "", Some(body))
+            .await?;
+        // An older registry answers a registration with the id alone.
+        self.send(Method::POST, &["subjects", subject], "", Some(body))
+            .await
+    }
+
     /// All pages of `/schemas`.
     pub(super) async fn schemas(&self, query: &str) -> Result<Vec<Version>> {
         let mut all = Vec::new();
