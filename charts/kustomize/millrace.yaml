@@ -2755,6 +2755,102 @@ spec:
                             'app.kubernetes.io/managed-by']))
                     type: object
                 type: object
+              tenants:
+                description: Namespaces that are confined to their own names and virtual
+                  hosts.
+                items:
+                  description: A namespace whose resources and users stay within their
+                    own names.
+                  properties:
+                    namespace:
+                      description: The namespace. It is allowed without an entry in
+                        allowedNamespaces, and it is never trusted.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    prefixes:
+                      description: 'Its topics, groups, transactional ids, subjects
+                        and contracts begin with one of these. Absent: it has none.'
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 32
+                      type: array
+                    quotas:
+                      description: Bounds of what its resources create. Objects that
+                        clients create count too, but are not refused.
+                      properties:
+                        consumerByteRate:
+                          description: The same for quotas.consumerByteRate.
+                          maxLength: 32
+                          pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        maxConnections:
+                          description: The same for limits.maxConnections.
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        partitions:
+                          description: Partitions of those topics together.
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        producerByteRate:
+                          description: The highest quotas.producerByteRate of each
+                            User. A User with a higher one or with none gets this
+                            one.
+                          maxLength: 32
+                          pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        queues:
+                          description: Queues in the tenant's virtual hosts together.
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        topics:
+                          description: Topics with the tenant's prefixes.
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        users:
+                          description: Users whose names begin with the namespace
+                            and a dot.
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                      type: object
+                    readPrefixes:
+                      description: It may also read the topics and subjects that begin
+                        with one of these.
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 64
+                      type: array
+                    vhosts:
+                      description: 'The virtual hosts of its queues, exchanges and
+                        permissions. Absent: it has none.'
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      maxItems: 32
+                      type: array
+                  required:
+                  - namespace
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                x-kubernetes-list-type: map
               tolerations:
                 description: Taints of nodes that the brokers run on all the same.
                 items:

@@ -18,6 +18,7 @@ mod recovery;
 mod security;
 mod status;
 mod template;
+mod tenant;
 
 pub use access_status::{
     BrokerAddress, CertificatesStatus, IssuedCertificate, ListenerStatus, PeerTls, Protocol,
@@ -38,6 +39,7 @@ pub use security::{
 };
 pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
 pub use template::{PodTemplate, ServiceTemplate, Template, UserIds};
+pub use tenant::{Tenant, TenantQuotas};
 
 /// Ports that every broker uses for the admin API and for its peers.
 pub const ADMIN_PORT: i32 = 9644;
@@ -225,6 +227,11 @@ pub struct BrokerClusterSpec {
         inner(length(max = 63), pattern(r"^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$"))
     )]
     pub trusted_namespaces: Vec<String>,
+    /// Namespaces that are confined to their own names and virtual hosts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["namespace".into()]))]
+    pub tenants: Vec<Tenant>,
     /// Lowest feature level of the cluster. The operator raises the level once every broker
     /// supports it. A level is never lowered. Absent: the operator leaves the level alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -257,6 +264,22 @@ impl BrokerCluster {
         let mut allowed = self.spec.allowed_namespaces.iter();
         self.metadata.namespace.as_deref() == Some(namespace)
             || allowed.any(|name| name == "*" || name == namespace)
+            || self.tenant(namespace).is_some()
+    }
+
+    /// Whether the resources of `namespace` may administer the cluster and change the objects of other namespaces.
+    #[must_use]
+    pub fn trusts_namespace(&self, namespace: &str) -> bool {
+        let mut trusted = self.spec.trusted_namespaces.iter();
+        let is_named = self.metadata.namespace.as_deref() == Some(namespace)
+            || trusted.any(|name| name == "*" || name == namespace);
+        is_named && self.tenant(namespace).is_none()
+    }
+
+    #[must_use]
+    pub fn tenant(&self, namespace: &str) -> Option<&Tenant> {
+        let mut tenants = self.spec.tenants.iter();
+        tenants.find(|tenant| tenant.namespace == namespace)
     }
 }
 

@@ -31,13 +31,16 @@ pub const VOLUMES_TOO_SMALL: &str = "VolumesTooSmall";
 pub const MAJORITY_COLOCATED: &str = "MajorityColocated";
 /// A topic has one replica, although its cluster gives new topics more.
 pub const SINGLE_REPLICA: &str = "SingleReplica";
+/// A BrokerCluster allows namespaces that are neither trusted nor tenants.
+pub const NAMESPACES_UNCONFINED: &str = "NamespacesUnconfined";
 /// Abnormal-true conditions that do not change `Ready`.
-pub const WARNINGS: [&str; 5] = [
+pub const WARNINGS: [&str; 6] = [
     CONFIG_IGNORED,
     VOLUMES_DIFFER,
     VOLUMES_TOO_SMALL,
     MAJORITY_COLOCATED,
     SINGLE_REPLICA,
+    NAMESPACES_UNCONFINED,
 ];
 
 /// Messages quote the user's input and the API server's answers, which have no small bound.

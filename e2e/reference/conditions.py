@@ -17,7 +17,7 @@ OPERATOR = "operator/src/"
 # The modules of the operator that each section describes. All others belong to EVERY_KIND.
 MODULES = {
     "BrokerCluster": r"cluster|roller",
-    DECLARED: r"declared|plan\.rs",
+    DECLARED: r"declared|tenancy|plan\.rs",
     "Topic": r"(plan/)?topic",
     "Queue": r"(plan/)?queue",
     "Exchange": r"(plan/)?exchange",

@@ -58,6 +58,7 @@ pub(crate) mod single_replica;
 mod spread;
 mod storage;
 mod trouble;
+mod unconfined;
 mod validated;
 mod view;
 mod volumes;

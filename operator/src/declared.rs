@@ -1,8 +1,8 @@
 //! Resources that live inside the brokers: topics, queues, exchanges, groups, users. One reconcile serves all kinds.
 //!
 //! ```text
-//! ownership -> look -> gap -> mandate -> apply -> report
-//! may it act?  observe  plan   policies   steps    status
+//! confinement -> ownership -> look -> gap -> mandate -> apply -> report
+//! its names?     may it act?  observe  plan   policies   steps    status
 //! ```
 //!
 //! Each kind implements [`Declared`]. [`mandate`], [`ownership`] and the guard's ledger are pure.
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use api::admin::{Owned, OwnedKind};
 use api::client::Admin;
-use crds::broker_cluster::BrokerCluster;
+use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::cluster_ref::ClusterRef;
 use crds::condition::{Finding, Summary};
 use crds::deletion::{DeletionPolicy, Origin};
@@ -25,11 +25,14 @@ use crate::parsed::Parsed;
 use crate::plan::Facts;
 use crate::plan::Refusal;
 use crate::status::Kind;
+use crate::tenancy::quota::Demand;
+use crate::tenancy::{Footprint, Use};
 
 mod cache;
 mod claim;
 mod claimants;
 mod conditions;
+mod confinement;
 mod deletion;
 mod guard;
 mod installation;
@@ -46,7 +49,7 @@ pub(crate) use installation::Installation;
 pub(crate) use reconcile::Declarer;
 
 /// A kind that lives inside the brokers.
-pub(crate) trait Declared: Kind {
+pub(crate) trait Declared: Kind + Footprint {
     /// What the brokers show of the object.
     type Seen: Send + Sync;
     const OWNED: OwnedKind;
@@ -78,6 +81,21 @@ pub(crate) trait Declared: Kind {
     }
 
     fn gap(&self, seen: &Self::Seen, facts: &Facts) -> Gap;
+
+    /// Uses that only the brokers' state shows.
+    fn seen_uses(_seen: &Self::Seen) -> Vec<Use> {
+        Vec::new()
+    }
+
+    /// What [`Self::apply`] would add to the tenant's quotas.
+    fn demands(
+        &self,
+        _seen: &Self::Seen,
+        _tenant: &Tenant,
+        _around: Surroundings<'_>,
+    ) -> impl Future<Output = Result<Vec<Demand>, Error>> + Send {
+        std::future::ready(Ok(Vec::new()))
+    }
 
     /// Creates or changes the object, and updates `seen`. A refused creation is an error.
     fn apply(
@@ -169,6 +187,7 @@ macro_rules! managed_by_its_fields {
 pub(crate) use managed_by_its_fields;
 
 /// The arguments of [`Declared::prepare`].
+#[derive(Clone, Copy)]
 pub(crate) struct Surroundings<'a> {
     pub(crate) client: &'a kube::Client,
     pub(crate) cluster: &'a Parsed<BrokerCluster>,

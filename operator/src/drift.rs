@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::admin::CutOff;
-use crds::broker_cluster::BrokerCluster;
+use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::EventContract;
 use crds::exchange::Exchange;
@@ -71,6 +71,7 @@ pub(crate) async fn follow(resources: &Resources, directory: &Directory) {
                     cut_off: None,
                     queues_digest: None,
                     access: None,
+                    tenancy: None,
                     groups_due: Instant::now(),
                     snapshot: Snapshot::default(),
                     views: HashMap::new(),
@@ -97,6 +98,8 @@ struct Follower {
     queues_digest: Option<u64>,
     /// The last [`view::access`] of the cluster.
     access: Option<u64>,
+    /// The last `spec.tenants` and `spec.trustedNamespaces`.
+    tenancy: Option<(Vec<Tenant>, Vec<String>)>,
     groups_due: Instant,
     snapshot: Snapshot,
     views: Views,
@@ -135,6 +138,14 @@ impl Follower {
         let access = own.as_ref().and_then(|own| own.valid()).map(view::access);
         if std::mem::replace(&mut self.access, access) != access {
             self.request_all(&self.resources.users);
+        }
+        let spec = own
+            .as_ref()
+            .and_then(|own| own.valid())
+            .map(|own| &own.spec);
+        let tenancy = spec.map(|spec| (spec.tenants.clone(), spec.trusted_namespaces.clone()));
+        if self.tenancy != tenancy && std::mem::replace(&mut self.tenancy, tenancy).is_some() {
+            self.request_every_kind();
         }
         let has_new = self.has_new(own.as_slice())
             || self.has_new(&topics)
@@ -221,6 +232,10 @@ impl Follower {
     fn lose_cluster(&mut self) {
         self.index = None;
         self.views.clear();
+        self.request_every_kind();
+    }
+
+    fn request_every_kind(&self) {
         self.request_all(&self.resources.topics);
         self.request_all(&self.resources.queues);
         self.request_all(&self.resources.exchanges);

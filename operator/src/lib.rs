@@ -35,6 +35,7 @@ mod run;
 mod served;
 mod status;
 mod telemetry;
+mod tenancy;
 mod topic;
 mod user;
 mod watch;

@@ -6,15 +6,18 @@ use std::time::Duration;
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
 use crds::argument::Argument;
+use crds::broker_cluster::Tenant;
 use crds::queue::{Queue, QueueStatus};
 
 use crate::declared::{
-    Applied, Declared, Gap, OnlyIf, Removal, Report, make_vhost, managed_by_its_fields,
+    Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, make_vhost,
+    managed_by_its_fields,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::queue::{alteration, declaration, effective};
+use crate::tenancy::quota::Demand;
 
 pub(crate) mod alter;
 mod health;
@@ -41,6 +44,30 @@ impl Declared for Queue {
     async fn look(&self, brokers: &Admin) -> Result<Self::Seen, Error> {
         let queue = brokers.queue(&self.spec.vhost, self.broker_name()).await;
         found(queue).doing("describe the queue")
+    }
+
+    async fn demands(
+        &self,
+        seen: &Self::Seen,
+        tenant: &Tenant,
+        around: Surroundings<'_>,
+    ) -> Result<Vec<Demand>, Error> {
+        let limit = tenant.quotas.as_ref().and_then(|quotas| quotas.queues);
+        if seen.is_some() || limit.is_none() {
+            return Ok(Vec::new());
+        }
+        let mut used = 0;
+        for vhost in &tenant.vhosts {
+            let queues = found(around.brokers.queues(vhost).await).doing("list the queues")?;
+            used += queues.unwrap_or_default().len();
+        }
+        Ok(vec![Demand {
+            field: "name",
+            quota: "queues",
+            limit,
+            used,
+            added: 1,
+        }])
     }
 
     fn gap(&self, seen: &Self::Seen, _: &Facts) -> Gap {

@@ -2,6 +2,7 @@
 
 use api::admin::{self, OwnedKind};
 use api::client::Admin;
+use crds::broker_cluster::Tenant;
 use crds::condition::Summary;
 use crds::topic::{Topic, TopicStatus};
 
@@ -14,6 +15,8 @@ use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::NEEDS_LEVEL;
 use crate::plan::topic::{Plan, plan};
+use crate::tenancy::quota::Demand;
+use crate::tenancy::{Effect, Name, Use, has_prefix};
 
 pub(crate) mod alter;
 mod report;
@@ -55,6 +58,57 @@ impl Declared for Topic {
             seen.default_factor = single_replica::default_factor(&cluster.spec);
         }
         Ok(None)
+    }
+
+    fn seen_uses(seen: &Seen) -> Vec<Use> {
+        let stream = seen.topic.as_ref().and_then(|topic| topic.stream.clone());
+        let changed = stream.map(|admin::QueueName { vhost, name }| Use {
+            field: "name",
+            name: Name::Queue { vhost, name },
+            effect: Effect::Changes,
+        });
+        changed.into_iter().collect()
+    }
+
+    async fn demands(
+        &self,
+        seen: &Seen,
+        tenant: &Tenant,
+        around: Surroundings<'_>,
+    ) -> Result<Vec<Demand>, Error> {
+        let have = seen.topic.as_ref().map(|topic| topic.partitions.len());
+        let default = around
+            .cluster
+            .valid()
+            .and_then(|cluster| cluster.spec.defaults.as_ref()?.partitions);
+        let stated = self
+            .spec
+            .partitions
+            .or_else(|| default.filter(|_| have.is_none()));
+        let wanted = usize::try_from(stated.unwrap_or(1)).unwrap_or_default();
+        let added = wanted.saturating_sub(have.unwrap_or_default());
+        if added == 0 {
+            return Ok(Vec::new());
+        }
+        let mut own = around.brokers.topics().await.doing("list the topics")?;
+        own.retain(|topic| has_prefix(&topic.name, &tenant.prefixes));
+        let quotas = tenant.quotas.clone().unwrap_or_default();
+        Ok(vec![
+            Demand {
+                field: "name",
+                quota: "topics",
+                limit: quotas.topics,
+                used: own.len(),
+                added: have.is_none().into(),
+            },
+            Demand {
+                field: "partitions",
+                quota: "partitions",
+                limit: quotas.partitions,
+                used: own.iter().map(|topic| topic.partitions.len()).sum(),
+                added,
+            },
+        ])
     }
 
     fn gap(&self, seen: &Seen, facts: &Facts) -> Gap {

@@ -9,7 +9,7 @@
 
 use api::admin::{self, Outcome, OwnedKind};
 use api::client::Admin;
-use crds::broker_cluster::BrokerCluster;
+use crds::broker_cluster::{BrokerCluster, Tenant};
 use crds::cluster_ref::ClusterRef;
 use crds::condition::Summary;
 use crds::policy::{AdoptionPolicy, DriftPolicy};
@@ -22,6 +22,7 @@ use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
 use crate::plan::{Facts, NEEDS_LEVEL, Refusal};
+use crate::tenancy::quota::Demand;
 
 pub(crate) mod change;
 pub(crate) mod credentials;
@@ -87,7 +88,7 @@ impl Declared for User {
     }
 
     fn trusts(cluster: &Parsed<BrokerCluster>, namespace: &str) -> bool {
-        (cluster.valid()).is_some_and(|cluster| tenancy::trusts(cluster, namespace))
+        (cluster.valid()).is_some_and(|cluster| cluster.trusts_namespace(namespace))
     }
 
     async fn look(&self, brokers: &Admin) -> Result<Seen, Error> {
@@ -124,6 +125,30 @@ impl Declared for User {
             }
         }
         Ok(None)
+    }
+
+    async fn demands(
+        &self,
+        seen: &Seen,
+        tenant: &Tenant,
+        around: Surroundings<'_>,
+    ) -> Result<Vec<Demand>, Error> {
+        let limit = tenant.quotas.as_ref().and_then(|quotas| quotas.users);
+        if seen.user.is_some() || limit.is_none() {
+            return Ok(Vec::new());
+        }
+        let users = around.brokers.users().await.doing("list the users")?;
+        let prefix = format!("{}.", tenant.namespace);
+        Ok(vec![Demand {
+            field: "name",
+            quota: "users",
+            limit,
+            used: users
+                .iter()
+                .filter(|user| user.name.starts_with(&prefix))
+                .count(),
+            added: 1,
+        }])
     }
 
     fn gap(&self, seen: &Seen, _: &Facts) -> Gap {

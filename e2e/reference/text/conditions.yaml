@@ -272,6 +272,9 @@ BrokerCluster:
     VolumesTooSmall:
       - "`spec.storage.size` is below the 300Mi that a broker needs to accept records."
       - Raise the size.
+    NamespacesUnconfined:
+      - The named namespaces are allowed, and neither trusted nor tenants. They can adopt any object without an owner, and give their users any topic.
+      - Add each to `spec.tenants` or to `spec.trustedNamespaces`. See [tenants](../ownership.md#tenants).
     SingleReplica:
       - The named topics have one replica, and new topics get more. A `Topic` without `spec.replicationFactor` has this condition too.
       - Set `spec.replicationFactor` of the `Topic`, or run `millrace topic replicas`. The value 1 in a `Topic` ends the warning too.
@@ -310,6 +313,15 @@ Every kind but BrokerCluster:
       NamespaceNotAllowed:
         - The cluster does not allow the namespace of the resource.
         - Add the namespace to `spec.allowedNamespaces` of the `BrokerCluster`.
+      OutsideTenant:
+        - The resource uses a name or a virtual host outside its tenant, or one that belongs to another tenant.
+        - Change what the message names, or `spec.tenants` of the `BrokerCluster`. See [tenants](../ownership.md#tenants).
+      OwnedByOtherNamespace:
+        - The resource would change an object that another namespace owns.
+        - Move the resource to that namespace, or add its own to `spec.trustedNamespaces` of the `BrokerCluster`.
+      QuotaExceeded:
+        - The tenant would exceed a quota. The resource changes nothing.
+        - Delete objects of the tenant, or raise the quota in `spec.tenants` of the `BrokerCluster`.
       Refused:
         - The brokers refused a change. The message quotes them.
         - Correct the spec.

@@ -105,7 +105,8 @@ impl Cluster {
             ApiResource::erase::<EventContract>(&()),
         ];
         let (mut all, params) = (Vec::<DynamicObject>::new(), ListParams::default());
-        let mut looks_everywhere = !self.object.spec.allowed_namespaces.is_empty();
+        let spec = &self.object.spec;
+        let mut looks_everywhere = !spec.allowed_namespaces.is_empty() || !spec.tenants.is_empty();
         for kind in &kinds {
             let here = Api::namespaced_with(self.client.clone(), &self.namespace, kind);
             let everywhere = Api::all_with(self.client.clone(), kind);

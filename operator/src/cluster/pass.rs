@@ -129,6 +129,8 @@ impl<'a> Pass<'a> {
         let busy = progressing.holds == Some(true);
         self.findings.push(progressing);
         self.findings.extend(paused.then(conditions::paused));
+        self.findings
+            .extend(super::unconfined::warning(self.object));
         self.desk
             .conclude(self.object, self.status, &summary, self.findings)
             .await?;

@@ -10,6 +10,7 @@ use crds::deletion::DeletionPolicy;
 use kube::{Resource, ResourceExt};
 
 use super::conditions::is_annotated;
+use super::confinement::trespasses;
 use super::guard::{CONFIRM, HELD};
 use super::ownership::Claim;
 use super::reconcile::Outcome;
@@ -19,6 +20,7 @@ use crate::directory::allows;
 use crate::error::Error;
 use crate::finalizer::{self, FORCE};
 use crate::parsed::Parsed;
+use crate::tenancy::Effect;
 
 /// Wait before an object that is in use is tried again.
 const IN_USE_INTERVAL: Duration = Duration::from_secs(15);
@@ -107,6 +109,15 @@ impl<K: Declared> Declarer<K> {
             Claim::Free | Claim::Inherited if is_allowed && object.history().origin.is_some() => {}
             Claim::Free | Claim::Inherited => return retained("this resource never managed it"),
             Claim::Pending(_) | Claim::Refused(_) => return retained("it has another owner"),
+        }
+        // Deleting a user or a contract only ends its effect on others.
+        if !K::GRANTS_ACCESS && K::OWNED != OwnedKind::Contract {
+            let mut uses = object.uses();
+            uses.retain(|one| matches!(one.effect, Effect::Declares | Effect::Changes));
+            let found = trespasses(uses, &name_of(object).0, &cluster, &brokers).await?;
+            if let Some(refusal) = found.refusals.first() {
+                return retained(&refusal.message);
+            }
         }
         match self.remove(object, &cluster, &brokers).await? {
             None => Ok(self.held()),

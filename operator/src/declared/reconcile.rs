@@ -10,6 +10,7 @@ use crds::deletion::Origin;
 
 use super::cache::Cache;
 use super::claim::Record;
+use super::confinement::{tenant_of, trespasses};
 use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
 use super::{
@@ -82,6 +83,8 @@ pub(crate) struct Declarer<K: Declared> {
     pub(super) claimants: Claimants<K>,
     pub(super) installation: Arc<Installation>,
     cache: Cache,
+    /// Makes the count of a tenant's objects and the creation of one more a single step.
+    quota_turn: tokio::sync::Mutex<()>,
 }
 
 impl<K: Declared> Reconciler for Declarer<K> {
@@ -130,6 +133,7 @@ impl<K: Declared> Declarer<K> {
             claimants,
             installation,
             cache: Cache::default(),
+            quota_turn: tokio::sync::Mutex::default(),
         }
     }
 
@@ -138,19 +142,21 @@ impl<K: Declared> Declarer<K> {
             .await?;
         let (outcome, failure) = match self.reach(object) {
             Err(outcome) => (*outcome, None),
-            Ok((cluster, brokers)) => match self.converge(object, &cluster, &brokers).await {
-                Ok(outcome) => (outcome, None),
-                Err(Error::Brokers { source, .. }) if is_refusal(&source) => {
-                    let reason = if needs_level(&source) {
-                        NEEDS_LEVEL
-                    } else {
-                        "Refused"
-                    };
-                    let summary = Cause::new(reason, source.to_string()).stalled();
-                    (Outcome::unobserved(object, summary), None)
+            Ok((cluster, brokers)) => {
+                match Box::pin(self.confine(object, &cluster, &brokers)).await {
+                    Ok(outcome) => (outcome, None),
+                    Err(Error::Brokers { source, .. }) if is_refusal(&source) => {
+                        let reason = if needs_level(&source) {
+                            NEEDS_LEVEL
+                        } else {
+                            "Refused"
+                        };
+                        let summary = Cause::new(reason, source.to_string()).stalled();
+                        (Outcome::unobserved(object, summary), None)
+                    }
+                    Err(error) => (Outcome::unobserved(object, error.summary()), Some(error)),
                 }
-                Err(error) => (Outcome::unobserved(object, error.summary()), Some(error)),
-            },
+            }
         };
         let again = match outcome.summary {
             Summary::Stalled { .. } => Some(STALLED),
@@ -200,6 +206,36 @@ impl<K: Declared> Declarer<K> {
         }
     }
 
+    /// Converges as far as the limits of the resource's namespace allow.
+    async fn confine(
+        &self,
+        object: &K,
+        cluster: &Parsed<BrokerCluster>,
+        brokers: &Admin,
+    ) -> Result<Outcome<K::Status>, Error> {
+        let found = trespasses(object.uses(), &name_of(object).0, cluster, brokers).await?;
+        let bounded = tenant_of(object, cluster).and_then(|tenant| object.bounded(tenant));
+        let object = bounded.as_ref().unwrap_or(object);
+        let Some(cause) = refused(&found.refusals) else {
+            let mut outcome = Box::pin(self.converge(object, cluster, brokers)).await?;
+            let again = outcome.again.into_iter();
+            outcome.again = again.chain(found.may_change.then_some(STALLED)).min();
+            return Ok(outcome);
+        };
+        let (history, rest) = (object.history(), object.without(&found.uses));
+        let Some(rest) = rest.filter(|_| history.origin.is_some()) else {
+            return Ok(Outcome::unobserved(object, cause.stalled()));
+        };
+        let mut outcome = Box::pin(self.converge(&rest, cluster, brokers)).await?;
+        outcome.summary = cause.stalled();
+        let history = History {
+            applied_generation: None,
+            ..history
+        };
+        K::set_history(&mut outcome.status, history);
+        Ok(outcome)
+    }
+
     async fn converge(
         &self,
         object: &K,
@@ -238,6 +274,10 @@ impl<K: Declared> Declarer<K> {
         if let Some(summary) = object.prepare(&mut seen, around).await? {
             return Ok(Outcome::unobserved(object, summary));
         }
+        let found = trespasses(K::seen_uses(&seen), &name_of(object).0, cluster, brokers).await?;
+        if let Some(cause) = refused(&found.refusals) {
+            return Ok(Outcome::unobserved(object, cause.stalled()));
+        }
         let gap = object.gap(&seen, &facts);
         let standing = Standing {
             is_paused: is_paused(object),
@@ -248,6 +288,18 @@ impl<K: Declared> Declarer<K> {
         let stalled = refused(&gap.refusals).map(Cause::stalled);
         let (summary, drift) = match mandate(standing, object.policies(), &gap, K::NOUN) {
             Mandate::Apply => {
+                let mut _turn = None;
+                if let Some(tenant) = tenant_of(object, cluster).filter(|t| t.quotas.is_some()) {
+                    _turn = Some(self.quota_turn.lock().await);
+                    let demands = object.demands(&seen, tenant, around).await?;
+                    let over: Vec<_> = demands.iter().filter_map(|d| d.refusal(tenant)).collect();
+                    if let Some(cause) = refused(&over) {
+                        return Ok(Outcome::of(
+                            object.report(&seen, false),
+                            Some(cause.stalled()),
+                        ));
+                    }
+                }
                 let origin = if gap.is_absent {
                     Origin::Created
                 } else {

@@ -12,12 +12,6 @@ use crate::plan::Refusal;
 #[cfg(test)]
 mod tests;
 
-pub(crate) fn trusts(cluster: &BrokerCluster, namespace: &str) -> bool {
-    let mut trusted = cluster.spec.trusted_namespaces.iter();
-    cluster.metadata.namespace.as_deref() == Some(namespace)
-        || trusted.any(|name| name == "*" || name == namespace)
-}
-
 /// `is_adoption` tells that the user exists, and that this resource does not manage it yet.
 pub(crate) fn check(
     user: &User,
@@ -25,7 +19,7 @@ pub(crate) fn check(
     is_adoption: bool,
 ) -> Result<(), Refusal> {
     let (namespace, name) = (user.namespace().unwrap_or_default(), user.broker_name());
-    if trusts(cluster, &namespace) {
+    if cluster.trusts_namespace(&namespace) {
         return Ok(());
     }
     let tag = user.spec.tags.iter().find(|tag| **tag != Tag::Management);
@@ -49,18 +43,19 @@ pub(crate) fn check(
     } else {
         return Ok(());
     };
+    let remedy = match cluster.tenant(&namespace) {
+        Some(_) => format!("is not open to {namespace}, which is in spec.tenants"),
+        None => format!("needs {namespace} in spec.trustedNamespaces"),
+    };
     Err(Refusal {
         field,
         reason: "NamespaceNotTrusted",
-        message: format!(
-            "{what} needs {namespace} in spec.trustedNamespaces of BrokerCluster {}",
-            cluster.name_any()
-        ),
+        message: format!("{what} {remedy} of BrokerCluster {}", cluster.name_any()),
     })
 }
 
 /// Alter on the cluster sets ACLs and passwords. The rights on tokens and users give a login as another user.
-fn is_privileged(acl: &Acl) -> bool {
+pub(crate) fn is_privileged(acl: &Acl) -> bool {
     let is_harmless = |o: &Operation| matches!(o, Operation::Describe | Operation::IdempotentWrite);
     acl.effect == Effect::Allow
         && match acl.resource {

@@ -26,6 +26,12 @@ pub(in crate::cluster) fn build(
     let mut clients = given.clients.clone();
     if clients.is_empty() {
         let mut names = object.spec.allowed_namespaces.clone();
+        let tenants = object.spec.tenants.iter().map(|tenant| &tenant.namespace);
+        names.extend(
+            tenants
+                .filter(|name| !object.spec.allowed_namespaces.contains(name))
+                .cloned(),
+        );
         names.push(cluster.namespace.clone());
         let is_limited = names.iter().all(|name| name != "*");
         clients.push(namespaces(is_limited.then_some(names)));

@@ -15,6 +15,7 @@ use crds::user::User;
 use serde::de::DeserializeOwned;
 
 use super::{Document, Located, Problem, metadata};
+use crate::tenancy::{Footprint as _, Use};
 
 pub(super) const KINDS: [&str; 8] = [
     "BrokerCluster",
@@ -51,6 +52,19 @@ impl Resource {
             Self::User(located) => &located.document,
             Self::Schema(located) => &located.document,
             Self::Contract(located) => &located.document,
+        }
+    }
+
+    pub(super) fn uses(&self) -> Vec<Use> {
+        match self {
+            Self::Cluster(_) => Vec::new(),
+            Self::Topic(located) => located.resource.uses(),
+            Self::Queue(located) => located.resource.uses(),
+            Self::Exchange(located) => located.resource.uses(),
+            Self::Group(located) => located.resource.uses(),
+            Self::User(located) => located.resource.uses(),
+            Self::Schema(located) => located.resource.uses(),
+            Self::Contract(located) => located.resource.uses(),
         }
     }
 

@@ -14,6 +14,7 @@ use kube::ResourceExt;
 use super::document::Document;
 use super::resource::Resource;
 use super::{Located, Manifests, Place, Problem, Seen, access, brokers};
+use crate::tenancy;
 
 /// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
 pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Manifests {
@@ -39,8 +40,8 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
     set.manifests
 }
 
-/// Resources that name a cluster of the input from a namespace that it does not allow. A resource without a namespace
-/// may be applied to any.
+/// Resources that name a cluster of the input from a namespace that it does not allow, or that leave the names of their tenant.
+/// A resource without a namespace may be applied to any.
 fn uninvited(resources: &[Resource]) -> Vec<Problem> {
     let cluster = resources.iter().find_map(|resource| match resource {
         Resource::Cluster(located) => Some(&located.resource),
@@ -54,7 +55,13 @@ fn uninvited(resources: &[Resource]) -> Vec<Problem> {
         );
         let is_meant =
             named.name == cluster.name_any() && cluster.namespace().is_none_or(|n| n == target);
-        (is_meant && own != target && !cluster.allows_namespace(own)).then(|| {
+        if is_meant && own != target && cluster.allows_namespace(own) {
+            let mut uses = resource.uses().into_iter();
+            let refusal = uses.find_map(|one| tenancy::check(cluster, own, &one).err())?;
+            let field = format!("spec.{}", refusal.field);
+            return Some(resource.document().problem(&field, refusal.message));
+        }
+        (is_meant && own != target).then(|| {
             let reason = format!(
                 "add '{own}' to spec.allowedNamespaces of BrokerCluster '{}'",
                 named.name

@@ -1,0 +1,322 @@
+//! The names that each kind of resource uses in the brokers. Pure.
+
+use std::collections::BTreeMap;
+
+use crds::argument::Argument;
+use crds::broker_cluster::Tenant;
+use crds::condition::PAUSE;
+use crds::consumer_group::ConsumerGroup;
+use crds::event_contract::{Consumer, EventContract};
+use crds::exchange::Exchange;
+use crds::policy::DriftPolicy;
+use crds::queue::{Queue, QueueType};
+use crds::schema::Schema;
+use crds::topic::Topic;
+use crds::user::{self, Acl, Operation, ResourceType, Tag, User};
+use kube::ResourceExt;
+
+use super::Effect::{Changes, Declares, Reads, Writes};
+use super::{Effect, Name, Use};
+use crate::plan::failure;
+use crate::user::tenancy::is_privileged;
+
+const SUBJECT_ARGUMENT: &str = "x-schema-subject";
+const SUBJECT_CONFIG: &str = "millrace.schema.subject";
+
+pub(crate) trait Footprint: Sized {
+    fn uses(&self) -> Vec<Use>;
+
+    /// A copy without the refused uses, for a kind whose object would go on affecting others if it stayed as it is.
+    /// Neither a pause nor the drift policy holds the copy back.
+    fn without(&self, _refused: &[Use]) -> Option<Self> {
+        None
+    }
+
+    /// A copy with the tenant's bounds for a single object, if those change it.
+    fn bounded(&self, _tenant: &Tenant) -> Option<Self> {
+        None
+    }
+}
+
+fn of(field: &'static str, name: Name, effect: Effect) -> Use {
+    Use {
+        field,
+        name,
+        effect,
+    }
+}
+
+fn text(arguments: &BTreeMap<String, Argument>, key: &str) -> Option<String> {
+    arguments.get(key).map(ToString::to_string)
+}
+
+fn checked_by(subject: Option<String>) -> Option<Use> {
+    subject.map(|subject| of("schema", Name::Subject(subject), Reads))
+}
+
+impl Footprint for Topic {
+    fn uses(&self) -> Vec<Use> {
+        let mut all = vec![of(
+            "name",
+            Name::Topic(self.broker_name().to_owned()),
+            Declares,
+        )];
+        all.extend(checked_by(self.spec.configs().remove(SUBJECT_CONFIG)));
+        all
+    }
+}
+
+impl Footprint for Queue {
+    fn uses(&self) -> Vec<Use> {
+        let (vhost, name) = (self.spec.vhost.clone(), self.broker_name().to_owned());
+        let arguments = self.spec.declared_arguments();
+        let shown = text(&arguments, "x-topic");
+        let own = (self.spec.type_ == QueueType::Stream && shown.is_none()).then(|| {
+            match vhost.as_str() {
+                "/" => Name::Topic(name.clone()),
+                _ => Name::StreamTopic(format!("{vhost}.{name}")),
+            }
+        });
+        let mut all = vec![of("vhost", Name::Queue { vhost, name }, Declares)];
+        all.extend(own.map(|topic| of("name", topic, Changes)));
+        all.extend(shown.map(|topic| of("arguments", Name::Topic(topic), Writes)));
+        let source = text(&arguments, "x-source-topic");
+        all.extend(source.map(|topic| of("arguments", Name::Topic(topic), Reads)));
+        all.extend(checked_by(text(&arguments, SUBJECT_ARGUMENT)));
+        all
+    }
+}
+
+impl Footprint for Exchange {
+    fn uses(&self) -> Vec<Use> {
+        let (vhost, name) = (self.spec.vhost.clone(), self.broker_name().to_owned());
+        let mut all = vec![of("vhost", Name::Exchange { vhost, name }, Declares)];
+        let stated = self
+            .spec
+            .schema
+            .as_ref()
+            .and_then(|check| check.subject.clone());
+        all.extend(checked_by(
+            stated.or_else(|| text(&self.spec.arguments, SUBJECT_ARGUMENT)),
+        ));
+        all
+    }
+}
+
+impl Footprint for ConsumerGroup {
+    fn uses(&self) -> Vec<Use> {
+        let mut all = vec![of("groupId", Name::Group(self.id().to_owned()), Declares)];
+        let topics = self.spec.topics.iter().cloned();
+        all.extend(topics.map(|topic| of("topics", Name::Topic(topic), Reads)));
+        if let Some(policy) = failure::policy(self) {
+            let own = ["failed", "inbox"].map(|suffix| format!("{}.{suffix}", policy.topic_prefix));
+            all.extend(own.map(|topic| of("topicPrefix", Name::Topic(topic), Changes)));
+            all.push(of(
+                "deadLetter",
+                Name::Topic(policy.dead_letter_topic),
+                Changes,
+            ));
+        }
+        all
+    }
+}
+
+impl Footprint for Schema {
+    fn uses(&self) -> Vec<Use> {
+        let subject = self.subject();
+        let mut all = vec![of("subject", Name::Subject(subject.to_owned()), Declares)];
+        // These two subjects decide what a topic with a schema check accepts.
+        let topic = ["-value", "-key"]
+            .iter()
+            .find_map(|suffix| subject.strip_suffix(suffix));
+        all.extend(topic.map(|topic| of("subject", Name::Topic(topic.to_owned()), Changes)));
+        let references = self
+            .spec
+            .versions
+            .iter()
+            .flat_map(|version| &version.references);
+        all.extend(references.map(|one| of("versions", Name::Subject(one.subject.clone()), Reads)));
+        all
+    }
+}
+
+fn topic_target(name: &str) -> Use {
+    of("appliesTo.topics", Name::Topic(name.to_owned()), Changes)
+}
+
+fn exchange_target(vhost: &str, name: &str) -> Use {
+    let (vhost, name) = (vhost.to_owned(), name.to_owned());
+    of(
+        "appliesTo.exchanges",
+        Name::Exchange { vhost, name },
+        Changes,
+    )
+}
+
+fn queue_target(field: &'static str, vhost: &str, name: &str) -> Use {
+    let (vhost, name) = (vhost.to_owned(), name.to_owned());
+    of(field, Name::Queue { vhost, name }, Changes)
+}
+
+fn consumer_uses(vhost: &str, consumer: &Consumer) -> Vec<Use> {
+    let mut all = vec![of(
+        "consumers",
+        Name::Consumer(consumer.name.clone()),
+        Declares,
+    )];
+    all.extend(
+        consumer
+            .queue
+            .iter()
+            .map(|queue| queue_target("consumers", vhost, queue)),
+    );
+    if let Some(group) = &consumer.group {
+        all.push(of("consumers", Name::Group(group.id.clone()), Changes));
+        all.push(of("consumers", Name::Topic(group.inbox.clone()), Changes));
+        all.push(of("consumers", Name::Topic(group.from.clone()), Reads));
+    }
+    all
+}
+
+impl Footprint for EventContract {
+    fn uses(&self) -> Vec<Use> {
+        let vhost = &self.spec.vhost;
+        let mut all = vec![of(
+            "name",
+            Name::Contract(self.broker_name().to_owned()),
+            Declares,
+        )];
+        if let Some(targets) = &self.spec.applies_to {
+            all.extend(targets.topics.iter().map(|name| topic_target(name)));
+            all.extend(
+                targets
+                    .exchanges
+                    .iter()
+                    .map(|name| exchange_target(vhost, name)),
+            );
+            all.extend(
+                targets
+                    .queues
+                    .iter()
+                    .map(|name| queue_target("appliesTo.queues", vhost, name)),
+            );
+        }
+        all.extend(
+            self.spec
+                .subject
+                .clone()
+                .map(|subject| of("subject", Name::Subject(subject), Reads)),
+        );
+        all.extend(
+            self.spec
+                .consumers
+                .iter()
+                .flat_map(|consumer| consumer_uses(vhost, consumer)),
+        );
+        all
+    }
+
+    fn without(&self, refused: &[Use]) -> Option<Self> {
+        let (mut copy, vhost) = (self.clone(), &self.spec.vhost);
+        let stays = |one: Use| !refused.contains(&one);
+        if let Some(targets) = &mut copy.spec.applies_to {
+            targets.topics.retain(|name| stays(topic_target(name)));
+            targets
+                .exchanges
+                .retain(|name| stays(exchange_target(vhost, name)));
+            targets
+                .queues
+                .retain(|name| stays(queue_target("appliesTo.queues", vhost, name)));
+        }
+        // A consumer goes with its receipts, so a wrong name alone does not remove it.
+        let is_harmless = |one: Use| one.effect == Declares || stays(one);
+        (copy.spec.consumers)
+            .retain(|consumer| consumer_uses(vhost, consumer).into_iter().all(is_harmless));
+        copy.spec.drift_policy = Some(DriftPolicy::Correct);
+        copy.annotations_mut().remove(PAUSE);
+        Some(copy)
+    }
+}
+
+fn acl_use(acl: &Acl) -> Option<Use> {
+    let name = acl
+        .name
+        .clone()
+        .filter(|_| acl.effect == user::Effect::Allow)?;
+    let name = match acl.resource {
+        ResourceType::Topic => Name::Topic(name),
+        ResourceType::Group => Name::Group(name),
+        ResourceType::TransactionalId => Name::TransactionalId(name),
+        ResourceType::Cluster | ResourceType::DelegationToken | ResourceType::User => return None,
+    };
+    let only_reads = acl.operations.iter().all(|operation| {
+        matches!(
+            operation,
+            Operation::Read | Operation::Describe | Operation::DescribeConfigs
+        )
+    });
+    Some(of("acls", name, if only_reads { Reads } else { Writes }))
+}
+
+fn permission_use(vhost: &str) -> Use {
+    of("permissions", Name::Vhost(vhost.to_owned()), Writes)
+}
+
+impl Footprint for User {
+    fn uses(&self) -> Vec<Use> {
+        let permissions = self
+            .spec
+            .permissions
+            .iter()
+            .map(|one| permission_use(&one.vhost));
+        self.spec
+            .acls
+            .iter()
+            .filter_map(acl_use)
+            .chain(permissions)
+            .collect()
+    }
+
+    fn without(&self, refused: &[Use]) -> Option<Self> {
+        let mut copy = self.clone();
+        let spec = &mut copy.spec;
+        spec.acls.retain(|acl| {
+            !is_privileged(acl) && acl_use(acl).is_none_or(|one| !refused.contains(&one))
+        });
+        spec.permissions
+            .retain(|one| !refused.contains(&permission_use(&one.vhost)));
+        spec.topic_permissions
+            .retain(|one| !refused.contains(&permission_use(&one.vhost)));
+        spec.tags.retain(|tag| *tag == Tag::Management);
+        spec.drift_policy = Some(DriftPolicy::Correct);
+        copy.annotations_mut().remove(PAUSE);
+        Some(copy)
+    }
+
+    fn bounded(&self, tenant: &Tenant) -> Option<Self> {
+        let (bounds, mut copy) = (tenant.quotas.as_ref()?, self.clone());
+        let mut quotas = copy.spec.quotas.take().unwrap_or_default();
+        for (own, bound) in [
+            (&mut quotas.producer_byte_rate, &bounds.producer_byte_rate),
+            (&mut quotas.consumer_byte_rate, &bounds.consumer_byte_rate),
+        ] {
+            *own = own
+                .take()
+                .into_iter()
+                .chain(bound.clone())
+                .min_by_key(crds::quantity::Bytes::get);
+        }
+        let mut limits = copy.spec.limits.take().unwrap_or_default();
+        limits.max_connections = limits
+            .max_connections
+            .into_iter()
+            .chain(bounds.max_connections)
+            .min();
+        let is_same = self.spec.quotas.clone().unwrap_or_default() == quotas
+            && self.spec.limits.clone().unwrap_or_default() == limits;
+        (copy.spec.quotas, copy.spec.limits) = (Some(quotas), Some(limits));
+        copy.spec.drift_policy = Some(DriftPolicy::Correct);
+        copy.annotations_mut().remove(PAUSE);
+        (!is_same).then_some(copy)
+    }
+}
