@@ -411,9 +411,18 @@ impl Shared {
         let shelf = &self.parts.shelf;
         loop {
             let (preamble, state) = captured;
-            let mut written = self.write_once(&preamble, &state);
-            if written.as_ref().is_err_and(is_out_of_space) && shelf.release_reserve() {
-                written = self.write_once(&preamble, &state);
+            // A full disk may have no room for the name of a file either.
+            let mut written = shelf.temporary(self.parts.group).and_then(|mut stored| {
+                self.write_once(&mut stored, &preamble, &state)?;
+                Ok(stored)
+            });
+            if written.as_ref().is_err_and(is_out_of_space)
+                && let Ok(mut stored) = shelf.take_reserve(self.parts.group)
+            {
+                let tried = self.write_once(&mut stored, &preamble, &state);
+                written = tried
+                    .inspect_err(|_| shelf.return_reserve(&stored))
+                    .map(|()| stored);
             }
             shelf.reserve();
             drop(state);
@@ -442,10 +451,13 @@ impl Shared {
         }
     }
 
-    fn write_once(&self, preamble: &Preamble, state: &super::Snapshot) -> io::Result<Stored> {
+    fn write_once(
+        &self,
+        stored: &mut Stored,
+        preamble: &Preamble,
+        state: &super::Snapshot,
+    ) -> io::Result<()> {
         let Parts { group, shelf, .. } = &self.parts;
-        // A full disk may have no room for the name of a file either.
-        let mut stored = shelf.temporary(*group)?;
         stored.write(preamble, state)?;
         // No sync under the lock: applying an entry would block a thread of the runtime for as long.
         durable::sync_all(&stored.file)?;
@@ -453,14 +465,13 @@ impl Shared {
             let state = self.state.lock();
             if state.restored > preamble.meta.last_log_id {
                 // Meanwhile a newer one came from the leader, and the log begins behind that.
-                return Ok(stored);
+                return Ok(());
             }
             let bytes = stored.file.metadata()?.len();
             self.snapshot_bytes.store(bytes, Ordering::Relaxed);
-            shelf.rename(*group, &stored)?;
+            shelf.rename(*group, stored)?;
         }
-        shelf.sync()?;
-        Ok(stored)
+        shelf.sync()
     }
 }
 

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use broker_runtime::disk::Disk;
 use bytes::{BufMut, Bytes, BytesMut};
 use crc_fast::{CrcAlgorithm, Digest};
+use parking_lot::Mutex;
 use rustix::fs::{FallocateFlags, fallocate};
 use uuid::Uuid;
 
@@ -28,12 +29,16 @@ const META_BYTES_MAX: usize = 1 << 20;
 /// A file that holds space for a snapshot on a full disk. A shard frees its bodies only behind a snapshot.
 const RESERVE: &str = "reserve";
 const RESERVE_BYTES: u64 = 1 << 20;
+/// The part of the reserve that only a snapshot file may take. Bodies could use up the rest and still not fit.
+const RESERVE_KEPT_BYTES: u64 = 256 << 10;
 const FREED_AT_ONCE_BYTES: u64 = 1 << 20;
 
 /// The directory of all groups' snapshots.
 #[derive(Debug)]
 pub(super) struct Shelf {
     dir: PathBuf,
+    /// Held while the reserve is made or renamed.
+    reserving: Mutex<()>,
 }
 
 /// A snapshot on disk: the group's current one, or one being received.
@@ -80,6 +85,7 @@ impl Shelf {
         }
         let shelf = Self {
             dir: dir.to_owned(),
+            reserving: Mutex::default(),
         };
         shelf.reserve();
         Ok(shelf)
@@ -89,22 +95,47 @@ impl Shelf {
     pub(super) fn read_only(dir: &Path) -> Self {
         Self {
             dir: dir.to_owned(),
+            reserving: Mutex::default(),
         }
     }
 
     /// Allocates the reserve, if it is missing and the disk has room.
     pub(super) fn reserve(&self) {
-        let path = self.dir.join(RESERVE);
+        let (_reserving, path) = (self.reserving.lock(), self.dir.join(RESERVE));
         if let Ok(file) = File::create_new(&path)
-            && fallocate(&file, FallocateFlags::empty(), 0, RESERVE_BYTES).is_err()
+            && !allocate_reserve(&file)
         {
-            self.release_reserve();
+            drop(std::fs::remove_file(path));
         }
     }
 
-    /// Returns whether there was a reserve.
-    pub(super) fn release_reserve(&self) -> bool {
-        std::fs::remove_file(self.dir.join(RESERVE)).is_ok()
+    /// The reserve as a file to write a snapshot into. Most of its space is freed for the machine's other files.
+    pub(super) fn take_reserve(&self, group: GroupId) -> io::Result<Stored> {
+        let (_reserving, path) = (self.reserving.lock(), self.temporary_path(group));
+        std::fs::rename(self.dir.join(RESERVE), &path)?;
+        let temporary = Temporary(path.clone());
+        let file = OpenOptions::new().read(true).write(true).open(&path)?;
+        file.set_len(RESERVE_KEPT_BYTES)?;
+        Ok(Stored {
+            _temporary: Some(temporary),
+            path,
+            file,
+            completion: None,
+        })
+    }
+
+    /// Makes the file of a failed snapshot the reserve again.
+    pub(super) fn return_reserve(&self, stored: &Stored) {
+        let _reserving = self.reserving.lock();
+        if std::fs::rename(&stored.path, self.dir.join(RESERVE)).is_ok() {
+            drop(stored.file.set_len(RESERVE_KEPT_BYTES));
+            allocate_reserve(&stored.file);
+        }
+    }
+
+    fn temporary_path(&self, group: GroupId) -> PathBuf {
+        let name = format!("{}-{}.temporary", group.0, Uuid::new_v4());
+        self.dir.join(name)
     }
 
     fn path(&self, group: GroupId) -> PathBuf {
@@ -113,8 +144,7 @@ impl Shelf {
 
     /// A file to write a snapshot into; it is removed when it is dropped before [`Shelf::rename`].
     pub(super) fn temporary(&self, group: GroupId) -> io::Result<Stored> {
-        let name = format!("{}-{}.temporary", group.0, Uuid::new_v4());
-        let path = self.dir.join(name);
+        let path = self.temporary_path(group);
         let file = OpenOptions::new()
             .read(true)
             .write(true)
@@ -186,7 +216,10 @@ impl Stored {
         preamble: &Preamble,
         state: impl Fn(&mut dyn Write) -> io::Result<()>,
     ) -> io::Result<()> {
-        encode(preamble, state, BufWriter::new(&mut self.file))
+        encode(preamble, state, BufWriter::new(&mut self.file))?;
+        // The reserve is longer.
+        let end = self.file.stream_position()?;
+        self.file.set_len(end)
     }
 
     /// Whether the disk could hold the contents of the file once more, with as much to spare.
@@ -255,6 +288,12 @@ impl Stored {
             format!("the snapshot {} is damaged: {how}", self.path.display()),
         )
     }
+}
+
+/// Returns whether the file has at least the kept part.
+fn allocate_reserve(file: &File) -> bool {
+    let allocate = |bytes| fallocate(file, FallocateFlags::empty(), 0, bytes).is_ok();
+    allocate(RESERVE_BYTES) || allocate(RESERVE_KEPT_BYTES)
 }
 
 fn encode(

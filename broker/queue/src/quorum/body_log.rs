@@ -48,6 +48,8 @@ pub(super) struct BodyLog {
 #[derive(Default)]
 struct Written {
     log: Option<Log>,
+    /// The last try to open the files has failed.
+    is_closed: bool,
 }
 
 /// What a snapshot brings here.
@@ -193,7 +195,7 @@ impl BodyLog {
     }
 
     fn open_log(&self, written: &mut Written) -> io::Result<()> {
-        written.log = None;
+        (written.log, written.is_closed) = (None, true);
         let config = commitlog::Config {
             segment_bytes: SEGMENT_BYTES,
             segment_ms: i64::MAX,
@@ -209,7 +211,7 @@ impl BodyLog {
         let (mut log, _) = Log::open(&self.dir, config).map_err(failed)?;
         log.truncate_to(offset(self.reach())).map_err(failed)?;
         *self.reader.write() = Some(log.reader());
-        written.log = Some(log);
+        (written.log, written.is_closed) = (Some(log), false);
         Ok(())
     }
 }

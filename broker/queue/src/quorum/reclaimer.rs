@@ -169,6 +169,7 @@ impl Reclaimer {
         let log = self.log.clone();
         // A snapshot holds the body log's lock while it syncs.
         let planned = spawn_blocking(move || {
+            let is_open = log.reopen();
             let bodies = log.usage(first);
             let plan = Holdings {
                 volume,
@@ -180,9 +181,9 @@ impl Reclaimer {
             }
             .plan();
             log.ask_for_positions(plan.cleans_bodies);
-            plan
+            (plan, is_open)
         });
-        let plan = planned.await.ok()?;
+        let (plan, is_open) = planned.await.ok()?;
         self.frees_bodies = plan.frees_bodies;
         if let Some(kept_bytes) = plan.kept_log_bytes {
             group.purge(kept_bytes).await.ok()?;
@@ -190,6 +191,6 @@ impl Reclaimer {
         if plan.takes_snapshot {
             group.begin_snapshot().await.ok()?;
         }
-        Some(plan == Plan::default() && written_bytes == 0)
+        Some(is_open && plan == Plan::default() && written_bytes == 0)
     }
 }

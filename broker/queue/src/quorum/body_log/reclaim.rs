@@ -77,7 +77,7 @@ impl commitlog::Needed for Listed<'_> {
 impl BodyLog {
     /// `first` is the least position that the shard needs now. Blocks.
     pub(in crate::quorum) fn usage(&self, first: u64) -> Usage {
-        let (Written { log }, first) = (&*self.written.lock(), offset(first));
+        let (Written { log, .. }, first) = (&*self.written.lock(), offset(first));
         let stored_bytes = log.as_ref().map_or(0, Log::size_bytes);
         let needed = log.as_ref().filter(|log| first < log.end_offset());
         let snapshots = self.snapshots.lock();
@@ -93,6 +93,17 @@ impl BodyLog {
                 .is_some_and(|needs| needs.listed.is_some()),
             is_being_sent: self.whole.is_locked(),
         }
+    }
+
+    /// Opens the log again after a write that a full disk has stopped. Otherwise only a new body would, and publishers are
+    /// blocked until the files go. Returns whether the log can be used. Blocks.
+    pub(in crate::quorum) fn reopen(&self) -> bool {
+        let _cleaning = self.cleaning.lock();
+        let mut written = self.written.lock();
+        if !written.is_closed && !written.log.as_ref().is_some_and(Log::is_poisoned) {
+            return true;
+        }
+        !self.stops_cleaning.load(Ordering::Relaxed) && self.open_log(&mut written).is_ok()
     }
 
     /// Whether the next snapshots are to list their positions, for a pass.

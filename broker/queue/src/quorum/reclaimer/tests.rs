@@ -73,3 +73,36 @@ fn a_snapshot_is_taken_only_if_it_can_tell_more_than_the_last() {
     (pinned.raft.is_snapshot_old, pinned.bodies.is_being_sent) = (true, true);
     assert!(pinned.plan().frees_bodies && !pinned.plan().takes_snapshot);
 }
+
+#[test]
+fn a_body_log_that_could_not_be_opened_is_freed_without_a_new_body() {
+    use crate::message::Message;
+    use crate::quorum::body_log::Shelving;
+    use crate::quorum::body_log::reclaim::Needs;
+
+    let parent = tempfile::tempdir().unwrap();
+    let (dir, aside) = (parent.path().join("bodies"), parent.path().join("aside"));
+    let log = BodyLog::new(dir.clone());
+    let shelving = Shelving {
+        generation: log.generation(),
+        bodies: vec![(0, (&Message::default()).into())],
+        reach: 1,
+    };
+    log.append(&shelving).unwrap();
+    std::fs::rename(&dir, &aside).unwrap();
+    std::fs::write(&dir, "").unwrap();
+    assert!(log.open(1).is_err() && !log.reopen());
+    std::fs::remove_file(&dir).unwrap();
+    std::fs::rename(&aside, &dir).unwrap();
+
+    assert!(log.reopen() && log.usage(1).releasable_bytes > 0);
+    let needs = Needs {
+        first: 1,
+        next: 1,
+        listed: None,
+    };
+    log.snapshot_written(log.generation(), needs);
+    log.snapshot_ended(true);
+    log.reclaim().unwrap();
+    assert_eq!(log.usage(1).stored_bytes, 0);
+}
