@@ -4,7 +4,7 @@ use crds::broker_cluster::Tenant;
 
 use crate::plan::Refusal;
 
-/// What a change adds to one quota.
+/// The objects or partitions that a resource adds to one quota of its tenant.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Demand {
     /// Path below `spec` of the field that asks for it.
