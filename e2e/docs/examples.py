@@ -21,7 +21,8 @@ LOCAL_READY = "Stop with Ctrl-C."
 HERE_DOCUMENT = re.compile(r"<<'?(\w+)'?[^\n]*\n(.*?)^\1$", re.DOTALL | re.MULTILINE)
 MANIFEST = re.compile(r"^apiVersion: millrace\.dev/", re.MULTILINE)
 POLL_INTERVAL_S = 0.1
-LOCAL_TIMEOUT_S = 45
+# Ends a block that hangs. A cordon takes 8 s on an idle machine, and six times as long beside other stages.
+LOCAL_TIMEOUT_S = 180
 KUBERNETES_TIMEOUT_S = 660
 
 
