@@ -192,6 +192,7 @@ impl Driver {
                     hosted.turn_away(&batch.header, Refusal::Storage(why), now_ms, answer);
                     return;
                 }
+                hosted.context.space.count(batch.bytes.len());
                 if judged_in
                     .is_some_and(|epoch| epoch != hosted.local.machine().membership().leader_epoch)
                 {

@@ -11,11 +11,11 @@ use std::{
     time::Duration,
 };
 
-use broker_runtime::disk::Disk;
+use broker_runtime::disk::{CheckSchedule, Disk};
 use broker_runtime::telemetry::Telemetry;
 use prometheus_client::metrics::gauge::Gauge;
 
-/// Between two looks.
+/// The longest time between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A shortage ends after this many looks in a row at or above the limit, although the margin is not reached.
 const LOOKS_ABOVE_MAX: u8 = 5;
@@ -31,6 +31,7 @@ struct Inner {
     looks_above: AtomicU8,
     exhausted: AtomicBool,
     free_bytes_min: u64,
+    schedule: Arc<CheckSchedule>,
     refuses: Gauge,
 }
 
@@ -50,13 +51,20 @@ impl Space {
             looks_above: AtomicU8::new(0),
             exhausted: AtomicBool::new(false),
             free_bytes_min,
+            schedule: Arc::default(),
             refuses,
         }));
         if free_bytes_min > 0 {
             space.0.look(&directory);
-            tokio::spawn(look_again(Arc::downgrade(&space.0), directory));
+            let schedule = space.0.schedule.clone();
+            tokio::spawn(look_again(Arc::downgrade(&space.0), schedule, directory));
         }
         space
+    }
+
+    /// A producer's batch is about to be written.
+    pub(super) fn count(&self, bytes: usize) {
+        self.0.schedule.count(bytes);
     }
 
     /// Producers are refused.
@@ -79,9 +87,9 @@ impl Space {
     }
 }
 
-async fn look_again(inner: Weak<Inner>, directory: PathBuf) {
+async fn look_again(inner: Weak<Inner>, schedule: Arc<CheckSchedule>, directory: PathBuf) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        schedule.due(LOOK_EVERY).await;
         let Some(inner) = inner.upgrade() else {
             return;
         };
@@ -97,6 +105,7 @@ async fn look_again(inner: Weak<Inner>, directory: PathBuf) {
 impl Inner {
     /// A disk that does not answer stays as it was.
     fn look(&self, directory: &Path) {
+        self.schedule.restart(self.free_bytes_min);
         let Ok(disk) = Disk::holding(directory) else {
             return;
         };

@@ -39,6 +39,15 @@ impl Cache {
         self.bytes
     }
 
+    /// Bytes of memory of the packs that have a message from that position on. Visits each of them.
+    pub fn bytes_since(&self, from: u64) -> usize {
+        let runs = self.runs.iter().rev();
+        let runs = runs.take_while(|run| run.first + u64::from(u64::BITS) > from);
+        runs.filter(|run| run.last().is_some_and(|last| last >= from))
+            .filter_map(|run| run.pack.as_ref().map(Pack::memory_bytes))
+            .sum()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.runs.is_empty()
     }
@@ -113,8 +122,7 @@ impl Cache {
 
     /// The greatest position.
     pub fn last(&self) -> Option<u64> {
-        let run = self.runs.back()?;
-        Some(run.first + u64::from(run.here.checked_ilog2()?))
+        self.runs.back()?.last()
     }
 
     /// From that position on, in order.
@@ -167,6 +175,10 @@ impl Cache {
 }
 
 impl Run {
+    fn last(&self) -> Option<u64> {
+        Some(self.first + u64::from(self.here.checked_ilog2()?))
+    }
+
     /// 0 of a position that it does not reach.
     #[inline]
     fn bit(&self, position: u64) -> u64 {

@@ -217,6 +217,7 @@ impl Worker for Driver {
             self.context.links.answer(&mut self.outbox);
         }
         self.write(now_ms);
+        self.context.links.pressure().disk().count(bytes);
         self.context.links.answer(&mut self.outbox);
         if !steps.is_empty() {
             self.run_steps(steps);

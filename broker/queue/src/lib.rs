@@ -273,19 +273,13 @@ impl Queues {
         links.spawn(follow(parts.metadata.watch(), image, links.clone()));
         let grace = links.config().stranded_grace;
         tokio::spawn(stranded::sweep(parts.metadata, grace));
-        let disk = pressure::Disk {
-            dir: parts.dir,
-            free_bytes_min: links.disk_free_bytes_min().clone(),
-        };
-        let budget = links.budget().clone();
-        let counted = Arc::downgrade(&budget);
+        let counted = Arc::downgrade(links.budget());
         tokio::spawn(broker_runtime::trim::when_quiet(move || {
             Some(counted.upgrade()?.used_bytes())
         }));
         tokio::spawn(pressure::watch(
             Arc::downgrade(&links),
-            budget,
-            disk,
+            parts.dir,
             parts.metrics,
         ));
         Ok(Self {
@@ -355,6 +349,12 @@ impl Queues {
     /// This broker is, and not one of the others.
     pub fn is_short_of_memory(&self) -> bool {
         self.links.budget().is_short(true)
+    }
+
+    /// This broker is, also by the space that its shards will need.
+    pub fn is_short_of_disk(&self) -> bool {
+        let here = *self.links.pressure().here().borrow();
+        here.is_some_and(Shortage::has_disk)
     }
 
     /// The brokers that are below their free-space reserve. `this` is the id of this broker.

@@ -61,7 +61,7 @@ pub(crate) struct Links {
     budget: Arc<Budget>,
     pressure: Pressure,
     /// That of the config, until somebody sets another.
-    disk_free_bytes_min: Arc<AtomicU64>,
+    disk_free_bytes_min: AtomicU64,
     owners: Owners,
     deletions: Deletions,
     policies: Policies,
@@ -97,7 +97,7 @@ impl Links {
             broker,
             budget: Arc::new(Budget::new(config.memory_bytes_max)),
             pressure: Pressure::default(),
-            disk_free_bytes_min: Arc::new(config.disk_free_bytes_min.into()),
+            disk_free_bytes_min: config.disk_free_bytes_min.into(),
             owners: Owners::default(),
             deletions: Deletions::default(),
             policies: Policies::default(),
@@ -167,7 +167,7 @@ impl Links {
         &self.pressure
     }
 
-    pub(super) fn disk_free_bytes_min(&self) -> &Arc<AtomicU64> {
+    pub(super) fn disk_free_bytes_min(&self) -> &AtomicU64 {
         &self.disk_free_bytes_min
     }
 
@@ -319,6 +319,10 @@ impl Links {
             Some(remote) => remote.distant_leaders().await,
             None => BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn is_wal_full(&self) -> bool {
+        self.remote.get().is_some_and(Remote::is_wal_full)
     }
 
     pub(super) fn progress(&self) -> Vec<Progress> {

@@ -2,26 +2,31 @@
 //!
 //! As in RabbitMQ a shortage anywhere holds publishers back everywhere, and only publishers: a session
 //! that has published since the shortage began is blocked, one that consumes goes on. A shortage of
-//! memory is told by `budget`, one of disk by a look at the data directory every few seconds; the other
+//! memory is told by `budget`, one of disk by [`disk`]; the other
 //! brokers hear of it through `remote`.
+
+pub(crate) mod disk;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use model::BrokerId;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use tokio::time::Instant;
 
-use super::budget::Budget;
+use self::disk::DiskUse;
 use super::classic::Input;
 use super::links::Links;
 use super::metrics::Metrics;
 
-/// Between two looks at the free space of the disk.
-const DISK_LOOK_EVERY: Duration = Duration::from_secs(2);
+/// Bytes of publishes that a broker still passes to quorum queues during a disk shortage. As in RabbitMQ, the publish that
+/// blocks a connection is then confirmed.
+const GRACE_BYTES: u64 = 1 << 20;
+/// The grace while no broker is short of disk.
+const UNLIMITED: u64 = u64::MAX;
 
 /// What there is too little of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +60,7 @@ impl Shortage {
         self != Self::Disk
     }
 
-    fn has_disk(self) -> bool {
+    pub(crate) fn has_disk(self) -> bool {
         self != Self::Memory
     }
 
@@ -80,6 +85,9 @@ pub(crate) struct Pressure {
     anywhere: watch::Sender<Option<Shortage>>,
     /// Raised when a shortage begins and when it ends: odd while there is one.
     episode: AtomicU64,
+    /// What is left of [`GRACE_BYTES`], or [`UNLIMITED`].
+    grace_bytes: AtomicU64,
+    disk: Arc<DiskUse>,
 }
 
 #[derive(Default)]
@@ -95,6 +103,8 @@ impl Default for Pressure {
             here: watch::channel(None).0,
             anywhere: watch::channel(None).0,
             episode: AtomicU64::new(0),
+            grace_bytes: AtomicU64::new(UNLIMITED),
+            disk: Arc::default(),
         }
     }
 }
@@ -104,6 +114,25 @@ impl Pressure {
     pub(crate) fn episode(&self) -> Option<u64> {
         let episode = self.episode.load(Ordering::Relaxed);
         (episode % 2 == 1).then_some(episode)
+    }
+
+    pub(crate) fn disk(&self) -> &Arc<DiskUse> {
+        &self.disk
+    }
+
+    /// Some broker is short of disk.
+    pub(crate) fn lacks_disk(&self) -> bool {
+        self.grace_bytes.load(Ordering::Relaxed) != UNLIMITED
+    }
+
+    /// Whether publishes of that size may go to a shard now. The last ones may exceed the grace.
+    pub(crate) fn admits(&self, bytes: usize) -> bool {
+        let take = |left: u64| match left {
+            0 | UNLIMITED => None,
+            left => Some(left.saturating_sub(bytes as u64)),
+        };
+        let grace = &self.grace_bytes;
+        grace.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take) != Err(0)
     }
 
     pub(crate) fn anywhere(&self) -> watch::Receiver<Option<Shortage>> {
@@ -160,28 +189,31 @@ impl Pressure {
         if before.is_some() != now.is_some() {
             self.episode.fetch_add(1, Ordering::Relaxed);
         }
+        match (self.lacks_disk(), now.is_some_and(Shortage::has_disk)) {
+            (false, true) => self.grace_bytes.store(GRACE_BYTES, Ordering::Relaxed),
+            (true, false) => self.grace_bytes.store(UNLIMITED, Ordering::Relaxed),
+            _ => {}
+        }
         if before != now {
             self.anywhere.send_replace(now);
         }
     }
 }
 
-/// Where the disk is looked at, and how much of it has to stay free.
-pub(crate) struct Disk {
-    pub(crate) dir: PathBuf,
-    pub(crate) free_bytes_min: Arc<AtomicU64>,
-}
-
-/// Watches memory and disk for as long as there are queues.
-pub(crate) async fn watch(links: Weak<Links>, budget: Arc<Budget>, disk: Disk, metrics: Metrics) {
-    let mut looks = tokio::time::interval(DISK_LOOK_EVERY);
-    looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+/// Watches the memory, and the disk of `dir`, for as long as there are queues.
+pub(crate) async fn watch(links: Weak<Links>, dir: PathBuf, metrics: Metrics) {
+    let watched = |links: Arc<Links>| (links.budget().clone(), links.pressure().disk().clone());
+    let Some((budget, disk)) = links.upgrade().map(watched) else {
+        return;
+    };
     let (mut memory, mut full) = (false, false);
+    let mut next_check = Instant::now();
     loop {
         let passed = tokio::select! {
             () = budget.passed() => true,
-            _ = looks.tick() => {
-                full = disk.is_short(full).await;
+            () = disk.due(next_check) => {
+                full = disk.is_short(&links, &dir).await.unwrap_or(full);
+                next_check = Instant::now() + disk::CHECK_INTERVAL;
                 false
             }
         };
@@ -196,22 +228,6 @@ pub(crate) async fn watch(links: Weak<Links>, budget: Arc<Budget>, disk: Disk, m
                 // A driver that has ended has no caches.
                 drop(driver.send(Input::Shrink));
             }
-        }
-    }
-}
-
-impl Disk {
-    async fn is_short(&self, was: bool) -> bool {
-        let dir = self.dir.clone();
-        let looked = tokio::task::spawn_blocking(move || broker_runtime::disk::Disk::holding(&dir));
-        match looked.await {
-            Ok(Ok(disk)) => disk.free_bytes < self.free_bytes_min.load(Ordering::Relaxed),
-            Ok(Err(error)) => {
-                tracing::warn!(dir = %self.dir.display(), %error, "free disk space cannot be read");
-                was
-            }
-            // The runtime goes down.
-            Err(_) => was,
         }
     }
 }

@@ -70,6 +70,7 @@ use super::host;
 use super::links::Links;
 use super::metrics::{Labels, Metrics};
 use super::outbox::Outbox;
+use super::pressure::disk::Claim;
 use super::protocol::QueueId;
 use super::time_in_queue::TimeInQueue;
 use super::traffic::Counts;
@@ -104,6 +105,8 @@ pub(crate) struct Shard {
     /// Of messages that were acknowledged since the last entry.
     spent: TimeInQueue,
     memory: Share,
+    /// The disk space for the bodies that only the write-ahead log has.
+    unlogged: Claim,
     log: Arc<BodyLog>,
     ahead: Ahead,
     stores: Arc<Stores>,
@@ -190,6 +193,7 @@ impl Shard {
             state: State::default(),
             leading: false,
             memory: Share::of(links.budget()),
+            unlogged: Claim::on(links.pressure().disk()),
             letters: {
                 let (outlook, keeper) = (outlook.clone(), outlook.clone());
                 let resend = Box::new(move |letters| keeper.resend(letters));
@@ -255,7 +259,7 @@ impl Shard {
         } else {
             CACHED_BYTES_MAX
         };
-        self.state.bodies.leave(self.log.reach(), kept);
+        self.evict_bodies(kept);
         let has_unlogged = self.state.level >= LEVEL_4 && self.state.bodies.has_unlogged();
         self.outlook
             .has_unlogged
@@ -275,6 +279,11 @@ impl Shard {
             self.links.answer(&mut self.outbox);
         }
         self.publish_deadline(&touched);
+    }
+
+    fn evict_bodies(&mut self, kept_bytes: usize) {
+        self.state.bodies.leave(self.log.reach(), kept_bytes);
+        self.unlogged.set(self.state.bodies.unlogged_bytes());
     }
 
     fn publish_deadline(&mut self, touched: &BTreeSet<QueueId>) {
@@ -360,6 +369,8 @@ impl StateMachine for Shard {
             return Err(stuck(error.to_string()));
         }
         self.publish_outlook(entry.now_ms);
+        let entry_bytes = entry.commands.iter().map(Bytes::len).sum();
+        self.links.pressure().disk().count(entry_bytes);
         Ok(replies)
     }
 
@@ -397,6 +408,8 @@ impl StateMachine for Shard {
 
     fn snapshot_ended(&mut self, is_durable: bool) {
         self.log.snapshot_ended(is_durable);
+        // Blocked publishers cause no entry that would end the claim.
+        self.evict_bodies(usize::MAX);
         if !is_durable {
             self.stores.discard_snapshot();
         }

@@ -13,6 +13,7 @@ mod copies;
 mod doubts;
 mod frame;
 mod gathered;
+mod intake;
 mod linger;
 mod open;
 mod peers;
@@ -99,6 +100,10 @@ impl Remote {
     #[cfg(test)]
     pub(crate) fn shards(&self) -> &Shards {
         &self.0.shards
+    }
+
+    pub(crate) fn is_wal_full(&self) -> bool {
+        self.0.shards.is_wal_full()
     }
 
     pub(crate) fn progress(&self) -> Vec<Progress> {

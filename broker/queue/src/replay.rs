@@ -135,6 +135,7 @@ impl Queues {
 impl Replaying {
     fn new(queues: &Queues) -> Self {
         let (mut session, events) = queues.open();
+        session.mark_as_moving_messages();
         Self {
             links: queues.links.clone(),
             channel: session.open_channel(),

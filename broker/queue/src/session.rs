@@ -17,6 +17,7 @@ mod tests;
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use broker_runtime::clock::now;
@@ -166,6 +167,7 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
             links.config().session_inflight_bytes_max,
             links.budget().clone(),
         )),
+        moves_messages: false.into(),
     });
     links.register(key, &shared);
     let session = Session {
@@ -321,6 +323,12 @@ impl Session {
     /// As [`Self::capacity`], for what goes on while memory is short, because it makes room.
     pub(super) async fn room(&self) {
         self.shared.inflight.below_bound().await;
+    }
+
+    /// This session publishes only messages that then leave another queue. A disk alarm does not hold them, because their
+    /// consumers may be the only way to free space.
+    pub(super) fn mark_as_moving_messages(&self) {
+        self.shared.moves_messages.store(true, Ordering::Relaxed);
     }
 
     pub(super) fn has_room(&self) -> bool {

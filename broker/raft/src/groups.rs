@@ -25,7 +25,6 @@ use super::rejoin::{Goals, Part};
 use super::server::{Served, Server};
 use super::snapshot::Shelf;
 use super::store::Store;
-#[cfg(test)]
 use super::wal;
 use super::wal::Wal;
 use super::{
@@ -92,6 +91,12 @@ impl Groups {
     #[cfg(test)]
     pub(super) fn log(&self, group: GroupId) -> Option<Arc<Mutex<wal::log::Log>>> {
         Some(self.0.durable.as_ref()?.wal.log(group))
+    }
+
+    /// The disk has no room for the next file of the write-ahead log.
+    pub fn is_wal_full(&self) -> bool {
+        let durable = self.0.durable.as_ref();
+        durable.is_some_and(|durable| *durable.wal.room().borrow() != wal::room::Room::Ample)
     }
 
     /// Groups that live in memory only, led by this broker. For tests of what stands on a group.

@@ -1,7 +1,11 @@
 //! How much room a file system has.
 
+mod schedule;
+
 use std::io;
 use std::path::Path;
+
+pub use schedule::CheckSchedule;
 
 /// Files that must be left to be made: a segment takes three, and every small file one more while it is replaced.
 const FREE_INODES_MIN: u64 = 64;

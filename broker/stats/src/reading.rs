@@ -33,7 +33,8 @@ pub(crate) fn take(parts: &Parts, meter: &mut Meter, uptime_ms: u64) -> Reading 
         disk_free_bytes: disk.as_ref().map_or(0, |disk| disk.free_bytes),
         disk_bytes: disk.as_ref().map_or(0, |disk| disk.total_bytes),
         memory_alarm: parts.queues.is_short_of_memory(),
-        disk_alarm: disk.is_some_and(|disk| disk.free_bytes < parts.queues.disk_free_bytes_min()),
+        disk_alarm: parts.queues.is_short_of_disk()
+            || disk.is_some_and(|disk| disk.free_bytes < parts.queues.disk_free_bytes_min()),
         kafka_connections: connections.kafka,
         amqp_connections: connections.amqp,
         produce_rate: total(

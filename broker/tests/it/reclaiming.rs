@@ -58,8 +58,7 @@ async fn declare(client: &mut Client, name: &str, kind: &str) {
     client.ask(declare).await;
 }
 
-/// Returns the broker's next method.
-async fn send(client: &mut Client, name: &str, body: &[u8]) -> Method {
+async fn publish(client: &mut Client, name: &str, body: &[u8]) {
     let publish = basic::Publish {
         routing_key: name.into(),
         ..basic::Publish::default()
@@ -69,6 +68,11 @@ async fn send(client: &mut Client, name: &str, body: &[u8]) -> Method {
         ..Properties::default()
     };
     client.publish(publish, &properties, body).await;
+}
+
+/// Returns the broker's next method.
+async fn send(client: &mut Client, name: &str, body: &[u8]) -> Method {
+    publish(client, name, body).await;
     timeout(LONG, client.hear()).await.unwrap()
 }
 
@@ -201,6 +205,46 @@ async fn a_publisher_that_a_full_disk_has_blocked_resumes_after_the_drain() {
         fill(&mut publisher(&cluster).await, kind, 1).await;
         drain(&mut consumer, kind).await;
     }
+}
+
+/// Publishes without waiting for a confirm, and returns the connection.
+async fn flood(mut client: Client, name: &str, count: usize) -> Client {
+    for _ in 0..count {
+        publish(&mut client, name, &[7; BODY_BYTES]).await;
+    }
+    client
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "fills the file system of TMPDIR: run e2e/faults/full-disk"]
+async fn publishes_in_flight_leave_room_for_consumers() {
+    const PUBLISHERS: usize = 8;
+    const EACH: usize = 40;
+    let limit = ["millrace.disk.free.limit.bytes=16777216"];
+    let cluster = Cluster::start_with(1, &[], &[SETTINGS, &limit].concat()).await;
+    let mut consumer = connect(&cluster, 0).await;
+    declare(&mut consumer, "work", "quorum").await;
+    // Together they send more than the volume holds.
+    let mut floods = Vec::new();
+    for _ in 0..PUBLISHERS {
+        floods.push(flood(publisher(&cluster).await, "work", EACH));
+    }
+    let floods = tokio::spawn(futures::future::join_all(floods));
+
+    let admin = Admin::new([cluster.admin(0)]).unwrap();
+    let consumed = async {
+        while admin.health().await.unwrap().disks_full.count == 0 {
+            sleep(Duration::from_millis(100)).await;
+        }
+        let mut consumed = 0;
+        while consumed < PUBLISHERS * EACH {
+            consumed += drain(&mut consumer, "work").await;
+            sleep(Duration::from_millis(100)).await;
+        }
+        consumed
+    };
+    assert_eq!(timeout(LONG * 3, consumed).await, Ok(PUBLISHERS * EACH));
+    floods.await.unwrap();
 }
 
 /// Waits until the member has the same state as the others.

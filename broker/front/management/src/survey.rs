@@ -218,7 +218,8 @@ impl Survey {
             disk_free_bytes_min: parts.queues.disk_free_bytes_min(),
             alarms: (
                 parts.queues.is_short_of_memory(),
-                disk_free_bytes < parts.queues.disk_free_bytes_min(),
+                parts.queues.is_short_of_disk()
+                    || disk_free_bytes < parts.queues.disk_free_bytes_min(),
             ),
             connections: open(metrics.connections.get()),
             connections_opened: metrics.connections_opened.get(),

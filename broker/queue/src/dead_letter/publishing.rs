@@ -60,6 +60,7 @@ impl Task {
         resend: Option<Resend>,
     ) -> Self {
         let (mut session, events) = session::open(links.clone());
+        session.mark_as_moving_messages();
         Self {
             channel: session.open_channel(),
             links,

@@ -11,6 +11,7 @@ pub(super) struct Bodies {
     cache: Cache,
     /// What the shard has below is in the log.
     logged_to: u64,
+    unlogged_bytes: usize,
 }
 
 impl Bodies {
@@ -27,6 +28,11 @@ impl Bodies {
         self.cache.bytes()
     }
 
+    /// About the disk space that the next snapshot needs for bodies.
+    pub(super) fn unlogged_bytes(&self) -> usize {
+        self.unlogged_bytes
+    }
+
     /// How many are in memory.
     #[cfg(test)]
     pub(super) fn len(&self) -> usize {
@@ -40,11 +46,17 @@ impl Bodies {
 
     /// `position` is greater than all before.
     pub(super) fn insert(&mut self, position: u64, message: &Packed) {
+        let before = self.bytes();
         self.cache.insert(position, message);
+        self.unlogged_bytes += self.bytes() - before;
     }
 
     pub(super) fn remove(&mut self, position: u64) {
+        let before = self.bytes();
         self.cache.remove(position);
+        if position >= self.logged_to {
+            self.unlogged_bytes = self.unlogged_bytes.saturating_sub(before - self.bytes());
+        }
     }
 
     pub(super) fn has_unlogged(&self) -> bool {
@@ -58,7 +70,10 @@ impl Bodies {
 
     /// Leaves what is below `logged_to` to the log, until at most `bytes_max` are in memory.
     pub(super) fn leave(&mut self, logged_to: u64, bytes_max: usize) {
-        self.logged_to = self.logged_to.max(logged_to);
+        if logged_to > self.logged_to {
+            self.logged_to = logged_to;
+            self.unlogged_bytes = self.cache.bytes_since(logged_to);
+        }
         while self.bytes() > bytes_max
             && let Some(first) = self.cache.first().filter(|first| *first < self.logged_to)
         {

@@ -56,7 +56,7 @@ pub(super) async fn run(
             Woken::Back => doubts.open().release().unwrap_or_default(),
             Woken::Batch(first) => {
                 let mut frame = Gathered::default();
-                frame.add(first, &mut waiting);
+                frame.add(first, || waiting.try_recv().ok());
                 doubts.open().add(&frame.batches);
                 // No publish to transient queues overtakes one that is held.
                 if holds_some || !is_alive {

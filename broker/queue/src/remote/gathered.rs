@@ -1,6 +1,5 @@
 //! The batches of all sessions that a link sends in one frame.
 
-use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use crate::inflight::Permit;
@@ -35,11 +34,11 @@ pub(super) struct Gathered {
 
 impl Gathered {
     /// Adds `first`, and what fits of `waiting`.
-    pub(super) fn add(&mut self, first: Sent, waiting: &mut mpsc::UnboundedReceiver<Sent>) {
+    pub(super) fn add(&mut self, first: Sent, mut waiting: impl FnMut() -> Option<Sent>) {
         self.push(first);
         while self.permits.len() < FRAME_BATCHES_MAX
             && self.bytes < FRAME_BYTES_MAX
-            && let Ok(next) = waiting.try_recv()
+            && let Some(next) = waiting()
         {
             self.push(next);
         }

@@ -16,6 +16,7 @@ use tokio::sync::{Notify, mpsc};
 use super::Remote;
 use super::frame::{Frame, Proposed};
 use super::gathered::{Gathered, Sent};
+use super::intake::Intake;
 use super::linger::Linger;
 use crate::codec::{self, Malformed};
 use crate::links::{Links, unavailable};
@@ -31,10 +32,11 @@ const RETRY: Duration = Duration::from_millis(25);
 pub(super) async fn run(
     remote: Remote,
     shard: ShardId,
-    mut waiting: mpsc::UnboundedReceiver<Sent>,
+    waiting: mpsc::UnboundedReceiver<Sent>,
     resume: Arc<Notify>,
 ) {
     let links = remote.0.links.clone();
+    let mut waiting = Intake::new(links.clone(), waiting);
     let mut origin = Origin {
         broker: links.broker(),
         boot: remote.0.boot,
@@ -55,7 +57,7 @@ pub(super) async fn run(
                 () = resume.notified() => batches = resumes(&links, shard),
                 batch = waiting.recv() => {
                     let Some(first) = batch else { return };
-                    gathered.add(first, &mut waiting);
+                    gathered.add(first, || waiting.try_recv());
                     let waited = if has_waited { gathered.count } else { 0 };
                     let linger = Linger::after(carried, waited, answered, links.config().linger);
                     wait_for_more(&mut gathered, linger, &mut waiting).await;
@@ -114,15 +116,11 @@ pub(super) async fn run(
 }
 
 /// Adds what comes while `linger` lasts.
-async fn wait_for_more(
-    gathered: &mut Gathered,
-    linger: Linger,
-    waiting: &mut mpsc::UnboundedReceiver<Sent>,
-) {
+async fn wait_for_more(gathered: &mut Gathered, linger: Linger, waiting: &mut Intake) {
     while let Some(left) = linger.left(gathered.count, gathered.bytes, now())
         && let Ok(Some(next)) = timeout(left, waiting.recv()).await
     {
-        gathered.add(next, waiting);
+        gathered.add(next, || waiting.try_recv());
     }
 }
 

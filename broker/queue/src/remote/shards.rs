@@ -77,6 +77,10 @@ impl Shards {
         self.0.groups.command_bytes_max()
     }
 
+    pub(super) fn is_wal_full(&self) -> bool {
+        self.0.groups.is_wal_full()
+    }
+
     /// Who leads, as far as is known here. The sender is gone when this broker does not carry the shard.
     pub(super) fn leader(&self, shard: ShardId) -> watch::Receiver<Option<BrokerId>> {
         let here = self.0.here.read();

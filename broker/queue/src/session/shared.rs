@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use machine::metadata::image::Queue;
 use model::BrokerId;
@@ -23,6 +24,7 @@ pub(crate) struct Shared {
     pub(super) consumers: Mutex<BTreeMap<u32, Attached>>,
     pub(super) publishes: Mutex<Publishes>,
     pub(super) inflight: Arc<Inflight>,
+    pub(super) moves_messages: AtomicBool,
 }
 
 /// What `Events` has to know of a consumer for one batch.
@@ -32,6 +34,11 @@ pub(super) struct Served {
 }
 
 impl Shared {
+    /// See [`super::Session::mark_as_moving_messages`].
+    pub(crate) fn moves_messages(&self) -> bool {
+        self.moves_messages.load(Ordering::Relaxed)
+    }
+
     /// `None` when the consumer's channel is closed.
     pub(super) fn served(&self, consumer: u32) -> Option<Served> {
         let consumers = self.consumers.lock();

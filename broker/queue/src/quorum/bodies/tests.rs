@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::Bodies;
+use crate::pack::kept_bytes;
 use crate::testing::{message, text};
 
 #[test]
@@ -54,6 +55,9 @@ fn whatever_comes_goes_and_leaves_the_rest_is_where_it_was() {
             }
         }
         assert_eq!(bodies.len(), in_memory);
+        let unlogged = bodies.unlogged();
+        let unlogged_bytes = kept_bytes(unlogged.iter().map(|(_, message)| message));
+        assert_eq!(bodies.unlogged_bytes(), unlogged_bytes);
         if all.len() > 300 {
             for position in std::mem::take(&mut all).into_keys() {
                 bodies.remove(position);
