@@ -2,8 +2,10 @@
 //!
 //! The tree has no write-ahead log and no threads. It only takes sorted runs, and compacts when it is asked to.
 
+mod leftovers;
+
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -34,6 +36,7 @@ pub(crate) struct Resources {
 }
 
 pub(super) struct Tree {
+    dir: PathBuf,
     tree: AnyTree,
     sequence: SequenceNumberCounter,
     expiry: Expiry,
@@ -71,6 +74,7 @@ impl Tree {
             .index_block_pinning_policy(PinningPolicy::all(false))
             .with_compaction_filter_factory(Some(Arc::new(expiry.clone())));
         Ok(Self {
+            dir: dir.to_owned(),
             tree: config.open().map_err(failed)?,
             sequence,
             expiry,
@@ -98,6 +102,14 @@ impl Tree {
         generation: u64,
         sorted: impl Iterator<Item = io::Result<(Key, Option<Entry>)>>,
     ) -> io::Result<()> {
+        leftovers::removed_after_failure(&self.dir, || self.write_run(generation, sorted))
+    }
+
+    fn write_run(
+        &self,
+        generation: u64,
+        sorted: impl Iterator<Item = io::Result<(Key, Option<Entry>)>>,
+    ) -> io::Result<()> {
         self.sequence.fetch_max((generation + 1) << SEQUENCE_BITS);
         let mut run = self.tree.ingestion().map_err(failed)?;
         for item in sorted {
@@ -118,9 +130,10 @@ impl Tree {
         for _ in 0..COMPACTIONS_MAX {
             let before = self.sequence.get();
             // Readers always read the newest version, so every older one may go.
-            self.tree
-                .compact(Arc::new(Leveled::default()), SeqNo::MAX)
-                .map_err(failed)?;
+            leftovers::removed_after_failure(&self.dir, || {
+                let strategy = Arc::new(Leveled::default());
+                self.tree.compact(strategy, SeqNo::MAX).map_err(failed)
+            })?;
             if self.sequence.get() == before {
                 break;
             }
