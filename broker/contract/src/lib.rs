@@ -12,6 +12,7 @@
 )]
 
 mod decode;
+mod dropped;
 mod envelope;
 mod fault;
 mod frame;

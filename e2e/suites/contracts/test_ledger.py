@@ -246,6 +246,14 @@ class Rules(unittest.TestCase):
         exported = millrace("export")
         self.assertEqual((exported.returncode, "name: guarded" in exported.stdout, ".refused" in exported.stdout + exported.stderr), (0, True, False))
 
+    def test_a_version_that_drops_a_field_that_is_read_gives_a_warning(self):
+        fields = [["id"], ["id", "status"], ["id", "state"]]
+        cluster.register("renaming", "JSON", *(json.dumps({"type": "object", "properties": {name: {} for name in names}}) for names in fields))
+        for accepts, warnings in [([1, 2], []), ([3, 1, 2, 4], ["renaming@1 reads 'status', which version 2 has and version 3 lacks"])]:
+            consumers = [{"name": "renaming", "accepts": accepts, "reads": ["id", "status"]}]
+            self.assertEqual(contract("renaming", consumers, subject="renaming")["object"]["warnings"], warnings)
+            self.assertEqual(admin("GET", "contracts/renaming")["warnings"], warnings)
+
     def test_receipts_outlive_the_contract_and_go_with_the_refused_queue(self):
         consumer, channel, queue = self.consumer("lasting")
         publish(channel, queue, record("a"))

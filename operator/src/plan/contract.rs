@@ -79,6 +79,8 @@ pub fn changes(have: &ContractSpec, want: &ContractSpec) -> Vec<String> {
         .collect()
 }
 
+const WARNINGS_MAX: usize = 5;
+
 #[must_use]
 pub fn summary(contract: &Contract) -> String {
     let mut consumers = format!("{} consumers", contract.spec.consumers.len());
@@ -87,6 +89,10 @@ pub fn summary(contract: &Contract) -> String {
             "{consumers}; these do not exist yet: {}",
             contract.absent.join(", ")
         );
+    }
+    // A condition's message is bounded, and the admin API has all of them.
+    for warning in contract.warnings.iter().take(WARNINGS_MAX) {
+        consumers = format!("{consumers}; warning: {warning}");
     }
     match contract
         .newest_version

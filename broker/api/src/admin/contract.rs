@@ -55,6 +55,9 @@ pub struct Contract {
     /// The objects that it names and the cluster lacks, as in `queue 'orders'`.
     #[serde(default)]
     pub absent: Vec<String>,
+    /// One sentence for each field that a consumer reads and that one of its accepted versions has dropped.
+    #[serde(default)]
+    pub warnings: Vec<String>,
 }
 
 impl Default for ContractSpec {

@@ -18,16 +18,12 @@ use super::error::{Body, Failure};
 /// Between two looks whether a shard has a ledger's terms.
 const LEDGER_POLL: Duration = Duration::from_millis(20);
 
-pub(super) async fn list(State(api): State<Api>) -> Json<Vec<admin::Contract>> {
-    let image = api.image();
-    Json(
-        image
-            .contracts
-            .by_name
-            .values()
-            .map(|contract| shown(&image, contract))
-            .collect(),
-    )
+pub(super) async fn list(State(api): State<Api>) -> Result<Json<Vec<admin::Contract>>, Failure> {
+    let mut all = Vec::new();
+    for contract in api.image().contracts.by_name.values() {
+        all.push(with_warnings(&api, contract.clone()).await?);
+    }
+    Ok(Json(all))
 }
 
 pub(super) async fn show(
@@ -40,7 +36,7 @@ pub(super) async fn show(
         .by_name
         .get(&name)
         .ok_or_else(|| Failure::not_found("contract", &name))?;
-    Ok(Json(shown(&image, contract)))
+    Ok(Json(with_warnings(&api, contract.clone()).await?))
 }
 
 /// Answers when the ledgers go by the contract.
@@ -76,7 +72,7 @@ pub(super) async fn put(
         Extension(outcome),
         Json(Put {
             outcome,
-            object: shown(&api.image(), &contract),
+            object: with_warnings(&api, contract).await?,
         }),
     ))
 }
@@ -194,6 +190,18 @@ fn absent(image: &Image, contract: &Contract) -> Vec<String> {
         .collect()
 }
 
+async fn with_warnings(api: &Api, contract: Arc<Contract>) -> Result<admin::Contract, Failure> {
+    let (image, checks) = (api.image(), api.parts.queues.checks().clone());
+    let mut shown = shown(&image, &contract);
+    if contract.consumers.iter().any(|one| !one.reads.is_empty()) {
+        let compare = move || checks.dropped_fields(&image.registry, &contract);
+        let warnings = tokio::task::spawn_blocking(compare).await;
+        shown.warnings =
+            warnings.map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))?;
+    }
+    Ok(shown)
+}
+
 fn shown(image: &Image, contract: &Contract) -> admin::Contract {
     let (newest_version, behind) = broker_contract::behind(&image.registry, contract);
     let consumer = |one: Consumer| admin::ConsumerSpec {
@@ -244,5 +252,6 @@ fn shown(image: &Image, contract: &Contract) -> admin::Contract {
         newest_version,
         behind,
         absent: absent(image, contract),
+        warnings: Vec::new(),
     }
 }
