@@ -109,6 +109,11 @@ impl Login {
         self.tags.iter().any(|own| **own == *tag)
     }
 
+    /// Whether its messages may name this user in the property `user_id`.
+    pub fn may_publish_as(&self, user: &str) -> bool {
+        self.name == user || self.has_tag("impersonator")
+    }
+
     /// May it use that virtual host at all?
     pub fn enters(&self, image: &Image, vhost: &str) -> bool {
         let vhost = image.vhosts.get(vhost);

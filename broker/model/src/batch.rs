@@ -37,7 +37,7 @@ pub use compact::{Candidate, Kept};
 pub use held::{
     DELIVER_AT, HELD_OFFSET, deliver_at, hand_over_nothing, hide, hold, without_claims,
 };
-pub use patch::{place, set_max_timestamp, set_payload};
+pub use patch::{overwrite_headers, place, set_max_timestamp, set_payload};
 pub use record::{Record, Records, View};
 
 use crate::{Epoch, Offset};
@@ -50,6 +50,9 @@ pub const PREFIX_BYTES: usize = 12;
 const CRC_FROM: usize = 21;
 /// The only format that Kafka 4 stores.
 pub const MAGIC: i8 = 2;
+
+/// Header of a record with everything of an AMQP message but its body.
+pub const AMQP_ENVELOPE: &str = "millrace-amqp";
 
 /// Attribute bits.
 const COMPRESSION_MASK: i16 = 0x07;

@@ -176,6 +176,8 @@ pub(super) struct Unchecked {
     log_append_time: Option<i64>,
     /// How the topic wants it compressed, where that is not how it is.
     target: Option<Target>,
+    /// The producer's codec, for records that the inspector has revised.
+    offered: Target,
     batch_bytes_max: usize,
     /// Records wait for no time of their own.
     compacted: bool,
@@ -244,6 +246,7 @@ impl Unchecked {
             rules,
             log_append_time: settings.stamps_appends().then_some(now_ms),
             target: from_client.then(|| Target::of(topic, codec)).flatten(),
+            offered: Target::with_codec(topic, codec),
             batch_bytes_max: rules.batch_bytes_max.min(segment_bytes_max),
             compacted: topic.compact,
             inspector,
@@ -314,8 +317,12 @@ impl Unchecked {
             .transpose()
             .map_err(|faults| stale(&self.inspector, faults))?;
         let waits = walked.first_waiting.is_some();
-        let recompressed = match &self.target {
-            _ if waits && self.batch.header.compression() == 0 => None,
+        let reviser = self.inspector.as_ref().filter(|_| walked.has_amqp_envelope);
+        let revised = reviser.and_then(|inspector| inspector.revise_envelopes(payload));
+        let payload = revised.as_deref().unwrap_or(payload);
+        let own_codec = revised.is_some().then_some(self.offered);
+        let recompressed = match self.target.or(own_codec) {
+            _ if waits && self.batch.header.compression() == 0 && revised.is_none() => None,
             None if !waits => None,
             target => {
                 let bytes = match target.as_ref().filter(|_| !waits) {

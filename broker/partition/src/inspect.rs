@@ -9,6 +9,9 @@ pub trait Inspect: Send + Sync {
     /// `payload` holds well-formed, uncompressed records.
     fn inspect(&self, payload: &[u8]) -> Result<(), Objection>;
 
+    /// The payload to store in place of one whose records have AMQP envelopes. `None` keeps it.
+    fn revise_envelopes(&self, payload: &[u8]) -> Option<Vec<u8>>;
+
     /// A record was refused by the version of its key.
     fn count_stale(&self) {}
 }

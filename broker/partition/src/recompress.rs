@@ -28,13 +28,17 @@ impl Target {
             "zstd" => 4,
             _ => return None,
         };
-        (wanted != codec).then_some(Self {
-            codec: wanted,
+        (wanted != codec).then(|| Self::with_codec(topic, wanted))
+    }
+
+    pub(super) fn with_codec(topic: &topic::Settings, codec: u8) -> Self {
+        Self {
+            codec,
             levels: Levels {
                 gzip: topic.compression_gzip_level,
                 zstd: topic.compression_zstd_level,
             },
-        })
+        }
     }
 
     /// The batch with its `records`, which nothing compresses now, as wanted. Takes some 5 ms a MB.

@@ -4,6 +4,7 @@
 
 pub mod cache;
 pub mod codec;
+pub mod envelope;
 pub mod garbage;
 pub mod live;
 pub mod message;

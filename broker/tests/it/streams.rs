@@ -2,6 +2,7 @@
 
 mod elsewhere;
 mod filtered;
+mod forged;
 mod remembered;
 mod retained;
 mod worked;

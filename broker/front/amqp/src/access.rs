@@ -16,9 +16,6 @@ use super::Front;
 use super::topology::Client;
 use crate::tracking::Which;
 
-/// Tag of users who may publish in the name of others.
-const IMPERSONATOR: &str = "impersonator";
-
 /// An action that is refused, in RabbitMQ's words.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{action} access to {what} in vhost '{vhost}' refused for user '{user}'")]
@@ -114,8 +111,8 @@ impl Access {
         }
     }
 
-    pub(super) fn may_impersonate(&self) -> bool {
-        self.login.has_tag(IMPERSONATOR)
+    pub(super) fn may_publish_as(&self, user: &str) -> bool {
+        self.login.may_publish_as(user)
     }
 
     /// Asks the rights that hold in `vhost` as it is now.

@@ -241,12 +241,10 @@ fn address(channel: &mut Channel, exchange: &str, routing_key: &str) -> (Arc<str
 
 fn check_user(client: &Client, properties: &Properties) -> Result<(), Error> {
     match &properties.user_id {
-        Some(claimed) if claimed.as_str() != client.user && !client.access.may_impersonate() => {
-            Err(Error::UserId {
-                claimed: claimed.to_string(),
-                user: client.user.clone(),
-            })
-        }
+        Some(claimed) if !client.access.may_publish_as(claimed.as_str()) => Err(Error::UserId {
+            claimed: claimed.to_string(),
+            user: client.user.clone(),
+        }),
         _ => Ok(()),
     }
 }

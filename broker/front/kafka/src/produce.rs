@@ -5,6 +5,7 @@
 mod inspector;
 mod transactional;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use broker_auth::Listener;
@@ -22,6 +23,7 @@ use model::{BrokerId, TopicPartition};
 
 use self::transactional::Verified;
 use super::dispatch::{Answer, Call, Serve};
+use super::session::Session;
 use super::{Front, directory, error_code};
 
 /// First version whose answer to a wrong broker names the right one (KIP-951).
@@ -51,6 +53,7 @@ impl Serve for Request {
         let terms = acks.and_then(|acks| {
             Ok(Terms {
                 verified: verified.as_ref().map_err(Failed::clone)?,
+                producer: &call.client.session,
                 acks,
                 timeout: Duration::from_millis(u64::try_from(self.timeout_ms).unwrap_or_default()),
                 version: call.version,
@@ -132,6 +135,7 @@ impl Serve for Request {
 #[derive(Clone)]
 struct Terms<'a> {
     verified: &'a Verified<'a>,
+    producer: &'a Arc<Session>,
     acks: Acks,
     timeout: Duration,
     version: i16,
@@ -274,9 +278,9 @@ async fn append_to(
         timeout: terms.timeout,
         origin,
     };
-    let inspector = inspector::of(front, image, target.topic);
+    let inspector = inspector::of(front, image, target.topic, terms.producer);
     replica
-        .append_inspected(append, inspector)
+        .append_inspected(append, Some(inspector))
         .await
         .map_err(|error| {
             let leader = match &error {

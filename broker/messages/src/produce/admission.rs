@@ -9,6 +9,7 @@ use api::admin::{ErrorBody, NewRecord, ProduceFailure};
 use api::config::topic::Settings;
 use broker_contract::{Checks, Gate, Inspection, Parts};
 use broker_queue::stream::murmur2;
+use broker_queue_store::envelope;
 use machine::metadata::image::{Image, Topic};
 use model::Offset;
 use model::batch::{Builder, Record};
@@ -94,10 +95,13 @@ impl Admission {
     }
 
     fn record(&self, new: NewRecord) -> Result<Record, ErrorBody> {
-        let headers = new
-            .headers
-            .into_iter()
-            .map(|(name, value)| Ok((name.into(), payload::bytes("headers", value)?)));
+        let headers = new.headers.into_iter().map(|(name, value)| {
+            let value = payload::bytes("headers", value)?;
+            // This route does not know the AMQP user.
+            let envelope = value.as_ref().filter(|_| name == envelope::NAME);
+            let revised = envelope.and_then(|old| envelope::without_foreign_user(old, |_| false));
+            Ok((name.into(), revised.or(value)))
+        });
         Ok(Record {
             offset: Offset(0),
             timestamp: self.now_ms,

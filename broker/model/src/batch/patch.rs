@@ -3,7 +3,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 
 use super::{
-    Batch, COMPRESSION_MASK, CRC_FROM, HEADER_BYTES, LOG_APPEND_TIME, PREFIX_BYTES, crc_of,
+    Batch, COMPRESSION_MASK, CRC_FROM, HEADER_BYTES, LOG_APPEND_TIME, PREFIX_BYTES, View, crc_of,
 };
 use crate::{Epoch, Offset};
 
@@ -63,6 +63,31 @@ pub fn set_payload(batch: &Batch, codec: u8, payload: &[u8]) -> Bytes {
         field.put_u32(crc);
     }
     bytes.freeze()
+}
+
+/// The uncompressed `payload` with other values in the headers of that name. `None` if `replace` leaves all of them.
+/// A value keeps its length: a new one is cut, or filled up with zeros.
+pub fn overwrite_headers(
+    payload: &[u8],
+    name: &str,
+    replace: impl Fn(&[u8]) -> Option<Bytes>,
+) -> Option<Vec<u8>> {
+    let mut changed: Option<Vec<u8>> = None;
+    for record in View::all(payload) {
+        record.each_header(|key, value| {
+            if let Some(old) = value.filter(|_| key == name.as_bytes())
+                && let Some(new) = replace(old)
+            {
+                let start = old.as_ptr().addr() - payload.as_ptr().addr();
+                let copy = changed.get_or_insert_with(|| payload.to_vec());
+                let filled = new.iter().copied().chain(std::iter::repeat(0));
+                for (to, byte) in copy.iter_mut().skip(start).take(old.len()).zip(filled) {
+                    *to = byte;
+                }
+            }
+        });
+    }
+    changed
 }
 
 pub(super) fn owned(batch: Bytes) -> BytesMut {

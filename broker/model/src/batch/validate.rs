@@ -7,7 +7,7 @@
 use bytes::Bytes;
 
 use super::{
-    Batch, HEADER_BYTES, Header, Invalid, MAGIC,
+    AMQP_ENVELOPE, Batch, HEADER_BYTES, Header, Invalid, MAGIC,
     held::{self, DELIVER_AT},
     record::Frame,
 };
@@ -87,6 +87,8 @@ pub struct Walked {
     pub max_timestamp: i64,
     /// The first record whose time of delivery is still to come.
     pub first_waiting: Option<i32>,
+    /// A record has the header [`AMQP_ENVELOPE`]. Known only with [`Rules::delivery`].
+    pub has_amqp_envelope: bool,
 }
 
 /// Checks everything that needs no look inside the payload.
@@ -211,6 +213,7 @@ pub fn records(header: &Header, payload: &[u8], rules: &Rules) -> Result<Walked,
     }
     Ok(Walked {
         max_timestamp,
+        has_amqp_envelope: deliveries.has_amqp_envelope,
         first_waiting: deliveries.outcome()?,
     })
 }
@@ -222,6 +225,7 @@ struct Deliveries {
     unreadable: Vec<i32>,
     too_far: Vec<i32>,
     first_too_far_ms: i64,
+    has_amqp_envelope: bool,
 }
 
 impl Deliveries {
@@ -238,6 +242,7 @@ impl Deliveries {
             if key == DELIVER_AT.as_bytes() {
                 named = Some(value);
             }
+            self.has_amqp_envelope |= key == AMQP_ENVELOPE.as_bytes();
         })?;
         let Some(value) = named else { return Ok(()) };
         match value.and_then(held::time) {

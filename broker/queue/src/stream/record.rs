@@ -5,22 +5,16 @@
 //! so that an AMQP consumer gets just these. Records without it come from Kafka clients: they get the
 //! properties that their parts make up.
 
-use std::sync::Arc;
-
 use amqp_wire::{Properties, ShortStr, Table, Value};
+use broker_queue_store::envelope::{self, NAME as ENVELOPE};
 use broker_queue_store::values;
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use machine::value;
 use model::Offset;
 use model::batch::{Builder, DELIVER_AT, Record};
 
 use super::start::STREAM_OFFSET;
-use crate::codec;
 use crate::message::Message;
-
-/// Header of a record with everything of a message but its body; the first byte is the version.
-pub(super) const ENVELOPE: &str = "millrace-amqp";
-const VERSION: u8 = 1;
 
 /// Header of a message with the key of its record, where that is no routing key: longer than 255 bytes, or
 /// not UTF-8.
@@ -31,9 +25,6 @@ const PARTITION: &str = "x-stream-partition";
 /// Bytes of record headers that a message takes over: all its properties go in one frame. What is left of them
 /// is left out.
 const HEADERS_BYTES_MAX: usize = 96 << 10;
-
-/// Bytes of properties that a record may claim to have been published with: those of the largest frame.
-const PROPERTIES_BYTES_MAX: usize = 128 << 10;
 
 /// Where a record lies.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +45,7 @@ pub(super) fn push(builder: &mut Builder, timestamp: i64, message: &Message) {
         let due = timestamp.saturating_add_unsigned(delay_ms);
         headers.insert(DELIVER_AT.to_owned(), value::Value::Int(due));
     }
-    let envelope = envelope_of(message);
+    let envelope = envelope::encode(message);
     let texts: Vec<(&str, Option<Bytes>)> = headers
         .iter()
         .map(|(name, value)| (name.as_str(), text(value)))
@@ -73,16 +64,9 @@ pub(super) fn push(builder: &mut Builder, timestamp: i64, message: &Message) {
 /// As [`push`], for a message that a queue retains. Its headers are in the envelope only, where none of them makes
 /// the record wait.
 pub(super) fn push_retained(builder: &mut Builder, timestamp: i64, message: &Message) {
-    let envelope = envelope_of(message);
+    let envelope = envelope::encode(message);
     let headers = [(ENVELOPE.as_bytes(), Some(&envelope[..]))];
     builder.push_with_headers(timestamp, None, Some(&message.body), &headers);
-}
-
-fn envelope_of(message: &Message) -> BytesMut {
-    let mut envelope = BytesMut::new();
-    envelope.put_u8(VERSION);
-    codec::message::put_envelope(&mut envelope, message);
-    envelope
 }
 
 /// What a Kafka consumer reads of a header: text, numbers in decimals, JSON of what has parts.
@@ -127,7 +111,7 @@ pub fn published(record: Record) -> Message {
 /// All but the properties in the message itself.
 fn parts(record: Record) -> (Message, Properties) {
     let published = record.headers.iter().rev().find(|(key, _)| key == ENVELOPE);
-    let published = published.and_then(|(_, value)| envelope(value.clone()?));
+    let published = published.and_then(|(_, value)| envelope::decode(value.clone()?));
     let (mut message, properties) = published.unwrap_or_else(|| of_kafka(&record));
     message.body = record.value.unwrap_or_default();
     // It has waited in the log.
@@ -135,23 +119,6 @@ fn parts(record: Record) -> (Message, Properties) {
     // Any producer can write the envelope header.
     message.stamp = None;
     (message, properties)
-}
-
-/// What an AMQP client published. `None` when another build, or nobody of us, wrote it.
-fn envelope(mut bytes: Bytes) -> Option<(Message, Properties)> {
-    if codec::byte(&mut bytes).ok()? != VERSION {
-        return None;
-    }
-    let mut message = codec::message::envelope(&mut bytes).ok()?;
-    if message.properties.len() > PROPERTIES_BYTES_MAX {
-        return None;
-    }
-    // Whoever may produce to the topic can have written them.
-    if let Some(deaths) = &mut message.deaths {
-        Arc::make_mut(deaths).shorten();
-    }
-    let properties = Properties::parse(message.properties.clone()).ok()?;
-    Some((message, properties))
 }
 
 /// What the parts of a record make up that a Kafka client produced.

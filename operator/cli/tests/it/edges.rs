@@ -186,6 +186,7 @@ const ARROWS: [(&str, &[&str]); 43] = [
             "broker-net",
             "broker-partition",
             "broker-peer",
+            "broker-queue-store",
             "broker-runtime",
             "broker-share",
             "broker-txn",

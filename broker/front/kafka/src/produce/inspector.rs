@@ -1,19 +1,22 @@
-//! Runs the schema checks and contracts of a topic on the records of one batch.
+//! Runs the schema checks and contracts of a topic on the records of one batch, and removes a forged `user_id`.
 
 use std::sync::Arc;
 
 use broker_contract::{Checks, Gate, Parts};
 use broker_metadata::Freshness;
 use broker_partition::{Inspect, Objection, RecordFault};
+use broker_queue_store::envelope;
 use machine::metadata::image::{ConfigResource, Image};
 use machine::routing::checks::KEY_VERSION_HEADER;
 use model::TopicId;
-use model::batch::View;
+use model::batch::{View, overwrite_headers};
 use tokio::time::Instant;
 
 use crate::Front;
+use crate::session::Session;
 
 struct Inspector {
+    producer: Arc<Session>,
     topic: Arc<str>,
     gate: Option<Gate>,
     checks: Checks,
@@ -22,8 +25,22 @@ struct Inspector {
     is_stale: bool,
 }
 
+pub(super) fn of(
+    front: &Front,
+    image: &Image,
+    topic: TopicId,
+    producer: &Arc<Session>,
+) -> Arc<dyn Inspect> {
+    with_checks(front, image, topic, producer).unwrap_or_else(|| producer.clone())
+}
+
 /// `None` for a topic without checks.
-pub(super) fn of(front: &Front, image: &Image, topic: TopicId) -> Option<Arc<dyn Inspect>> {
+fn with_checks(
+    front: &Front,
+    image: &Image,
+    topic: TopicId,
+    producer: &Arc<Session>,
+) -> Option<Arc<dyn Inspect>> {
     let topic = image.topics.get(&topic)?;
     let gate = Gate::of_topic(image, topic);
     if gate.is_none() {
@@ -35,6 +52,7 @@ pub(super) fn of(front: &Front, image: &Image, topic: TopicId) -> Option<Arc<dyn
     // A registration is answered when every broker with a lease has it, so the lease is looked at before the image.
     let is_stale = front.metadata.freshness(Instant::now()) != Freshness::Current;
     Some(Arc::new(Inspector {
+        producer: producer.clone(),
         topic: topic.name.clone(),
         gate,
         checks: front.checks.clone(),
@@ -43,7 +61,29 @@ pub(super) fn of(front: &Front, image: &Image, topic: TopicId) -> Option<Arc<dyn
     }))
 }
 
+/// For a topic without checks.
+impl Inspect for Session {
+    fn reads_payloads(&self) -> bool {
+        false
+    }
+
+    fn inspect(&self, _payload: &[u8]) -> Result<(), Objection> {
+        Ok(())
+    }
+
+    /// The record is not refused, because mirrors and dead-letter reports copy the envelopes of other users.
+    fn revise_envelopes(&self, payload: &[u8]) -> Option<Vec<u8>> {
+        overwrite_headers(payload, envelope::NAME, |value| {
+            envelope::without_foreign_user(value, |user| self.login.may_publish_as(user))
+        })
+    }
+}
+
 impl Inspect for Inspector {
+    fn revise_envelopes(&self, payload: &[u8]) -> Option<Vec<u8>> {
+        self.producer.revise_envelopes(payload)
+    }
+
     fn reads_payloads(&self) -> bool {
         self.gate.as_ref().is_some_and(Gate::reads_payloads)
     }

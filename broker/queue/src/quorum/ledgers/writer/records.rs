@@ -71,7 +71,8 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
             let headers = parts
                 .headers
                 .iter()
-                .filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes());
+                .filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes())
+                .filter(|(name, _)| *name != model::batch::AMQP_ENVELOPE.as_bytes());
             let headers: Vec<_> = headers
                 .map(|(name, value)| (*name, Some(&**value)))
                 .chain(content_type)
