@@ -96,6 +96,14 @@ pub const AUDIT_EVENTS_DROPPED: &str = "millrace_audit_events_dropped";
 
 /// Counter by `outcome`: `committed`, `aborted`, `fenced` or `timed_out`.
 pub const TRANSACTIONS_ENDED: &str = "millrace_transactions_ended";
+/// Gauge, bytes of the transactional ids that a broker coordinates.
+pub const TRANSACTION_MEMORY_BYTES: &str = "millrace_transaction_memory_bytes";
+/// Gauge, the bound of [`TRANSACTION_MEMORY_BYTES`].
+pub const TRANSACTION_MEMORY_LIMIT_BYTES: &str = "millrace_transaction_memory_limit_bytes";
+/// Counter of transactional ids that expired early at that bound.
+pub const TRANSACTION_IDS_EVICTED: &str = "millrace_transaction_ids_evicted";
+/// Counter of producers' requests that were refused at that bound.
+pub const TRANSACTION_REQUESTS_REFUSED: &str = "millrace_transaction_requests_refused";
 /// Gauge, seconds for which one open transaction has held back records that a group could otherwise read. Labels `group`,
 /// `topic`, `partition`, `producer_id`, `transactional_id`.
 pub const GROUP_HELD_BACK_SECONDS: &str = "millrace_group_held_back_seconds";

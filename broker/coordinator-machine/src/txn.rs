@@ -151,6 +151,8 @@ pub enum Output {
     },
     /// For the metrics.
     Ended(Outcome),
+    /// For the metrics: an id has expired before its time, to make room.
+    Evicted,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -121,6 +121,7 @@ impl Transactor {
                 Output::Ended(Outcome::Committed) => self.committed.extend(self.written.drain(..)),
                 Output::Ended(Outcome::Aborted) => self.written.clear(),
                 Output::Ended(Outcome::Fenced | Outcome::TimedOut) => self.crash(),
+                Output::Evicted => {}
             }
         }
         reply

@@ -7,7 +7,7 @@ use broker_coordinator_machine::txn::{
 use model::batch::Record;
 use model::batch::txn::{Marker, Producer};
 
-use crate::metrics::Metrics;
+use crate::metrics::{Memory, Metrics};
 use crate::{Markers, record};
 
 pub const TOPIC: &str = "__transaction_state";
@@ -23,6 +23,7 @@ pub(crate) struct Coordinator {
     pub(crate) state: State,
     markers: Markers,
     metrics: Metrics,
+    memory: Memory,
 }
 
 impl Machine for Coordinator {
@@ -39,6 +40,7 @@ impl Machine for Coordinator {
             metrics,
         } = settings.clone();
         Self {
+            memory: Memory::new(&metrics, config.bytes_max),
             state: State::new(config),
             markers,
             metrics,
@@ -95,7 +97,12 @@ impl Coordinator {
                         }
                     }
                 }
-                Output::Reply(ticket, reply) => step.reply(ticket, reply),
+                Output::Reply(ticket, reply) => {
+                    if reply == Err(Error::Full) {
+                        self.metrics.count_refusal();
+                    }
+                    step.reply(ticket, reply);
+                }
                 Output::Mark {
                     id,
                     producer,
@@ -116,7 +123,9 @@ impl Coordinator {
                     });
                 }
                 Output::Ended(outcome) => self.metrics.count(outcome),
+                Output::Evicted => self.metrics.count_eviction(),
             }
         }
+        self.memory.set(self.state.bytes());
     }
 }

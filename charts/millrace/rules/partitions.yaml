@@ -52,3 +52,18 @@ groups:
           description: |
             The metadata group of cluster {{ $labels.namespace }}/{{ $labels.cluster }} has no leader, or more than one broker believes to be
             it: no topic can be created and no leader elected. See whether a majority of the voters runs.
+      # The memory follows the leadership of partitions, so the rule takes the fullest broker.
+      - alert: MillraceTransactionMemoryFull
+        expr: |
+          max by (namespace, cluster) (
+            last_over_time(millrace_transaction_memory_bytes[5m]) / (last_over_time(millrace_transaction_memory_limit_bytes[5m]) > 0)
+          ) > 0.8
+          or sum by (namespace, cluster) (increase(millrace_transaction_ids_evicted_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/transaction-memory-full.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: The memory for transactional ids of {{ $labels.cluster }} is nearly full
+          description: |
+            Transactional ids use more than 80 % of their memory in cluster {{ $labels.namespace }}/{{ $labels.cluster }}, or ids have expired early.
+            A job cannot restore a checkpoint whose id has expired. Raise millrace.transaction.bytes.

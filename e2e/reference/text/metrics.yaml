@@ -73,6 +73,10 @@ descriptions:
   millrace_share_state_write_failures_total: Failed attempts to write to `__share_group_state`.
   millrace_share_state_writes_total: Writes to `__share_group_state`.
   millrace_share_waiting_dead_letters: Records of a share group whose dead letter is not written yet.
+  millrace_transaction_ids_evicted_total: Transactional ids that expired early, because their partition's share of `millrace.transaction.bytes` was full.
+  millrace_transaction_memory_bytes: Memory of the transactional ids that this broker coordinates.
+  millrace_transaction_memory_limit_bytes: The shares of `millrace.transaction.bytes` of the partitions that this broker leads.
+  millrace_transaction_requests_refused_total: Requests of transactional producers that were refused, because that share was full and no id could expire.
   millrace_transactions_ended_total: Transactions that this broker's coordinators have ended. The outcome is `committed`, `aborted`, `fenced` or `timed_out`.
   millrace_group_overtaken_records: Deleted records between the group's committed offsets and the log start offsets. It returns to 0 when the group commits past them.
   millrace_group_partitions_uncommitted: Assigned partitions on which the group has never committed. Only those of declared topics have lag series.
@@ -177,6 +181,7 @@ descriptions:
   MillraceGroupKeysParked: A group has parked keys.
   MillraceGroupStuck: A group with members has lag and no commit on a partition for 10 minutes, or `slo.maxStallTime`.
   MillraceGroupEmpty: A group with an `slo` and without members has lag and no commit for `slo.maxStallTime`.
+  MillraceTransactionMemoryFull: Transactional ids use more than 80 % of their memory on a broker, or one has expired early in the last 10 minutes.
   MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.
   MillraceZoneSpreadViolated: Partitions are in the wrong zones, and neither moves nor a healthy roll are under way.
 

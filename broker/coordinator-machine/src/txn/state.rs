@@ -147,6 +147,11 @@ impl State {
         while self.remove_idle(now_ms.saturating_sub(self.config.id_expiration_ms), "") {}
     }
 
+    /// The memory that counts against [`Config::bytes_max`].
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     pub fn get(&self, id: &str) -> Option<&Transaction> {
         self.transactions.get(id)
     }
@@ -317,6 +322,7 @@ impl State {
             if bytes > self.config.bytes_max || !self.remove_idle(now_ms - EVICT_AFTER_MS, asking) {
                 return Err(Error::Full);
             }
+            self.outputs.push(Output::Evicted);
         }
         Ok(())
     }

@@ -9,6 +9,7 @@ struct Coordinator {
     /// The producer and the verdict of each round of markers.
     markers: Vec<(Producer, bool)>,
     replies: Vec<Result<Reply, Error>>,
+    evicted: usize,
     now_ms: i64,
 }
 
@@ -60,6 +61,7 @@ impl Coordinator {
             log: BTreeMap::new(),
             markers: Vec::new(),
             replies: Vec::new(),
+            evicted: 0,
             now_ms: 0,
         }
     }
@@ -96,6 +98,7 @@ impl Coordinator {
                     ..
                 } => self.markers.push((producer, is_commit)),
                 Output::Ended(_) => {}
+                Output::Evicted => self.evicted += 1,
             }
         }
         self.replies.pop()
@@ -234,6 +237,7 @@ fn a_full_coordinator_refuses_new_ids_until_an_old_one_has_been_idle_for_long() 
     c.collect();
     c.fail_over();
     assert_eq!(ids(&c), ["a"]);
+    assert_eq!(c.evicted, 1, "an expiry in time does not count");
 }
 
 #[test]

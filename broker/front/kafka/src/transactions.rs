@@ -8,8 +8,7 @@ mod write_markers;
 
 use broker_coordinator::OFFSETS_TOPIC;
 use broker_coordinator::runtime::partition_of;
-use broker_coordinator_machine::txn::{Command, Error, Partition, Reply};
-use broker_txn::Failed;
+use broker_coordinator_machine::txn::{Command, Partition, Reply};
 use kafka_wire::ErrorCode;
 use machine::metadata::image::Image;
 use model::batch::txn::Producer;
@@ -30,15 +29,10 @@ pub(super) async fn submit(
     match call.front.transactions.submit(&id.into(), command).await {
         Ok(Reply::Producer(producer)) => Ok(producer),
         Ok(Reply::Verified(_)) => Err(ErrorCode::UnknownServerError),
-        Err(failed) => {
-            if failed == Failed::Refused(Error::Full) {
-                tracing::warn!(transactional_id = ?id, "a producer was refused: {failed}");
-            }
-            Err(error_code::transaction(
-                &failed,
-                call.version >= fenced_from,
-            ))
-        }
+        Err(failed) => Err(error_code::transaction(
+            &failed,
+            call.version >= fenced_from,
+        )),
     }
 }
 

@@ -84,3 +84,32 @@ MillraceNoController:
   pod replaced:
     millrace_controller_active{$main}: 1x3 | 0x4
     millrace_controller_active{$main,pod="main-1",instance="c"}: 0x4 1x5
+
+MillraceTransactionMemoryFull:
+  labels: $main
+  fires:
+    millrace_transaction_memory_bytes{$main}: 80x2 81x3
+    millrace_transaction_memory_limit_bytes{$main}: 100x6
+    firing: [3, 6]
+  fires when one partition evicts:
+    millrace_transaction_ids_evicted_total{$main}: 0x2 1x3
+    firing: [3, 6]
+  # The second broker leads no partition.
+  quiet:
+    millrace_transaction_memory_bytes{$main}: 80x6
+    millrace_transaction_memory_limit_bytes{$main}: 100x6
+    millrace_transaction_ids_evicted_total{$main}: 7x6
+    millrace_transaction_memory_bytes{$main,pod="main-1",instance="b"}: 0x6
+    millrace_transaction_memory_limit_bytes{$main,pod="main-1",instance="b"}: 0x6
+  recovers:
+    millrace_transaction_memory_bytes{$main}: 90x6
+    millrace_transaction_memory_limit_bytes{$main}: 100x3 200x2
+    firing: [0, 3]
+  leader moves:
+    millrace_transaction_memory_bytes{$main}: 90x3 | 90x3
+    millrace_transaction_memory_limit_bytes{$main}: 100x3 | 100x3
+    firing: [0, 8]
+  pod replaced:
+    millrace_transaction_memory_bytes{$main}: 90x3 | 90x3
+    millrace_transaction_memory_limit_bytes{$main}: 100x3 | 100x3
+    firing: [0, 9]
