@@ -116,6 +116,16 @@ func TestOnlyListedDifferencesAreExplainedAndOnlyThoseThatDifferAreListed(t *tes
 	}
 }
 
+func TestThePlayWaitsForTheRestOfAListedAnswer(t *testing.T) {
+	list := KnownList{{"a: nack => deliver | cancel", "reason"}, {"a: ack => nothing", "reason"}}
+	if !list.expectsMore("a: nack", nil) || !list.expectsMore("a: nack", []string{"deliver"}) {
+		t.Error("the listed frames are not awaited")
+	}
+	if list.expectsMore("a: nack", []string{"deliver", "cancel"}) || list.expectsMore("a: ack", nil) || list.expectsMore("b: nack", nil) {
+		t.Error("frames are awaited that are not listed")
+	}
+}
+
 func TestAKnownDifferenceNeedsAReason(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "known")
 	if err := os.WriteFile(file, []byte("x/a: s => t\n"), 0o600); err != nil {

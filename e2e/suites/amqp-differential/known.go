@@ -89,3 +89,17 @@ func (list KnownList) judge(found []Difference, ran []string) (unexplained []Dif
 func (k Known) concerns(ran []string) bool {
 	return slices.ContainsFunc(ran, func(name string) bool { return strings.HasPrefix(k.key, name+": ") })
 }
+
+// expectsMore tells whether a listed answer to the step begins with these frames and has further ones.
+func (list KnownList) expectsMore(where string, got []string) bool {
+	prefix := where + " => "
+	if len(got) > 0 {
+		prefix += inOneLine(got) + " | "
+	}
+	for _, k := range list {
+		if strings.HasPrefix(k.key, prefix) && k.key != where+" => "+inOneLine(nil) {
+			return true
+		}
+	}
+	return false
+}

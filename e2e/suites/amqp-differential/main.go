@@ -58,7 +58,7 @@ func run(broker Broker, dirs, knownFile, only string, learn bool) error {
 	}
 	var found []Difference
 	for _, round := range rounds(chosen) {
-		found = append(found, playAll(round, broker, learn)...)
+		found = append(found, playAll(round, broker, learn, known)...)
 	}
 	if learn {
 		for _, file := range files {
@@ -116,7 +116,7 @@ func rounds(cases []*Case) [][]*Case {
 
 // playAll plays the cases side by side and returns where the answers are not those that were known. To learn is to keep
 // what came.
-func playAll(cases []*Case, broker Broker, learn bool) []Difference {
+func playAll(cases []*Case, broker Broker, learn bool, known KnownList) []Difference {
 	var (
 		mutex sync.Mutex
 		found []Difference
@@ -133,6 +133,9 @@ func playAll(cases []*Case, broker Broker, learn bool) []Difference {
 			defer play.end()
 			for _, step := range c.Steps {
 				got := play.do(*step)
+				for !learn && known.expectsMore(c.Name+": "+step.Text, got) && play.receive(lateQuiet) {
+					got = lines(play.seen)
+				}
 				if !slices.Equal(got, step.Answers) {
 					mutex.Lock()
 					found = append(found, Difference{c.Name + ": " + step.Text, step.Answers, got})
