@@ -85,7 +85,7 @@ pub(crate) struct Pressure {
     anywhere: watch::Sender<Option<Shortage>>,
     /// Raised when a shortage begins and when it ends: odd while there is one.
     episode: AtomicU64,
-    /// What is left of [`GRACE_BYTES`], or [`UNLIMITED`].
+    /// The unused part of [`GRACE_BYTES`] during a disk shortage, and otherwise [`UNLIMITED`].
     grace_bytes: AtomicU64,
     disk: Arc<DiskUse>,
 }
