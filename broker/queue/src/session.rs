@@ -312,12 +312,24 @@ impl Session {
     /// Waits until the bytes published and not yet taken by their queues are below the bound and the
     /// session is not blocked. A front awaits it before it reads its socket again. Cancel-safe.
     pub async fn capacity(&self) {
-        self.shared.inflight.below_bound().await;
-        if self.is_blocked() {
-            let mut shortage = self.links.pressure().anywhere();
-            // The sender lives as long as this session.
-            let _over = shortage.wait_for(|_| !self.is_blocked()).await;
+        let has_capacity = || !self.is_blocked() && (self.has_room() || self.can_only_consume());
+        if has_capacity() {
+            return;
         }
+        let mut shortage = self.links.pressure().anywhere();
+        while !has_capacity() {
+            tokio::select! {
+                () = self.room(), if !self.is_blocked() => {}
+                // The sender lives as long as this session.
+                _ = shortage.changed() => {}
+            }
+        }
+    }
+
+    /// A disk alarm holds publishes in flight until consumers free space, so their bound must not stop a connection's
+    /// acknowledgements. Its next publish blocks it.
+    fn can_only_consume(&self) -> bool {
+        self.links.pressure().lacks_disk() && !self.is_blocked()
     }
 
     /// As [`Self::capacity`], for what goes on while memory is short, because it makes room.
@@ -339,7 +351,7 @@ impl Session {
     /// on with what it has read. Messages for many queues take many times the bytes that they came in.
     #[inline]
     pub fn is_full(&self) -> bool {
-        !self.shared.inflight.has_room_beside(self.gathered_bytes)
+        !self.shared.inflight.has_room_beside(self.gathered_bytes) && !self.can_only_consume()
     }
 
     /// Some broker is short of memory or disk.

@@ -115,3 +115,25 @@ async fn classic_caches_give_way_to_the_log_before_publishers_wait() {
         client.settle_all(Outcome::Ack);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_connection_consumes_while_a_disk_alarm_holds_its_publishes() {
+    let broker = Broker::new();
+    let queue = broker.declare_quorum("q", &[]).await;
+    let mut client = broker.client();
+    let pressure = broker.queues.links.pressure();
+    pressure.set_other(BrokerId(9), Some(Shortage::Disk));
+    assert!(client.put(&queue, message(&"x".repeat(1 << 20))).await);
+    let held = client.send(&queue, message("held"));
+    client.session.flush();
+
+    client.consume(&queue, 1).await;
+    assert_eq!(client.bodies(1).await[0].len(), 1 << 20);
+    client.settle_all(Outcome::Ack);
+    let stats = client.session.stats(&queue).await.unwrap();
+    assert_eq!(stats.messages(), 0);
+    assert!(!client.confirms.contains_key(&held));
+
+    pressure.set_other(BrokerId(9), None);
+    assert_eq!(client.bodies(1).await, ["held"]);
+}

@@ -1,8 +1,9 @@
 //! The batches that wait for a shard's link.
 //!
 //! A disk alarm stops a connection at its next publish, but each connection may have megabytes in flight by then. Together
-//! they would fill the write-ahead log, and consumers need that log to free space. So their batches are held here until the
-//! alarm ends. Other sessions overtake them, and each session keeps its own order.
+//! they would fill the write-ahead log, and consumers need that log to free space. So their publishes are held here until the
+//! alarm ends, each session's in order. All other requests overtake them, also those of the same session: it may be the only
+//! consumer. A held publish is unconfirmed, so a client cannot expect a get or a purge to find it.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -10,8 +11,9 @@ use std::sync::Arc;
 use tokio::sync::{mpsc, watch};
 
 use super::gathered::Sent;
-use crate::links::Links;
+use crate::links::{Batch, Links};
 use crate::pressure::Shortage;
+use crate::protocol::Op;
 
 pub(super) struct Intake {
     links: Arc<Links>,
@@ -84,15 +86,23 @@ impl Intake {
         }
     }
 
-    /// Holds the batch, or returns it.
-    fn admit(&mut self, sent: Sent) -> Option<Sent> {
+    /// Holds the publishes of the batch if they must wait, and returns the rest.
+    fn admit(&mut self, mut sent: Sent) -> Option<Sent> {
         let (session, bytes) = (sent.batch.session.number, sent.batch.permit.bytes());
-        if !self.held_sessions.contains(&session) && !self.must_wait(session, bytes) {
+        let is_held = self.held_sessions.contains(&session) || self.must_wait(session, bytes);
+        if bytes == 0 || !is_held {
             return Some(sent);
         }
+        let requests = &mut sent.batch.requests;
+        let publishes = requests.extract_if(.., |request| matches!(request.op, Op::Publish { .. }));
+        let batch = Batch {
+            session: sent.batch.session,
+            requests: publishes.collect(),
+            permit: sent.batch.permit.split(bytes),
+        };
         self.held_sessions.insert(session);
-        self.held.push_back(sent);
-        None
+        self.held.push_back(Sent { at: sent.at, batch });
+        (!sent.batch.requests.is_empty()).then_some(sent)
     }
 
     fn must_wait(&self, session: u64, published_bytes: usize) -> bool {
@@ -117,11 +127,19 @@ mod tests {
 
     use super::*;
     use crate::inflight::Inflight;
-    use crate::links::Batch;
-    use crate::protocol::SessionKey;
+    use crate::protocol::{Request, SessionKey};
     use crate::{Config, session};
 
     const LARGE: usize = 1 << 20;
+    const PURGE: Op = Op::Purge { call: 1 };
+
+    fn publish() -> Op {
+        Op::Publish {
+            first: 1,
+            messages: (&crate::testing::message("body")).into(),
+            copies: None,
+        }
+    }
 
     struct Link {
         links: Arc<Links>,
@@ -137,19 +155,29 @@ mod tests {
             Self { links, to, intake }
         }
 
-        /// Each batch is a session's number and its published bytes.
+        /// Each batch is a session's number and its published bytes. A batch without bytes has a purge.
         fn send(&self, batches: &[(u64, usize)]) {
-            let inflight = Arc::new(Inflight::new(1, self.links.budget().clone()));
             for &(number, bytes) in batches {
-                let broker = BrokerId(0);
-                let batch = Batch {
-                    session: SessionKey { broker, number },
-                    requests: Vec::new(),
-                    permit: inflight.take(bytes),
-                };
-                let at = Instant::now();
-                assert!(self.to.send(Sent { at, batch }).is_ok());
+                let op = if bytes == 0 { PURGE } else { publish() };
+                self.send_ops(number, bytes, vec![op]);
             }
+        }
+
+        fn send_ops(&self, number: u64, bytes: usize, ops: Vec<Op>) {
+            let inflight = Arc::new(Inflight::new(1, self.links.budget().clone()));
+            let broker = BrokerId(0);
+            let batch = Batch {
+                session: SessionKey { broker, number },
+                requests: ops.into_iter().map(|op| Request { queue: 1, op }).collect(),
+                permit: inflight.take(bytes),
+            };
+            let at = Instant::now();
+            assert!(self.to.send(Sent { at, batch }).is_ok());
+        }
+
+        fn next_ops(&mut self) -> Vec<Op> {
+            let requests = self.intake.try_recv().unwrap().batch.requests;
+            requests.into_iter().map(|request| request.op).collect()
         }
 
         fn passed(&mut self, count_max: usize) -> Vec<(u64, usize)> {
@@ -165,7 +193,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn consumers_overtake_held_publishers_and_each_session_keeps_its_order() {
+    async fn other_requests_overtake_held_publishes_which_keep_their_order() {
         let mut link = Link::new();
         link.alarm(Some(Shortage::Memory));
         link.send(&[(1, LARGE), (1, LARGE)]);
@@ -181,19 +209,55 @@ mod tests {
             (1, 2),
             (2, 0),
         ]);
-        assert_eq!(link.passed(9), [(1, LARGE), (2, 0), (2, 0)]);
+        assert_eq!(link.passed(9), [(1, LARGE), (2, 0), (1, 0), (2, 0)]);
 
         link.alarm(None);
         assert_eq!(link.passed(1), [(1, 1)]);
         link.alarm(Some(Shortage::Disk));
         link.send(&[(1, 3)]);
-        assert_eq!(link.passed(9), [(1, 0), (3, LARGE)]);
+        assert_eq!(link.passed(9), [(3, LARGE)]);
 
         let mut next = Box::pin(link.intake.recv());
         assert!((&mut next).now_or_never().is_none());
         link.links.pressure().set_other(BrokerId(1), None);
         assert_eq!(next.await.unwrap().batch.permit.bytes(), 2);
         assert_eq!(link.passed(9), [(1, 3)]);
+    }
+
+    #[tokio::test]
+    async fn only_the_publishes_of_a_mixed_batch_are_held() {
+        let mut link = Link::new();
+        link.alarm(Some(Shortage::Disk));
+        link.send(&[(2, LARGE)]);
+        assert_eq!(link.passed(9).len(), 1);
+
+        let leave = || Op::Leave { consumer: 1 };
+        link.send_ops(1, 9, vec![leave(), publish(), PURGE, publish()]);
+        assert_eq!(link.next_ops(), [leave(), PURGE]);
+        assert_eq!(link.passed(9), []);
+        link.alarm(None);
+        assert_eq!(link.next_ops(), [publish(), publish()]);
+    }
+
+    #[tokio::test]
+    async fn a_session_with_held_publishes_is_read_until_it_publishes_again() {
+        let link = Link::new();
+        let (mut session, _events) = session::open(link.links.clone());
+        let shared = link.links.sessions().pop().unwrap();
+        let bound = link.links.config().session_inflight_bytes_max;
+        let _held = shared.inflight.take(bound);
+        assert!(session.is_full());
+        let mut capacity = Box::pin(session.capacity());
+        assert!((&mut capacity).now_or_never().is_none());
+
+        link.alarm(Some(Shortage::Disk));
+        capacity.await;
+        assert!(!session.is_full());
+
+        session.block_if_short();
+        assert!(session.is_full() && session.is_blocked());
+        link.alarm(None);
+        assert!(session.capacity().now_or_never().is_none());
     }
 
     #[tokio::test]
