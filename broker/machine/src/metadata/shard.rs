@@ -219,6 +219,13 @@ pub(crate) fn check(image: &Image, shard: &Shard, change: Change) -> Result<(), 
         (Change::Remove(broker), _) if target.is_empty() => {
             format!("broker {broker} is the last member of shard {id}; add another first")
         }
+        (Change::Remove(_), Some(member))
+            if up * 2 <= shard.members.len() && down.len() * 2 >= target.len() =>
+        {
+            format!(
+                "shard {id} has no majority that could agree to it; start member {member}, or see `millrace cluster recover --dry-run` if its disk is lost"
+            )
+        }
         (Change::Remove(broker), Some(member)) if down.len() * 2 >= target.len() => format!(
             "shard {id} would have no majority without broker {broker}; start or remove member {member} first"
         ),

@@ -109,6 +109,10 @@ fn what_would_stop_a_shard_or_never_end_is_refused() {
     cluster.fence(2);
     check(cluster, Add(NEW), "member 2 of shard 0 is down");
     check(cluster, Remove(BrokerId(1)), "no majority without broker 1");
+    cluster.fence(1);
+    check(cluster, Remove(BrokerId(1)), "start member 2, or see");
+    check(cluster, Remove(BrokerId(2)), "start member 1, or see");
+    cluster.unfence(1);
     cluster.done(ask(Remove(BrokerId(2))));
     check(cluster, Add(NEW), "broker 2 is joining or leaving");
     carry_out(cluster, FIRST, Remove(BrokerId(2)));
