@@ -255,7 +255,6 @@ impl Leaders {
                     return;
                 };
                 let mut progress = replica.progress();
-                // Or it is closed.
                 drop(
                     progress
                         .wait_for(|now| !now.leading || now.last_stable_offset > offset)

@@ -430,6 +430,15 @@ impl Hosted {
         for (_, waiter) in self.waiting.drain() {
             let _unheard = waiter.answer.send(Err(AppendError::Stopping));
         }
+        // A task that waits for this leader holds a handle, so the channel of progress does not close for it.
+        let mut snapshot = self.shared.snapshot.write();
+        if snapshot.role == Role::Leader {
+            (snapshot.role, snapshot.leader) = (Role::Follower, None);
+        }
+        drop(snapshot);
+        self.shared
+            .progress
+            .send_if_modified(|progress| std::mem::take(&mut progress.leading));
     }
 
     pub(super) fn settings(&self) -> Arc<Settings> {

@@ -96,3 +96,39 @@ async fn confirm_upto(client: &mut Client) -> i64 {
         other => panic!("{other:?}"),
     }
 }
+
+#[tokio::test]
+async fn a_consumer_follows_a_partition_that_moves_away_from_its_broker() {
+    use machine::metadata::command::{Command, Reassignment};
+
+    let cluster = Cluster::start_with(3, &[], &[GUEST]).await;
+    kafka::create(&cluster, "t", 1, 1, &[]).await;
+    let leader = kafka::leader(&cluster, "t");
+    let other = (leader + 1) % 3;
+    let mut producer = connect(&cluster, other).await;
+    producer.ask(declare("s", Some("t"))).await;
+    producer.ask(confirm::Select::default()).await;
+    let mut consumer = connect(&cluster, leader).await;
+    begin(&mut consumer, "s", "first".into(), 10).await;
+    publish(&mut producer, "", "s", "before").await;
+    assert_eq!(next(&mut consumer).await.0, "before");
+
+    let topic = cluster.metadata(leader).image().topic_names["t"];
+    let replicas = vec![BrokerId(i32::try_from(other).unwrap())];
+    let reassign = Command::ReassignPartitions {
+        partitions: vec![Reassignment {
+            topic,
+            partition: 0,
+            replicas: Some(replicas.clone()),
+        }],
+        allow_factor_change: false,
+    };
+    cluster.metadata(leader).submit(reassign).await.unwrap();
+    cluster
+        .sees(leader, |image| {
+            image.topics[&topic].partitions[0].replicas == replicas
+        })
+        .await;
+    publish(&mut producer, "", "s", "after").await;
+    assert_eq!(next(&mut consumer).await.0, "after");
+}
