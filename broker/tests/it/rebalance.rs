@@ -103,7 +103,8 @@ async fn three_brokers_become_six_and_three_again_under_load() {
     .concat();
     let mut cluster = Cluster::start_with(3, &[], &settings).await;
     cluster.limit_zones(3);
-    create(&cluster, "t", 12, 3, &[]).await;
+    // The records have old timestamps, and a slow run lasts until the first check of retention.
+    create(&cluster, "t", 12, 3, &[("retention.ms", "-1")]).await;
     let controller = cluster.controller().await;
     let steady = (controller + 1) % 3;
     let admin = admin(&cluster, steady);

@@ -137,3 +137,22 @@ async fn a_connection_consumes_while_a_disk_alarm_holds_its_publishes() {
     pressure.set_other(BrokerId(9), None);
     assert_eq!(client.bodies(1).await, ["held"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn held_publishes_at_the_bound_stop_a_connection_only_at_its_next_publish() {
+    let broker = Broker::bounded(Config {
+        session_inflight_bytes_max: 1,
+        ..Config::default()
+    });
+    let queue = broker.declare_quorum("q", &[]).await;
+    let (mut client, pressure) = (broker.client(), broker.queues.links.pressure());
+    client.send(&queue, message("held"));
+    pressure.set_other(BrokerId(9), Some(Shortage::Disk));
+    assert!(pressure.admits(usize::MAX), "this uses up the grace");
+    client.session.flush();
+
+    client.session.capacity().await;
+    assert!(!client.session.has_room() && !client.session.is_full());
+    client.session.block_if_short();
+    assert!(client.session.is_full() && client.session.is_blocked());
+}

@@ -240,27 +240,6 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_session_with_held_publishes_is_read_until_it_publishes_again() {
-        let link = Link::new();
-        let (mut session, _events) = session::open(link.links.clone());
-        let shared = link.links.sessions().pop().unwrap();
-        let bound = link.links.config().session_inflight_bytes_max;
-        let _held = shared.inflight.take(bound);
-        assert!(session.is_full());
-        let mut capacity = Box::pin(session.capacity());
-        assert!((&mut capacity).now_or_never().is_none());
-
-        link.alarm(Some(Shortage::Disk));
-        capacity.await;
-        assert!(!session.is_full());
-
-        session.block_if_short();
-        assert!(session.is_full() && session.is_blocked());
-        link.alarm(None);
-        assert!(session.capacity().now_or_never().is_none());
-    }
-
-    #[tokio::test]
     async fn a_session_that_moves_messages_is_never_held() {
         let mut link = Link::new();
         let (session, _events) = session::open(link.links.clone());

@@ -169,10 +169,11 @@ async fn no_method_is_served_without_a_login_or_after_a_wrong_one() {
                 client.hear().await;
             }
             let name = method.name();
-            client
-                .say(u16::from(!name.starts_with("connection.")), method)
-                .await;
-            client.say(0, connection::CloseOk {}).await;
+            // In one write, because the broker may close the socket after the first frame.
+            let mut frames = bytes::BytesMut::new();
+            method.write(&mut frames, u16::from(!name.starts_with("connection.")));
+            Method::from(connection::CloseOk {}).write(&mut frames, 0);
+            client.raw(&frames).await;
             while let Some(frame) = timeout(LONG, client.frame()).await.unwrap() {
                 let heard = Method::parse(frame.payload).unwrap().name();
                 assert!(
