@@ -1,5 +1,7 @@
 //! Regular expressions from clients. They have RE2's syntax and must match a whole name.
 
+mod re2;
+
 use regex::bytes::{Regex, RegexBuilder};
 
 /// Memory of one compiled pattern.
@@ -14,34 +16,10 @@ pub(crate) fn compile(pattern: &str, is_unicode: bool) -> Result<Regex, regex::E
         let built = builder.unicode(is_unicode).build();
         built.or_else(|_| builder.unicode(true).build())
     };
-    let pattern = unquoted(pattern);
+    let pattern = re2::translated(pattern);
     // Alone first: the parentheses below would make `a)(b` valid.
     build(&pattern)?;
     build(&format!("^(?:{pattern})$"))
-}
-
-/// Replaces RE2's `\Q…\E`, which Java's `Pattern.quote` produces, by escaped text. Escapes the hyphen in `[\w-.]` too,
-/// which is a literal in RE2.
-fn unquoted(mut pattern: &str) -> String {
-    let mut result = String::with_capacity(pattern.len());
-    while let Some((before, after)) = pattern.split_once('\\') {
-        result.push_str(before);
-        if let Some(quoted) = after.strip_prefix('Q') {
-            let (literal, rest) = quoted.split_once("\\E").unwrap_or((quoted, ""));
-            result.push_str(&regex::escape(literal));
-            pattern = rest;
-        } else {
-            let mut chars = after.chars();
-            result.push('\\');
-            let escaped = chars.next();
-            result.extend(escaped);
-            pattern = chars.as_str();
-            if pattern.starts_with('-') && escaped.is_some_and(|class| "wdsWDS".contains(class)) {
-                result.push('\\');
-            }
-        }
-    }
-    result + pattern
 }
 
 #[cfg(test)]
@@ -62,8 +40,32 @@ mod tests {
             (r"a\\Q", "a", false),
             (r"(?i)\pL+", "Orders", true),
             (r"\w{249}", "orders", false),
+            (r"a{2,}b{1,2}", "aab", true),
+            (r"orders|${topic}|x{,2}", "orders", true),
+            (r"[a&&b]", "a", true),
+            (r"[a-c[]+", "ab", true),
+            (r"[a-z--c]+", "c-.", true),
+            (r"[+--~~]", "-", true),
+            (r"[]a][^]b]", "ac", true),
+            (r"[[:alpha:]_-]+", "a_-", true),
+            (r"[\x{61}-\x63\p{Nd}]+", "b7", true),
+            (r"\<a\>", "a", false),
+            (r"\141\C", "ab", true),
         ] {
             let regex = compile(pattern, false).unwrap();
+            assert_eq!(regex.is_match(name.as_bytes()), matches, "{pattern} {name}");
+        }
+    }
+
+    #[test]
+    fn perl_classes_have_only_ascii() {
+        for (pattern, name, matches) in [
+            (r"\w", "é", false),
+            (r"[\W]", "é", true),
+            (r"\d", "٣", false),
+            (r"a\bé", "aé", true),
+        ] {
+            let regex = compile(pattern, true).unwrap();
             assert_eq!(regex.is_match(name.as_bytes()), matches, "{pattern} {name}");
         }
     }
