@@ -13,6 +13,7 @@
 //!
 //! Source: KIP-98, KIP-360 (epoch recovery), KIP-588, KIP-890 (verification and version 2).
 
+mod packed;
 mod rules;
 mod state;
 #[cfg(test)]

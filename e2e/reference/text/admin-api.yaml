@@ -112,7 +112,7 @@ descriptions:
   GET /v1/parked/{group}: The counts of a group's parked keys and records, and the 100 oldest keys.
   POST /v1/parked/{group}: Releases, skips or discards one parked key of a group, or all.
 
-  GET /v1/transactions: All transactional ids with their state. `?open` selects those with an unfinished transaction.
+  GET /v1/transactions: All transactional ids with their state. `?open` selects those with an unfinished transaction. A list that does not fit `millrace.transaction.bytes` is refused.
   GET /v1/transactions/{id}: The transaction of one transactional id.
   POST /v1/transactions/{id}/abort: Aborts the transaction that began at `since_ms`. Answers 409 if it is decided already.
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use model::batch::txn::Producer;
 
+use super::packed::Packed;
 use super::{
     Command, Config, Error, Outcome, Output, Partition, Reply, Status, Transaction,
     TransactionalId, WAIT_MAX_MS,
@@ -15,6 +16,8 @@ const ID_BYTES: usize = 256;
 const PARTITION_BYTES: usize = 64;
 /// An id must have been idle this long before it gives way to another.
 const EVICT_AFTER_MS: i64 = 15 * 60 * 1000;
+/// Beyond this fraction of the memory, the ids that have been idle longest are packed.
+const UNPACKED_SHARE: usize = 16;
 /// Requests that wait for the markers of one id.
 const WAITING_MAX: usize = 64;
 
@@ -22,7 +25,10 @@ const WAITING_MAX: usize = 64;
 pub struct State {
     config: Config,
     transactions: BTreeMap<TransactionalId, Transaction>,
+    /// Of `transactions`.
     bytes: usize,
+    /// Idle ids that are in none of the other fields.
+    packed: Packed,
     /// Open transactions by the time at which they time out.
     timeouts: BTreeSet<(i64, TransactionalId)>,
     /// Idle ids by their last change.
@@ -40,6 +46,7 @@ impl State {
             config,
             transactions: BTreeMap::new(),
             bytes: 0,
+            packed: Packed::default(),
             timeouts: BTreeSet::new(),
             idle: BTreeSet::new(),
             waiting: BTreeMap::new(),
@@ -51,10 +58,11 @@ impl State {
 
     /// Takes in a record from the log.
     pub fn apply(&mut self, id: &TransactionalId, transaction: Option<Transaction>) {
-        self.remove(id);
+        self.remove(id).or_else(|| self.packed.remove(id));
         if let Some(transaction) = transaction {
             self.insert(id, transaction);
         }
+        self.pack(id);
     }
 
     /// The log is loaded. Sends the markers of every decided transaction again.
@@ -73,6 +81,12 @@ impl State {
     }
 
     pub fn run(&mut self, id: &TransactionalId, ticket: Ticket, command: Command, now_ms: i64) {
+        if !self.transactions.contains_key(id)
+            && let Some(idle) = self.packed.remove(id)
+        {
+            self.insert(id, idle);
+        }
+        self.pack(id);
         let is_prepared = self
             .transactions
             .get(id)
@@ -144,20 +158,44 @@ impl State {
 
     /// Removes the ids that have been idle for `transactional.id.expiration.ms`.
     pub fn expire(&mut self, now_ms: i64) {
-        while self.remove_idle(now_ms.saturating_sub(self.config.id_expiration_ms), "") {}
+        let since_ms = now_ms.saturating_sub(self.config.id_expiration_ms);
+        let expired = self.packed.expire(since_ms).into_iter();
+        self.outputs
+            .extend(expired.map(|id| Output::Record(id, None)));
+        while let Some((_, id)) = self
+            .idle
+            .first()
+            .filter(|(at_ms, _)| *at_ms <= since_ms)
+            .cloned()
+        {
+            self.remove(&id);
+            self.outputs.push(Output::Record(id, None));
+        }
     }
 
     /// The memory that counts against [`Config::bytes_max`].
     pub fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes + self.packed.bytes()
     }
 
-    pub fn get(&self, id: &str) -> Option<&Transaction> {
-        self.transactions.get(id)
+    pub fn get(&self, id: &str) -> Option<Transaction> {
+        self.transactions
+            .get(id)
+            .cloned()
+            .or_else(|| self.packed.get(id))
     }
 
-    pub fn all(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
-        self.transactions.iter()
+    pub fn all(&self) -> impl Iterator<Item = (TransactionalId, Transaction)> {
+        let unpacked = self.transactions.iter();
+        let unpacked = unpacked.map(|(id, transaction)| (id.clone(), transaction.clone()));
+        unpacked.chain(self.packed.all())
+    }
+
+    /// `None` if the lines of this list would not fit [`Config::bytes_max`]. All ids fit while none is packed.
+    pub fn bounded<T>(&self, lines: impl Iterator<Item = T>) -> Option<Vec<T>> {
+        let lines_max = (self.config.bytes_max / ID_BYTES).max(self.transactions.len());
+        let lines = Vec::from_iter(lines.take(lines_max + 1));
+        (lines.len() <= lines_max).then_some(lines)
     }
 
     fn init(
@@ -316,26 +354,37 @@ impl State {
         requests
     }
 
-    /// Expires long idle ids early until `bytes` more fit.
+    /// Packs idle ids, and then expires long idle ones early, until `bytes` more fit.
     fn make_room(&mut self, asking: &str, bytes: usize, now_ms: i64) -> Result<(), Error> {
-        while self.bytes.saturating_add(bytes) > self.config.bytes_max {
-            if bytes > self.config.bytes_max || !self.remove_idle(now_ms - EVICT_AFTER_MS, asking) {
+        while self.bytes().saturating_add(bytes) > self.config.bytes_max {
+            if bytes > self.config.bytes_max {
                 return Err(Error::Full);
             }
-            self.outputs.push(Output::Evicted);
+            if self.pack_oldest(asking) {
+                continue;
+            }
+            let oldest = self.packed.oldest();
+            let oldest = oldest.filter(|(at_ms, _)| *at_ms <= now_ms - EVICT_AFTER_MS);
+            let (_, id) = oldest.ok_or(Error::Full)?;
+            self.packed.remove(&id);
+            self.outputs
+                .extend([Output::Record(id, None), Output::Evicted]);
         }
         Ok(())
     }
 
-    /// Removes the id that has been idle longest, if that is since `since_ms` or longer.
-    fn remove_idle(&mut self, since_ms: i64, except: &str) -> bool {
+    fn pack(&mut self, except: &str) {
+        let idle_max = self.config.bytes_max / UNPACKED_SHARE / ID_BYTES;
+        while self.idle.len() > idle_max && self.pack_oldest(except) {}
+    }
+
+    fn pack_oldest(&mut self, except: &str) -> bool {
         let oldest = self.idle.iter().find(|(_, id)| **id != *except);
-        let Some((_, id)) = oldest.filter(|(at_ms, _)| *at_ms <= since_ms).cloned() else {
+        let Some((_, id)) = oldest.cloned() else {
             return false;
         };
-        self.remove(&id);
-        self.outputs.push(Output::Record(id, None));
-        true
+        let idle = self.remove(&id);
+        idle.map(|idle| self.packed.insert(id, idle)).is_some()
     }
 
     /// Inserts a changed state, and asks for its record.

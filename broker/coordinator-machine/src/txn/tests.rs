@@ -220,19 +220,18 @@ fn a_producer_gets_a_new_id_when_its_epochs_run_out() {
 #[test]
 fn a_full_coordinator_refuses_new_ids_until_an_old_one_has_been_idle_for_long() {
     let mut c = Coordinator::open(0);
-    assert_eq!(c.run_for("b", init(None)), gives(7, 0));
+    let name = |letter: &str| letter.repeat(60);
+    assert_eq!(c.run_for(&name("b"), init(None)), gives(7, 0));
     c.now_ms += 1;
-    assert_eq!(c.run_for("c", init(None)), gives(7, 0));
-    assert_eq!(c.run_for("d", init(None)), Some(Err(Error::Full)));
+    assert_eq!(c.run_for(&name("c"), init(None)), gives(7, 0));
+    assert_eq!(c.run_for(&name("d"), init(None)), gives(7, 0));
+    assert_eq!(c.run_for(&name("e"), init(None)), Some(Err(Error::Full)));
     c.now_ms += 16 * 60 * 1000;
-    assert_eq!(c.run_for("d", init(None)), gives(7, 0));
-    let ids = |c: &Coordinator| {
-        c.state
-            .all()
-            .map(|(id, _)| id.to_string())
-            .collect::<Vec<_>>()
-    };
-    assert_eq!(ids(&c), ["a", "c", "d"]);
+    assert_eq!(c.run_for(&name("e"), init(None)), gives(7, 0));
+    let ids =
+        |c: &Coordinator| BTreeSet::from_iter(c.state.all().map(|(id, _)| id[..1].to_owned()));
+    let ids = |c: &Coordinator| Vec::from_iter(ids(c));
+    assert_eq!(ids(&c), ["a", "c", "d", "e"]);
     c.state.expire(c.now_ms + 10_000_000);
     c.collect();
     c.fail_over();
@@ -276,4 +275,47 @@ fn an_administrator_aborts_only_the_undecided_transaction_that_it_names() {
     committing.run(end(producer(7, 3), true, false));
     assert_eq!(committing.run(abort(0)), refused);
     assert_eq!(committing.markers, [(producer(7, 3), true)]);
+}
+
+/// Eight subtasks with a checkpoint every 10 seconds, in one of 50 partitions of a broker with 512 MiB.
+#[test]
+fn the_ids_that_flink_takes_in_seven_days_fit_the_smallest_default() {
+    let bytes_max = (16 << 20) / 50;
+    let mut state = State::new(Config {
+        bytes_max,
+        ..config()
+    });
+    let (mut first, mut taken) = (None, 0);
+    for number in (0..7 * 8_640 * 8).step_by(50) {
+        let number: i64 = number + number / 50 % 8;
+        let id: TransactionalId =
+            format!("payments-to-warehouse-sink-{}-{}", number % 8, number / 8).into();
+        let start_ms = 1_800_000_000_000 + number / 8 * 10_000;
+        let committed = Transaction {
+            status: Status::CompleteCommit,
+            start_ms,
+            ..Transaction::new(number, 900_000, start_ms + 10_000)
+        };
+        first.get_or_insert_with(|| (id.clone(), committed.clone()));
+        state.apply(&id, Some(committed));
+        taken += 1;
+    }
+    assert_eq!(state.all().count(), taken);
+    assert!(state.bounded(state.all()).is_none() && state.bounded(state.all().take(999)).is_some());
+    assert!(
+        state.bytes() < bytes_max * 8 / 10,
+        "{} bytes raise the alert",
+        state.bytes()
+    );
+
+    let (id, committed) = first.unwrap();
+    assert_eq!(state.get(&id).as_ref(), Some(&committed));
+    let mut c = Coordinator {
+        state,
+        ..Coordinator::new()
+    };
+    assert_eq!(
+        c.run_for(&id, end(committed.producer, true, false)),
+        gives(0, 0)
+    );
 }

@@ -19,20 +19,24 @@ pub(super) struct Only {
     open: bool,
 }
 
-pub(super) async fn list(State(api): State<Api>, Params(only): Params<Only>) -> Json<Transactions> {
-    let (lists, unanswered) = ask_all::<Vec<Transaction>>(
-        &api,
-        &Question::Transactions {
-            only_open: only.open,
-        },
-    )
-    .await;
+pub(super) async fn list(
+    State(api): State<Api>,
+    Params(only): Params<Only>,
+) -> Result<Json<Transactions>, Failure> {
+    let question = Question::Transactions {
+        only_open: only.open,
+    };
+    let (lists, unanswered) = ask_all::<Option<Vec<Transaction>>>(&api, &question).await;
+    let lists: Vec<_> = lists.into_iter().collect::<Option<_>>().ok_or_else(|| {
+        let message = "a list of all transactional ids does not fit millrace.transaction.bytes; list the open transactions, or show one id";
+        Failure::new(ErrorCode::Invalid, message)
+    })?;
     let mut transactions: Vec<_> = lists.into_iter().flatten().collect();
     transactions.sort_by(|a, b| a.id.cmp(&b.id));
-    Json(Transactions {
+    Ok(Json(Transactions {
         transactions,
         unanswered,
-    })
+    }))
 }
 
 pub(super) async fn show(
@@ -62,25 +66,31 @@ async fn ask(api: &Api, id: &str, question: &Question) -> Result<Transaction, Fa
     ask_coordinator(api, || api.parts.kafka.transactions.find(id), question).await
 }
 
-pub(super) async fn list_here(api: &Api, only_open: bool) -> Result<Vec<Transaction>, Failure> {
+/// `None` if the list would take too much memory.
+pub(super) async fn list_here(
+    api: &Api,
+    only_open: bool,
+) -> Result<Option<Vec<Transaction>>, Failure> {
     let this = api.parts.config.node_id;
     let look = move |state: &txn::State| {
         let wanted = state
             .all()
             .filter(|(_, known)| !(only_open && known.status.is_idle()));
-        wanted
-            .map(|(id, known)| shown(this, id, known))
-            .collect::<Vec<_>>()
+        let listed = wanted.map(|(id, known)| shown(this, &id, &known));
+        state.bounded(listed)
     };
     match api.parts.kafka.transactions.each(look).await {
-        (lists, None) => Ok(lists.into_iter().flatten().collect()),
+        (lists, None) => {
+            let lists: Option<Vec<_>> = lists.into_iter().collect();
+            Ok(lists.map(|lists| lists.into_iter().flatten().collect()))
+        }
         (_, Some(why)) => Err(unavailable(why)),
     }
 }
 
 pub(super) async fn show_here(api: &Api, id: &str) -> Result<Transaction, Failure> {
     let (this, key) = (api.parts.config.node_id, id.to_owned());
-    let look = move |state: &txn::State| Some(shown(this, &key, state.get(&key)?));
+    let look = move |state: &txn::State| Some(shown(this, &key, &state.get(&key)?));
     let found = api.parts.kafka.transactions.query(id, look).await;
     found.map_err(unavailable)?.ok_or_else(|| not_found(id))
 }

@@ -56,7 +56,7 @@ async fn describe(call: &Call, rights: &Rights, id: &Str) -> Result<Transaction,
     let found = call
         .front
         .transactions
-        .query(id, move |state| state.get(&key).cloned())
+        .query(id, move |state| state.get(&key))
         .await;
     let found = found.map_err(|unavailable| error_code::coordinator(&unavailable))?;
     found.ok_or(ErrorCode::TransactionalIdNotFound)
@@ -120,8 +120,11 @@ impl Serve for list_transactions::Request {
         if let Some(unavailable) = incomplete {
             return failed(error_code::coordinator(&unavailable));
         }
+        let Some(found) = found.into_iter().collect::<Option<Vec<_>>>() else {
+            return failed(ErrorCode::PolicyViolation);
+        };
         let rights = call.rights();
-        let mut transaction_states = found.concat();
+        let mut transaction_states: Vec<_> = found.into_iter().flatten().collect();
         transaction_states.retain(|line| {
             rights.has(
                 Operation::Describe,
@@ -163,7 +166,7 @@ impl Filter {
         })
     }
 
-    fn list(&self, state: &State) -> Vec<list_transactions::TransactionState> {
+    fn list(&self, state: &State) -> Option<Vec<list_transactions::TransactionState>> {
         let matching = state.all().filter(|(id, transaction)| {
             self.states.contains(&transaction.status)
                 && (self.producer_ids.is_empty()
@@ -177,10 +180,10 @@ impl Filter {
                     .is_none_or(|pattern| pattern.is_match(id.as_bytes()))
         });
         let lines = matching.map(|(id, transaction)| list_transactions::TransactionState {
-            transactional_id: Str::from(&**id),
+            transactional_id: Str::from(&*id),
             producer_id: transaction.producer.id,
             transaction_state: Str::from_static(transaction.status.name()),
         });
-        lines.collect()
+        state.bounded(lines)
     }
 }
