@@ -48,6 +48,8 @@ pub enum Cause {
     Discarded,
     /// The failure report does not say where its record came from.
     Unreadable,
+    /// Retention was about to delete a record that waited. Needs level 10.
+    Expired,
 }
 
 /// The place of a record.
@@ -73,11 +75,12 @@ pub struct Facts {
 }
 
 impl Cause {
-    pub const ALL: [Self; 4] = [
+    pub const ALL: [Self; 5] = [
         Self::Rejected,
         Self::DeliveryLimit,
         Self::Discarded,
         Self::Unreadable,
+        Self::Expired,
     ];
 
     pub fn name(self) -> &'static str {
@@ -86,6 +89,7 @@ impl Cause {
             Self::DeliveryLimit => "delivery_limit",
             Self::Discarded => "discarded",
             Self::Unreadable => "unreadable",
+            Self::Expired => "expired",
         }
     }
 
@@ -96,6 +100,7 @@ impl Cause {
             Self::DeliveryLimit => "Offset delivery count exceeded the threshold.",
             Self::Discarded => "An earlier record of the key failed, and the key was discarded.",
             Self::Unreadable => "The failure report has no readable origin.",
+            Self::Expired => "The record was still waiting at the end of the topic's retention.",
         }
     }
 }

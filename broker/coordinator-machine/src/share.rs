@@ -31,7 +31,7 @@ pub use acquire::{Acquire, Acquired, Extent};
 pub use feed::{Feed, inbox_producer};
 pub(crate) use handling::backoff_ms;
 pub use handling::{Handling, Key, Park, Tiers};
-pub use held::{Failure, ParkedKey, Resolution};
+pub use held::{Failure, NAME_BYTES_MAX, ParkedKey, Resolution};
 pub use holding::Busy;
 pub use pages::Page;
 pub use partition::{DeadLetters, Rules, SharePartition, Tally};

@@ -18,6 +18,7 @@ mod job;
 mod metrics;
 mod parked;
 mod queue;
+mod receipts;
 mod relay;
 mod remote;
 mod search;
@@ -109,6 +110,7 @@ impl DeadLetters {
             jobs_changed: watch::Sender::default(),
             gauges,
         }));
+        letters.serve_ledgers();
         let (mesh, served) = (&letters.0.parts.mesh, letters.clone());
         mesh.serve_questions(move |call| served.clone().answer(call));
         tokio::spawn(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker_coordinator_machine::letter::{Facts, Route, route};
+use broker_coordinator_machine::letter::{Facts, Report, Route, route};
 use broker_partition::leaders::Run;
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
@@ -13,6 +13,7 @@ use model::batch::Record;
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::receipts::Failures;
 use crate::state::{Change, Session, group_key};
 use crate::transfer::{Outgoing, STEP_BYTES_MAX, STEP_RECORDS_MAX};
 use crate::{DeadLetters, Error, partitions, topic};
@@ -61,13 +62,23 @@ impl DeadLetters {
                 Outgoing::default(),
                 self.source_starts(&image, policy, &records).await,
             );
+            let ledgers = match is_tier {
+                true => Vec::new(),
+                false => self.0.parts.queues.ledgers_of_group(group),
+            };
+            let mut failures = Failures::new(ledgers, &image, policy);
             for record in records {
+                let report = failures.has_ledgers().then(|| Report::of(&record));
                 if let Some((destination, record)) =
                     forward(&image, group, policy, record, is_tier, &starts)?
                 {
+                    if let Some(report) = report {
+                        failures.add(report.source.as_ref(), &record);
+                    }
                     outgoing.add(destination, record);
                 }
             }
+            failures.tell().await?;
             if !outgoing.is_empty() {
                 transfer.begin(leaders, &outgoing, end).await;
                 session

@@ -27,6 +27,8 @@ pub(crate) enum Call {
     Jobs(LetterStore),
     Start(LetterStore, String, Box<LetterJobSpec>),
     Cancel(LetterStore, String),
+    /// Needs level 10.
+    AwaitReports(String),
 }
 
 impl Question for Call {
@@ -105,6 +107,7 @@ impl DeadLetters {
             Call::Jobs(store) => encode(self.jobs_here(&store).await),
             Call::Start(store, id, spec) => encode(self.start_here(store, id, *spec).await),
             Call::Cancel(store, id) => encode(self.cancel_here(&store, id).await),
+            Call::AwaitReports(group) => encode(self.await_reports_here(&group).await),
         }
     }
 }

@@ -37,10 +37,10 @@ impl PageBudget {
 }
 
 pub(crate) fn check_filter(store: &LetterStore, filter: &LetterFilter) -> Result<(), Error> {
-    let reasons = if store.vhost.is_some() {
-        QUEUE_REASONS
+    let reasons: &[&str] = if store.vhost.is_some() {
+        &QUEUE_REASONS
     } else {
-        Cause::ALL.map(Cause::name)
+        &Cause::ALL.map(Cause::name)
     };
     let problem = if filter
         .reason

@@ -7,6 +7,7 @@ use std::time::Duration;
 use api::admin::LetterStore;
 use broker_coordinator::Unavailable;
 use broker_coordinator::runtime::Runtime;
+use machine::ledger::OUTCOMES_LEVEL;
 use machine::metadata::failure::Role;
 use machine::metadata::image::Image;
 use model::TopicPartition;
@@ -28,6 +29,10 @@ enum Task {
         is_tier: bool,
     },
     Count(Arc<str>),
+    Receipts {
+        group: Arc<str>,
+        consumer: String,
+    },
     Jobs(LetterStore),
 }
 
@@ -106,6 +111,17 @@ impl DeadLetters {
                 }));
             }
         }
+        let with_ledgers = image
+            .contracts
+            .groups()
+            .filter(|_| image.level >= OUTCOMES_LEVEL);
+        for (consumer, group) in with_ledgers {
+            let group = Arc::<str>::from(&*group.id);
+            if wanted.contains(&Task::Count(group.clone())) {
+                let consumer = consumer.id();
+                wanted.insert(Task::Receipts { group, consumer });
+            }
+        }
         wanted
     }
 
@@ -119,6 +135,7 @@ impl DeadLetters {
                     is_tier,
                 } => self.relay(group, *source, *is_tier).await,
                 Task::Count(group) => self.watch(group).await,
+                Task::Receipts { group, consumer } => self.follow_retries(group, consumer).await,
                 Task::Jobs(store) => self.work(store).await,
             };
             match ended {

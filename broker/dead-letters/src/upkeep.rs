@@ -76,18 +76,19 @@ impl DeadLetters {
                 for (partition, before) in std::mem::replace(&mut trim_to, now) {
                     // A reset may have moved the commit back.
                     let offset = trim_to.get(&partition).map_or(0, |now| before.min(*now));
-                    let _trimmed = timeout(
-                        COUNT_TIMEOUT,
-                        self.leaders().trim(partition, Offset(offset)),
-                    )
-                    .await;
+                    let trimmed = async {
+                        let offset =
+                            offset.min(self.needed_by_ledgers(group, partition).await.ok()?);
+                        self.leaders().trim(partition, Offset(offset)).await.ok()
+                    };
+                    let _trimmed = timeout(COUNT_TIMEOUT, trimmed).await;
                 }
             }
             sleep(self.0.parts.count_every).await;
         }
     }
 
-    async fn inbox_commits(&self, group: &str) -> BTreeMap<TopicPartition, i64> {
+    pub(crate) async fn inbox_commits(&self, group: &str) -> BTreeMap<TopicPartition, i64> {
         let image = self.image();
         let Some(inbox) = inbox(&image, group) else {
             return BTreeMap::new();

@@ -7,9 +7,11 @@
 //! The serialized forms are positional. A new field needs a new feature level, and a new variant goes last.
 
 mod claims;
+mod failures;
 mod horizon;
 mod inbox;
 mod journal;
+mod results;
 mod stamp;
 mod terms;
 #[cfg(test)]
@@ -18,12 +20,19 @@ mod tests;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use crate::metadata::feature::Level;
+
 pub use claims::{Claimed, LEASE_MS_MAX, Token};
+pub use failures::{Failure, Place, Retry};
 pub use horizon::Horizon;
 pub use inbox::Inbox;
 pub use journal::{Journal, Note, Outcome};
+pub use results::KeptResult;
 pub use stamp::{Event, Key, SourceRecord, Stamp, Verdict};
 pub use terms::{Delivery, Terms};
+
+/// From this level on, a ledger follows its group's retries and dead letters, and a receipt keeps its result.
+pub const OUTCOMES_LEVEL: Level = Level(10);
 
 /// Uncertain keys at which a ledger admits nothing more.
 const UNCERTAIN_MAX: usize = 100_000;
@@ -321,18 +330,21 @@ impl Ledger {
             version: event.version,
             state,
         });
-        let kind = match state {
+        for key in std::iter::once(event.key).chain(event.content) {
+            self.put(store, key, entry);
+        }
+    }
+
+    fn put(&mut self, store: &mut impl Store, key: Key, entry: Option<Entry>) {
+        let kind = match entry.map(|entry| entry.state) {
             None => 0,
             Some(State::Pending { .. }) => 1,
             Some(State::Uncertain) => 2,
             Some(State::Recorded { .. }) => 3,
         };
-        for key in std::iter::once(event.key).chain(event.content) {
-            let written = u128::from_le_bytes(key) as u64 ^ kind;
-            self.writes =
-                (self.writes.rotate_left(5) ^ written).wrapping_mul(0x517c_c1b7_2722_0a95);
-            store.put(key, entry);
-        }
+        let written = u128::from_le_bytes(key) as u64 ^ kind;
+        self.writes = (self.writes.rotate_left(5) ^ written).wrapping_mul(0x517c_c1b7_2722_0a95);
+        store.put(key, entry);
     }
 }
 

@@ -52,6 +52,8 @@ pub enum Origin {
     Client,
     /// As `Client`, but not held to the topic's limits on size: a broker passes on records that the cluster has accepted.
     Relay,
+    /// As `Relay`, and taken while the disk is short: retention frees space only after these dead letters are written.
+    DeadLetters,
     /// A client's batch that opens a transaction in this partition.
     Opening(Verification),
     /// The batch is this marker.
@@ -62,12 +64,15 @@ pub enum Origin {
 
 impl Origin {
     pub(super) fn is_client(self) -> bool {
-        matches!(self, Self::Client | Self::Relay | Self::Opening(_))
+        matches!(
+            self,
+            Self::Client | Self::Relay | Self::DeadLetters | Self::Opening(_)
+        )
     }
 
     pub(super) fn writer(self, batch: &Batch) -> Writer {
         match self {
-            Self::Client | Self::Relay => Writer::Client,
+            Self::Client | Self::Relay | Self::DeadLetters => Writer::Client,
             Self::Opening(verification) => Writer::Opening(verification),
             Self::Marker(marker) => Writer::Marker(marker),
             Self::Coordinator => Marker::of(batch).map_or(Writer::Owner, Writer::OwnMarker),
@@ -205,7 +210,7 @@ impl Unchecked {
         let topic = settings.topic();
         let from_client = append.origin.is_client();
         let now_ms = clock::wall_ms();
-        let is_relayed = append.origin == Origin::Relay;
+        let is_relayed = matches!(append.origin, Origin::Relay | Origin::DeadLetters);
         let rules = Rules {
             batch_bytes_max: if from_client && !is_relayed {
                 topic.max_message_bytes

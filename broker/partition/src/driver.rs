@@ -187,7 +187,7 @@ impl Driver {
                 permit,
             } => self.with(partition, |hosted| {
                 if origin.is_client()
-                    && let Some(why) = hosted.shortage(&batch)
+                    && let Some(why) = hosted.shortage(&batch, origin)
                 {
                     hosted.turn_away(&batch.header, Refusal::Storage(why), now_ms, answer);
                     return;
@@ -219,6 +219,9 @@ impl Driver {
             } => self.with(partition, |hosted| {
                 let _unheard = answer.send(hosted.delete_records(before));
             }),
+            Job::ReleaseRetention { partition, below } => {
+                self.with(partition, |hosted| hosted.sweep(now_ms, Some(below)));
+            }
             Job::WriteAdmitted { partition, answer } => self.with(partition, |hosted| {
                 hosted.write(now_ms);
                 let _unheard = answer.send(());

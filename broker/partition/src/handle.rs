@@ -4,7 +4,7 @@ mod checking;
 
 use std::sync::{
     Arc,
-    atomic::{AtomicBool, Ordering},
+    atomic::{AtomicBool, AtomicI64, Ordering},
 };
 
 use arc_swap::ArcSwap;
@@ -118,6 +118,8 @@ pub(super) struct Shared {
     pub nearby: Nearby,
     /// The driver is asked to look for damage and has not looked yet.
     pub suspected: AtomicBool,
+    /// The start that guarded retention would have left at the last sweep.
+    pub retention_due: AtomicI64,
     /// Held by the append that is being checked and handed over.
     pub turn: tokio::sync::Mutex<()>,
     pub key_versions: parking_lot::Mutex<KeyVersions>,
@@ -128,6 +130,7 @@ pub(super) struct Shared {
     /// All of it.
     pub room_max: u32,
     pub contact: Contact,
+    pub space: super::space::Space,
 }
 
 /// Role and watermark, published by the driver.
@@ -400,6 +403,27 @@ impl Handle {
             topic.retention_ms.filter(|_| topic.delete),
             topic.retention_bytes.filter(|_| topic.delete),
         )
+    }
+
+    /// The offset below which retention wants to delete records, if the topic's retention is guarded.
+    ///
+    /// A group may have parked such records. The leader keeps them until [`Self::release_retention`], and its followers
+    /// take over its start. A replica on a full disk does not wait.
+    pub fn retention_due(&self) -> Option<Offset> {
+        let due = Offset(self.0.retention_due.load(Ordering::Relaxed));
+        (due > self.0.reader.start_offset()).then_some(due)
+    }
+
+    pub(super) fn is_disk_short(&self) -> bool {
+        self.0.space.is_short()
+    }
+
+    /// Lets retention delete records below `below`, at once.
+    pub fn release_retention(&self, below: Offset) {
+        let partition = self.0.partition;
+        self.0
+            .mailbox
+            .send(Job::ReleaseRetention { partition, below });
     }
 
     /// The largest epoch at or below `asked` and its end; (-1, -1) when `asked` is not known here.

@@ -202,6 +202,7 @@ pub fn start(parts: Parts) -> std::io::Result<Partitions> {
         file: settings,
         throttles,
         told: Image::default(),
+        guarded: Default::default(),
     };
     // Told before anything can stop it: a log that no driver heard of would count as closed.
     follower.follow(&image);

@@ -2,7 +2,7 @@
 //! close them.
 
 use std::{
-    collections::{HashMap, hash_map::DefaultHasher},
+    collections::{BTreeSet, HashMap, hash_map::DefaultHasher},
     hash::{Hash, Hasher},
     sync::Arc,
 };
@@ -12,6 +12,7 @@ use broker_config::effective::layered;
 use machine::{
     metadata::{
         changes::{Change, Changes},
+        failure,
         image::{ConfigResource, Image, Partition, Topic},
     },
     replica::Membership,
@@ -128,6 +129,8 @@ pub(super) struct Follower {
     pub throttles: Arc<Throttles>,
     /// What the drivers were told last.
     pub told: Image,
+    /// See [`failure::guarded_topics`].
+    pub guarded: BTreeSet<Arc<str>>,
 }
 
 impl Follower {
@@ -144,13 +147,27 @@ impl Follower {
 
     /// Tells the drivers what differs between this image and the last.
     pub(super) fn follow(&mut self, image: &Image) {
+        let toggled = self.update_guarded(image);
         for (_, change) in Changes::between(&self.told, image).topics() {
             self.topic(image, change);
         }
-        self.reconfigure(image);
+        self.reconfigure(image, toggled);
         self.throttles.adopt(image, self.this);
         self.throttles.limit_moves(self.move_rate(image));
         self.told = image.clone();
+    }
+
+    /// Returns the topics whose retention has become guarded or unguarded.
+    fn update_guarded(&mut self, image: &Image) -> Vec<Arc<str>> {
+        let told = &self.told;
+        if told.level == image.level && told.failure_policies.ptr_eq(&image.failure_policies) {
+            return Vec::new();
+        }
+        let before = std::mem::replace(&mut self.guarded, failure::guarded_topics(image));
+        before
+            .symmetric_difference(&self.guarded)
+            .cloned()
+            .collect()
     }
 
     fn move_rate(&self, image: &Image) -> Option<u64> {
@@ -181,10 +198,9 @@ impl Follower {
         }
     }
 
-    /// Topics whose own configs changed, or all when those of the brokers did.
-    fn reconfigure(&self, image: &Image) {
+    /// The `named` topics and those whose own configs changed, or all when those of the brokers did.
+    fn reconfigure(&self, image: &Image, mut named: Vec<Arc<str>>) {
         let mut all = self.told.in_sync_default != image.in_sync_default;
-        let mut named = Vec::new();
         for (resource, _) in Changes::between(&self.told, image).configs() {
             match resource {
                 ConfigResource::Topic(name) => named.push(name.clone()),
@@ -265,7 +281,9 @@ impl Follower {
             },
             ..resolved
         };
-        Settings::new(resolved, topic.due_up_to_ms)
+        let mut settings = Settings::new(resolved, topic.due_up_to_ms);
+        settings.is_retention_guarded = self.guarded.contains(&topic.name);
+        settings
     }
 
     fn tell(&self, partition: TopicPartition, job: Job) {

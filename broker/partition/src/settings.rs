@@ -19,6 +19,8 @@ pub(super) struct Settings {
     adding: Vec<BrokerId>,
     /// See [`Partition::in_sync_max`].
     in_sync_max: usize,
+    /// See [`crate::Handle::retention_due`].
+    pub(super) is_retention_guarded: bool,
 }
 
 /// Which rate holds for the copying to a replica that is not in sync.
@@ -40,6 +42,7 @@ impl Settings {
             due_up_to_ms,
             adding: Vec::new(),
             in_sync_max: usize::MAX,
+            is_retention_guarded: false,
         }
     }
 

@@ -7,7 +7,9 @@
 //! ```
 
 pub(crate) mod call;
+mod outcomes;
 mod replay;
+mod result;
 pub(crate) mod stamping;
 
 use std::sync::{Arc, OnceLock};
@@ -28,7 +30,7 @@ use super::quorum::ledgers::tree::Resources;
 
 pub use stamping::with_parts;
 
-/// Answers the committed offsets of a group in a topic, by partition.
+/// Answers the committed offsets of a group in a topic, by partition. The ledger knows of every failure below them.
 pub type GroupOffsets =
     Box<dyn Fn(String, String) -> BoxFuture<'static, Vec<(i32, i64)>> + Send + Sync>;
 
@@ -122,7 +124,10 @@ impl Handle {
     }
 
     pub async fn receipt(&self, source: &str, id: &str) -> Result<Option<admin::Receipt>, Error> {
-        self.entry(Request::Receipt, source, id).await
+        match self.entry(Request::Receipt, source, id).await? {
+            Some(receipt) => self.with_result(source, id, receipt).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     /// `event` is the envelope, as plain JSON or as a structured CloudEvent.
@@ -206,6 +211,7 @@ impl Handle {
             input_schema_version: entry.version,
             result_version: self.terms.result_version,
             recorded_at_ms,
+            result: None,
         }
     }
 

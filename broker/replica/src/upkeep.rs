@@ -12,6 +12,26 @@ impl Local {
     /// The look that every replica gets once in the retention interval. Producers without a batch since
     /// `producers_since_ms` are forgotten.
     pub fn sweep(&mut self, now_ms: i64, wall_ms: i64, producers_since_ms: i64) {
+        self.sweep_below(Offset(i64::MAX), now_ms, wall_ms, producers_since_ms);
+    }
+
+    /// The start that retention would leave now.
+    ///
+    /// # Errors
+    /// A segment cannot be read.
+    pub fn start_after_retention(&self, wall_ms: i64) -> Result<Offset, commitlog::Error> {
+        self.log
+            .start_after_retention(wall_ms, self.deletable_end())
+    }
+
+    /// As [`Self::sweep`], but retention deletes no record from `kept` on.
+    pub fn sweep_below(
+        &mut self,
+        kept: Offset,
+        now_ms: i64,
+        wall_ms: i64,
+        producers_since_ms: i64,
+    ) {
         self.machine.expire_producers(producers_since_ms);
         // Deleting must not wait for a segment that finds no room.
         let rolled = self.log.roll_if_due(now_ms).unwrap_or_else(|error| {
@@ -23,7 +43,7 @@ impl Local {
             false
         });
         // What nobody could read yet is never too old.
-        let upto = self.deletable_end();
+        let upto = self.deletable_end().min(kept);
         match self.log.apply_retention(wall_ms, upto) {
             Ok(start) => {
                 if let Some(start) = start {

@@ -75,6 +75,10 @@ impl Cursor {
         }
     }
 
+    pub(crate) fn into_hosted(self) -> Arc<Hosted> {
+        self.hosted
+    }
+
     /// Waits until more records may be available than at the last call of another method.
     pub async fn changed(&mut self) {
         // The cursor holds both senders.
@@ -222,7 +226,7 @@ impl Cursor {
             return Ok(None);
         }
         let next = self.hosted.change(|partition| {
-            partition.follow_log_start(progress.log_start.0);
+            partition.follow_log_start(progress.log_start.0, &settings.rules);
             partition.next_offset(&settings.rules)
         });
         let (limit, end) = match settings.reads_committed {

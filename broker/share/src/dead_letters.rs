@@ -15,7 +15,7 @@ use self::once::{Outgoing, Sender};
 use self::topic::{declared, target};
 use crate::hosted::Hosted;
 use crate::originals::Originals;
-use crate::{Error, Settings, Shares};
+use crate::{Error, Settings, Shares, outcomes};
 
 /// The configs are read again after an attempt has taken this long.
 const ATTEMPT_MAX: Duration = Duration::from_secs(30);
@@ -172,7 +172,12 @@ async fn write(
     let Some((batch, count)) = built else {
         return Ok(Vec::new());
     };
-    let offsets = letters.iter().take(count).map(|letter| letter.offset);
+    let letters = letters.get(..count).unwrap_or(letters);
+    let rejected = letters
+        .iter()
+        .map(|letter| (letter.offset, Some(letter.cause)));
+    outcomes::tell_ledger(shares, hosted, rejected.collect()).await?;
+    let offsets = letters.iter().map(|letter| letter.offset);
     let outgoing = Outgoing {
         target,
         batch,

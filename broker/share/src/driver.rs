@@ -16,7 +16,7 @@ use broker_runtime::clock::wall_ms;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosted::Hosted;
-use crate::{Error, Shares, dead_letters, inbox};
+use crate::{Error, Settings, Shares, dead_letters, inbox};
 
 /// A share partition is unloaded when no request has used it for between one and two such periods.
 const IDLE: Duration = Duration::from_secs(60);
@@ -70,7 +70,7 @@ async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
         };
         let start = match committed {
             Some(committed) => committed,
-            None => first_offset(shares, hosted, settings.reset)
+            None => first_offset(shares, hosted, &settings)
                 .await
                 .map_err(|Gone| Error::NotLeader)?,
         };
@@ -138,7 +138,7 @@ async fn open(
 async fn read_pages(shares: &Shares, hosted: &Hosted) -> Vec<Page> {
     let mut pages: Vec<Page> = Vec::new();
     loop {
-        let from = pages.last().map_or(0, |page| page.number() + 1);
+        let from = pages.last().map_or(i64::MIN, |page| page.number() + 1);
         match shares
             .ask_store(&hosted.group, Command::ReadPages(hosted.partition, from))
             .await
@@ -150,11 +150,19 @@ async fn read_pages(shares: &Shares, hosted: &Hosted) -> Vec<Page> {
     }
 }
 
-async fn first_offset(shares: &Shares, hosted: &Hosted, reset: Reset) -> Result<i64, Gone> {
+async fn first_offset(shares: &Shares, hosted: &Hosted, settings: &Settings) -> Result<i64, Gone> {
     let (leaders, partition) = (&shares.0.leaders, hosted.partition);
-    let offset = match reset {
+    let offset = match settings.reset {
         Reset::Earliest => leaders.ends(partition).await?.start,
-        Reset::Latest => leaders.ends(partition).await?.end,
+        Reset::Latest => {
+            let stable = leaders.ends(partition).await?.end;
+            let replica = shares
+                .0
+                .roster
+                .get(partition)
+                .filter(|_| !settings.reads_committed);
+            replica.map_or(stable, |replica| replica.status().readable_end.max(stable))
+        }
         Reset::ByDuration(age_ms) => {
             leaders
                 .offset_for_time(partition, wall_ms().saturating_sub(age_ms).max(0))

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::hosted::Hosted;
 use crate::marks::Marks;
-use crate::{Cursor, Error, Inner, Settings, Shares};
+use crate::{Cursor, Error, Inner, Settings, Shares, outcomes};
 
 /// Records and bytes of one batch of the inbox.
 const BATCH_MAX: (usize, usize) = (1_000, 512 << 10);
@@ -146,7 +146,7 @@ pub(crate) async fn committed(shares: &Shares, hosted: &Hosted) -> Option<i64> {
     }
 }
 
-fn source_name(shares: &Shares, hosted: &Hosted) -> Option<Arc<str>> {
+pub(crate) fn source_name(shares: &Shares, hosted: &Hosted) -> Option<Arc<str>> {
     Some(
         shares
             .0
@@ -343,7 +343,11 @@ impl<'a> Feeder<'a> {
             return Ok(false);
         }
         self.read_reports(settings, policy, true).await?;
-        let (decided, now_ms) = (self.feed.decide(committed), self.shares.0.clock.now_ms());
+        let decided = self.feed.decide(committed);
+        let succeeded = decided.iter().filter(|(_, failure)| failure.is_none());
+        let succeeded = Vec::from_iter(succeeded.map(|(offset, _)| (*offset, None)));
+        outcomes::tell_ledger(self.shares, self.hosted, succeeded).await?;
+        let now_ms = self.shares.0.clock.now_ms();
         self.hosted.change(|partition| {
             for (offset, failure) in decided {
                 partition.settle(&self.member, offset, failure, &settings.rules, now_ms);
@@ -403,10 +407,15 @@ impl<'a> Feeder<'a> {
             *origin.topic == *self.source && origin.partition == self.hosted.partition.partition
         };
         let is_ordered_here = facts.ordered_in == Some(self.hosted.partition.topic.to_string());
-        if let Some(origin) = facts
-            .origin
-            .filter(|origin| is_late && is_ordered_here && is_own(origin))
-        {
+        // This group gives up its first deliveries for retention, and the log keeps them while another group is not ready.
+        let may_be_given_up = |origin: &Origin| {
+            let replica = self.shares.0.roster.get(self.hosted.partition);
+            self.feed.is_undecided(source.offset)
+                && replica.is_some_and(|replica| replica.status().log_start.0 <= origin.offset)
+        };
+        if let Some(origin) = facts.origin.filter(|origin| {
+            is_ordered_here && is_own(origin) && (is_late || may_be_given_up(origin))
+        }) {
             let (key, deliveries) = (
                 settings.key(record.key.as_deref()),
                 facts.attempts.unwrap_or(0).max(0).saturating_add(1),
@@ -421,7 +430,7 @@ impl<'a> Feeder<'a> {
                     now_ms,
                 )
             });
-            if was_finished == Some(true) {
+            if is_late && was_finished == Some(true) {
                 tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
             }
         }

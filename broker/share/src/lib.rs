@@ -24,8 +24,10 @@ mod marks;
 mod metrics;
 mod offsets;
 mod originals;
+mod outcomes;
 mod parked;
 mod remote;
+mod retention;
 mod sessions;
 mod settings;
 mod state;
@@ -58,6 +60,7 @@ pub use self::hosted::Applied;
 use self::hosted::Hosted;
 use self::metrics::Metrics;
 pub use self::originals::size_bytes;
+pub use self::outcomes::{Outcomes, OutcomesListener};
 pub use self::parked::{Parked, ParkedKey};
 pub use self::sessions::Member;
 use self::settings::Defaults;
@@ -122,6 +125,7 @@ struct Inner {
     sessions: Mutex<Sessions<CancellationToken>>,
     hosted: RwLock<HashMap<(GroupId, TopicPartition), Arc<Hosted>>>,
     decoded: decoded::Decoded,
+    outcomes_listener: std::sync::OnceLock<OutcomesListener>,
     metrics: Metrics,
 }
 
@@ -147,6 +151,7 @@ impl Shares {
             )),
             hosted: RwLock::default(),
             decoded: decoded::Decoded::default(),
+            outcomes_listener: std::sync::OnceLock::new(),
             metrics: Metrics::default(),
             config,
             metadata,
@@ -163,6 +168,7 @@ impl Shares {
             .attach_share_state(Arc::new(offsets::StateHandle(Arc::downgrade(&shares.0))));
         metrics::register(telemetry, &shares.0);
         tokio::spawn(inbox::supervise(Arc::downgrade(&shares.0)));
+        tokio::spawn(retention::supervise(Arc::downgrade(&shares.0)));
         shares
     }
 

@@ -14,9 +14,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use crate::Shares;
 use crate::frame::Question;
 use crate::hosted::Hosted;
+use crate::{Error, Shares};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Keys of one partition in an answer.
@@ -117,7 +117,8 @@ impl Shares {
         let replica = self.0.roster.get(partition)?;
         let hosted = timeout(ANSWER_TIMEOUT, self.loaded(group, &replica))
             .await
-            .ok()??;
+            .ok()?
+            .ok()?;
         let hashed = |key: Option<Vec<u8>>| key.map(|key| Key::of(Some(&key)));
         let answer = match serde_json::from_slice(request).ok()? {
             Request::Show => serde_json::to_vec(&self.show(&hosted, &replica).await?),
@@ -148,16 +149,21 @@ impl Shares {
         answer.ok().map(Bytes::from)
     }
 
-    async fn loaded(&self, group: &GroupId, replica: &Handle) -> Option<Arc<Hosted>> {
-        self.cursor(group, replica.clone()).ok()?;
-        let hosted = self.find(group, replica.partition())?;
+    pub(crate) async fn loaded(
+        &self,
+        group: &GroupId,
+        replica: &Handle,
+    ) -> Result<Arc<Hosted>, Error> {
+        let hosted = self.cursor(group, replica.clone())?.into_hosted();
         let mut changes = hosted.changes.subscribe();
 
         while hosted.look(|_| ()).is_none() {
-            hosted.closed().is_none().then_some(())?;
-            changes.changed().await.ok()?;
+            if let Some(reason) = hosted.closed() {
+                return Err(reason);
+            }
+            changes.changed().await.map_err(|_| Error::NotLeader)?;
         }
-        Some(hosted)
+        Ok(hosted)
     }
 
     async fn show(&self, hosted: &Hosted, replica: &Handle) -> Option<Parked> {
@@ -178,6 +184,7 @@ impl Shares {
                 .iter()
                 .find(|(offset, _)| *offset == one.offset)
                 .map(|(_, key)| key.clone())
+                .or(one.name)
                 .unwrap_or_default(),
             offset: one.offset,
             records: one.records,
@@ -193,7 +200,7 @@ impl Shares {
     }
 
     /// The keys of those records that the log still has.
-    async fn keys<T>(
+    pub(crate) async fn keys<T>(
         &self,
         replica: &Handle,
         mut offsets: Vec<i64>,

@@ -7,7 +7,7 @@ use broker_config::Config;
 use broker_config::effective::with_layers;
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::{Handling, Key, Park, Reset, Rules, Tiers};
-use machine::metadata::failure::Policy;
+use machine::metadata::failure::{GUARD_LEVEL, Policy};
 use machine::metadata::group;
 use machine::metadata::image::{ConfigResource, Image};
 
@@ -87,7 +87,7 @@ impl Defaults {
                 in_flight_max: self.in_flight.or(text("share.partition.max.record.locks")),
                 may_renew: !is("share.renew.acknowledge.enable", "false"),
                 has_dead_letters: dead_letter_topic.is_some(),
-                handling: policy.map(|policy| handling(policy)),
+                handling: policy.map(|policy| handling(policy, image)),
             },
             reset: [group::START_FROM, "share.auto.offset.reset"]
                 .into_iter()
@@ -123,7 +123,7 @@ impl Settings {
     }
 }
 
-fn handling(policy: &Policy) -> Handling {
+fn handling(policy: &Policy, image: &Image) -> Handling {
     Handling {
         tiers: Tiers::new(&policy.tiers_ms),
         is_ordered: policy.is_ordered,
@@ -132,6 +132,7 @@ fn handling(policy: &Policy) -> Handling {
             dead_letters_at_limit: park.dead_letters_at_limit,
         }),
         held_max: policy.held_max as usize,
+        has_placeholders: image.level >= GUARD_LEVEL,
     }
 }
 

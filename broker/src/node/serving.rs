@@ -104,7 +104,6 @@ impl Serving {
         let leaders = Leaders::start(metadata.clone(), partitions.roster(), mesh.clone());
         queues.start_streams(leaders.clone());
         coordinators.reach_leaders(leaders.clone());
-        queues.follow_groups(group_offsets(coordinators.clone()));
         telemetry.register_named(|registry| queues.checks().register(registry));
         let browser = broker_messages::Browser::new(
             Arc::clone(&base),
@@ -290,11 +289,4 @@ impl Serving {
         let partitions = self.partitions.stop().await;
         partitions && queues.unwrap_or(false)
     }
-}
-
-fn group_offsets(coordinators: Coordinators) -> queue::ledger::GroupOffsets {
-    Box::new(move |id, topic| {
-        let coordinators = coordinators.clone();
-        Box::pin(async move { coordinators.committed(&id, &topic).await })
-    })
 }

@@ -301,7 +301,89 @@ class Inboxes(unittest.TestCase):
         self.assertEqual(journal("old@1", 1)[0]["inputSchemaVersion"], 1, "the receipt is of the event as it was admitted")
 
 
+class Member:
+    """One member of a group with a ledger and a failure policy."""
+
+    def __init__(self, name, topics, **policy):
+        self.name, self.inbox = topic(name), f"{name}.events"
+        contract(name, [{"name": name, "group": {"id": name, "from": name, "inbox": self.inbox}}])
+        self.declare(topics, **policy)
+        self.consumer = Consumer({"bootstrap.servers": cluster.KAFKA, "group.id": name, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        self.consumer.subscribe([f"{name}.inbox"] + ([] if policy.get("ordered") else [self.inbox]))
+
+    def declare(self, topics, **policy):
+        fixed = {"topics": topics, "topic_prefix": self.name, "dead_letter_topic": f"{self.name}.dlq", "max_held_records": 100}
+        admin("PUT", f"groups/{self.name}/failures", fixed | {"max_attempts": 2} | policy)
+
+    def send(self, *event_ids):
+        produce(producer(), self.name, [record(one) | {"key": one} for one in event_ids])
+
+    def handle(self, count, failing=""):
+        """Handles that many deliveries, and returns their ids."""
+        seen = ""
+        for _ in range(count):
+            one = cluster.until("a record", lambda: (got := self.consumer.poll(1)) is not None and not got.error() and [got])[0]
+            seen += json.loads(one.value())["id"]
+            if seen[-1] in failing:
+                headers = [*(one.headers() or []), ("millrace-source", f"{one.topic()}:{one.partition()}:{one.offset()}")]
+                produce(producer(), f"{self.name}.failed", [{"key": one.key(), "value": one.value(), "headers": headers}])
+            self.consumer.commit(one, asynchronous=False)
+        return "".join(sorted(seen))
+
+    def outcomes(self, count):
+        return sorted((line["id"], line["outcome"]) for line in journal(f"{self.name}@1", count))
+
+
+class Retries(unittest.TestCase):
+    def member(self, name, topics, **policy):
+        member = Member(name, topics, **policy)
+        self.addCleanup(member.consumer.close)
+        return member
+
+    def test_only_a_delivery_that_succeeds_gives_a_receipt(self):
+        for name, source, policy in [("by-source", "by-source", {}), ("by-inbox", "by-inbox.events", {}), ("keyed", "keyed.events", {"ordered": True})]:
+            with self.subTest(name):
+                member = self.member(name, [source], **policy)
+                member.send("a")
+                self.assertEqual(member.handle(1, failing="a") + member.handle(1), "aa")
+                member.send("b", "c", "d")
+                self.assertEqual(member.handle(5, failing="cd"), "bccdd")
+                await_ledger(f"{name}@1", receipts=2, pending=0)
+                self.assertEqual(member.outcomes(4), [("a", RECORDED), ("b", RECORDED), ("c", "rejected"), ("d", "rejected")])
+
+                member.send("a", "c")
+                self.assertEqual(member.handle(1), "c")
+                read(f"{name}.dlq", 2)
+                self.assertEqual(millrace("dlq", "replay", f"{name}.dlq", "--key", "d").returncode, 0)
+                self.assertEqual(member.handle(1), "d")
+                await_ledger(f"{name}@1", receipts=4, pending=0)
+
+    def test_a_parked_event_stays_pending_and_holds_up_no_other_receipt(self):
+        policy = {"ordered": True, "max_attempts": 1, "park": {"max_keys": 9, "dead_letter_at_limit": False}}
+        member = self.member("parking", ["parking.events"], **policy)
+        member.send("a", "b", "c")
+        self.assertEqual(member.handle(3, failing="ab"), "abc")
+        await_ledger("parking@1", receipts=1, pending=2)
+        for verb, key in [("skip", "a"), ("release", "b")]:
+            cluster.until(verb, lambda verb=verb, key=key: millrace("group", verb, "parking", "--key", key).returncode == 0)
+        self.assertEqual(member.handle(1), "b")
+        await_ledger("parking@1", receipts=2, pending=0)
+        self.assertEqual(member.outcomes(3), [("a", "rejected"), ("b", RECORDED), ("c", RECORDED)])
+        with self.assertRaisesRegex(Refused, "names the ledger's inbox 'parking.events'"):
+            member.declare(["parking"], **policy)
+
+
 class External(unittest.TestCase):
+    def test_a_receipt_returns_the_result_of_its_confirmation(self):
+        contract("results", [{"name": "results"}])
+        for event_id, result in [("a", {"mail": 7}), ("b", None)]:
+            call("results@1", "claim", event=envelope(event_id), token="t")
+            call("results@1", "confirm", source=SOURCE, id=event_id, token="t", **({"result": result} if result else {}))
+            self.assertEqual(call("results@1", "claim", event=envelope(event_id), token="u")[1]["receipt"].get("result"), result)
+        journal("results@1", 4)
+        receipt = cluster.http("GET", f"{cluster.REGISTRY}/ledger/v1/results@1/receipt?source={SOURCE}&id=a")
+        self.assertEqual(receipt[1]["result"], {"mail": 7})
+
     def test_a_new_ledger_loses_no_earlier_message_and_records_its_ack(self):
         queue, channel = quorum_queue("later"), cluster.channel()
         publish(channel, queue, record("before-any"))

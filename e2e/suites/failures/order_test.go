@@ -108,6 +108,54 @@ func TestParkedKeysAreReleasedSkippedAndDiscarded(t *testing.T) {
 	})
 }
 
+func TestParkedRecordsBecomeDeadLettersBeforeRetentionAndTheirKeyStaysParked(t *testing.T) {
+	forBothTypes(t, "expired", func(s *scene) {
+		h, _ := s.failFirst(1)
+		done := func() any { return h.numbers(succeeded) }
+		s.produce(0, 2, func(int) string { return "order" })
+		s.awaitCounts(counts{Held: 2, ParkedKeys: 1})
+		admin := kadm.NewClient(s.producer)
+		retain := func(ms string) {
+			altered, err := admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, s.name)
+			s.must(err)
+			s.must(altered[0].Err)
+		}
+		retain("1")
+		s.await("the start of the log", func() any {
+			starts, _ := admin.ListStartOffsets(s.ctx, s.name)
+			return starts[s.name][0].Offset
+		}, 2)
+		retain("-1")
+		s.same("letters", s.reasons(), []string{"0 rejected", "1 expired"})
+		for n, letter := range s.read(s.dlq()) {
+			s.same("the letter", []any{string(letter.Key), number(letter)}, []any{"order", n})
+		}
+
+		s.produce(2, 4, func(n int) string { return []string{"order", "other"}[n-2] })
+		s.await("records done", done, []int{3})
+		s.prints("order", "group", "parked", s.name)
+		s.same("released", s.resolve("release", "--key", "order"), "1 keys, 1 records")
+		s.await("records done", done, []int{3, 2})
+		s.awaitCounts(onlyLetters(2))
+	})
+}
+
+func TestANewShareGroupStartsAtTheEndDespiteAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "latest-share")
+	s.topic(s.name, "--partitions", "1")
+	open := s.client(kgo.TransactionalID(s.name))
+	s.must(open.BeginTransaction())
+	s.must(open.ProduceSync(s.ctx, &kgo.Record{Topic: s.name, Value: []byte("0")}).FirstErr())
+	s.produce(1, 3, ownKey)
+	h, _ := s.failFirst(0)
+	s.await("a record is done", func() any {
+		s.produce(3, 4, ownKey)
+		return len(h.numbers(succeeded)) > 0
+	}, true)
+	s.same("records done", h.distinct(succeeded), []int{3})
+}
+
 func TestThePartitionStopsAtTheLimitOfParkedKeys(t *testing.T) {
 	forBothTypes(t, "block", func(s *scene) {
 		h, isBroken := s.failFirst(1)

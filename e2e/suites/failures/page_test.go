@@ -58,7 +58,12 @@ func TestTheProgramsOfThePageRetryAndRejectRecords(t *testing.T) {
 				}
 			})
 			for _, value := range []string{"fails", "invalid", "good"} {
-				s.must(s.producer.ProduceSync(s.ctx, &kgo.Record{Topic: s.name, Key: []byte(value), Value: []byte(value)}).FirstErr())
+				record := &kgo.Record{Topic: s.name, Key: []byte(value), Value: []byte(value)}
+				if value == "invalid" {
+					// Its report is larger than the default limit of each client.
+					record.Headers = []kgo.RecordHeader{{Key: "padding", Value: make([]byte, 1_048_440)}}
+				}
+				s.must(s.client(kgo.ProducerBatchMaxBytes(2<<20)).ProduceSync(s.ctx, record).FirstErr())
 			}
 			s.awaitCounts(onlyLetters(2))
 			s.same("letters", s.reasons(), []string{"0 delivery_limit", "1 rejected"})

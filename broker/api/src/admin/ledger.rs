@@ -40,6 +40,9 @@ pub struct Receipt {
     pub input_schema_version: i32,
     pub result_version: u32,
     pub recorded_at_ms: Option<i64>,
+    /// The `result` of an HTTP consumer's confirmation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub result: Option<serde_json::Value>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -21,34 +21,15 @@ impl Log {
     /// [`Error::Io`]; what was deleted before stays deleted.
     pub fn apply_retention(&mut self, now_ms: i64, upto: Offset) -> Result<Option<Offset>, Error> {
         self.check_poison()?;
-        let mut count = 0;
-        let segments = self.shared().snapshot();
-        let mut bytes = self.reader.size_bytes();
-        for (i, segment) in segments.iter().enumerate() {
-            let active = i + 1 == segments.len();
-            let end = segments
-                .get(i + 1)
-                .map_or_else(|| self.end_offset(), |next| next.base);
-            if (active && segment.size() == 0) || end > upto {
-                break;
-            }
-            let rest = bytes - segment.size();
-            let too_many = self.config.retention_bytes.is_some_and(|max| rest >= max);
-            if !too_many && !self.is_expired(segment, now_ms)? {
-                break;
-            }
-            if active && let Err(error) = self.roll_to_delete(end) {
-                // On a full disk the closed ones make room for the next try.
-                if count > 0 {
-                    break;
-                }
+        let (mut count, end) = self.expired(now_ms, upto)?;
+        let has_active = count > 0 && count == self.shared().snapshot().len();
+        if has_active && let Err(error) = self.roll_to_delete(end) {
+            // On a full disk the closed ones make room for the next try.
+            count -= 1;
+            if count == 0 {
                 return self.remove_retired(now_ms).and(Err(error));
             }
-            bytes = rest;
-            count = i + 1;
         }
-        // Whoever closes a removed file last waits for its disk.
-        drop(segments);
         if count == 0 {
             return self.remove_retired(now_ms).map(|()| None);
         }
@@ -65,6 +46,38 @@ impl Log {
         self.shared().start.store(start.0, Ordering::Release);
         self.store_start(start)?;
         Ok(Some(start))
+    }
+
+    /// The start that [`Self::apply_retention`] would leave. Deletes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Io`].
+    pub fn start_after_retention(&self, now_ms: i64, upto: Offset) -> Result<Offset, Error> {
+        let (_, end) = self.expired(now_ms, upto)?;
+        Ok(end.max(self.start_offset()))
+    }
+
+    /// The number of segments that retention deletes, and the end of the last one.
+    fn expired(&self, now_ms: i64, upto: Offset) -> Result<(usize, Offset), Error> {
+        let mut expired = (0, self.start_offset());
+        let segments = self.shared().snapshot();
+        let mut bytes = self.reader.size_bytes();
+        for (i, segment) in segments.iter().enumerate() {
+            let active = i + 1 == segments.len();
+            let end = segments
+                .get(i + 1)
+                .map_or_else(|| self.end_offset(), |next| next.base);
+            if (active && segment.size() == 0) || end > upto {
+                break;
+            }
+            bytes -= segment.size();
+            let too_many = self.config.retention_bytes.is_some_and(|max| bytes >= max);
+            if !too_many && !self.is_expired(segment, now_ms)? {
+                break;
+            }
+            expired = (i + 1, end);
+        }
+        Ok(expired)
     }
 
     /// Moves the start to `offset`, at most the end: what is older is not read any more, and segments

@@ -59,6 +59,10 @@ impl Feed {
         self.sent.keys().next().copied()
     }
 
+    pub fn is_undecided(&self, inbox_offset: i64) -> bool {
+        self.sent.contains_key(&inbox_offset)
+    }
+
     /// Notes a report. Returns true if its delivery has already counted as a success, or was made by an earlier leader.
     pub fn report(&mut self, inbox_offset: i64, failure: Failure) -> bool {
         if let Some((_, noted)) = self.sent.get_mut(&inbox_offset) {

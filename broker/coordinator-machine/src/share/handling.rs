@@ -13,6 +13,8 @@ pub struct Handling {
     pub park: Option<Park>,
     /// Records of one partition that are read from the log and not finished.
     pub held_max: usize,
+    /// A key stays parked when the log loses its records. Needs level 10.
+    pub has_placeholders: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +44,7 @@ impl Handling {
         is_ordered: false,
         park: None,
         held_max: 10_000,
+        has_placeholders: false,
     };
 }
 

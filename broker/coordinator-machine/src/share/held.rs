@@ -11,10 +11,12 @@
 //! so a new leader never goes back in a key. A held record does not count against the distance between the start offset
 //! and the last delivery, so one that waits holds up no other key.
 
+mod expiry;
 mod parking;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use self::expiry::NAME_BYTES_MAX;
 pub use self::parking::{ParkedKey, Resolution};
 use super::handling::{Key, backoff_ms};
 use super::pages::{ERROR_BYTES_MAX, Entry, Pages, Stage};
@@ -23,7 +25,7 @@ use crate::MemberId;
 use crate::letter::Cause;
 
 /// The head of a key whose last record has ended, while that is not durable.
-const SETTLING: i64 = -1;
+const SETTLING: i64 = i64::MAX;
 
 /// How a delivery failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -69,7 +71,7 @@ impl Held {
         };
         let (stale, mut offsets): (Vec<i64>, Vec<i64>) = held
             .pages
-            .from(0)
+            .from(i64::MIN)
             .map(|(offset, _)| offset)
             .partition(|offset| is_stale(*offset));
         stale
@@ -256,19 +258,6 @@ impl Held {
         }
     }
 
-    /// Gives up the records that retention has deleted. A dead letter that is due stays due.
-    pub(super) fn follow_log_start(&mut self, log_start: i64) {
-        let deleted = self
-            .pages
-            .from(0)
-            .take_while(|(offset, _)| *offset < log_start);
-        let open: Vec<i64> = deleted
-            .filter(|(_, entry)| !matches!(entry.stage, Stage::Dead(_)))
-            .map(|(offset, _)| offset)
-            .collect();
-        open.into_iter().for_each(|offset| self.finish(offset));
-    }
-
     pub(super) fn begin_write(&mut self) {
         self.ended_in_write.append(&mut self.ended);
     }
@@ -310,7 +299,7 @@ impl Held {
 
     fn of_key(&self, key: Key) -> impl Iterator<Item = i64> {
         self.by_key
-            .range((key, 0)..=(key, i64::MAX))
+            .range((key, i64::MIN)..=(key, i64::MAX))
             .map(|(_, offset)| *offset)
     }
 

@@ -6,6 +6,9 @@
 //! ```
 //!
 //! The last page number holds no records but the *marks*: the shell's positions in other topics.
+//!
+//! Pages with negative numbers hold *placeholders*. A placeholder keeps a key parked whose failed record has left the log.
+//! It has the form of a record, followed by the length of the key's text as a u16, and that text.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,6 +64,8 @@ pub(super) struct Pages {
     pages: BTreeMap<i64, Vec<Entry>>,
     /// The consumer's error texts of parked and dead records.
     pub(super) errors: BTreeMap<i64, Box<str>>,
+    /// The first bytes of each placeholder's key.
+    pub(super) names: BTreeMap<i64, Box<[u8]>>,
     pub(super) marks: Bytes,
     changed: BTreeSet<i64>,
     len: usize,
@@ -75,6 +80,10 @@ impl Page {
 
     pub fn is_marks(&self) -> bool {
         self.number() == MARKS
+    }
+
+    pub fn has_placeholders(&self) -> bool {
+        is_placeholder(self.first)
     }
 
     pub fn removal(number: i64) -> Self {
@@ -112,6 +121,10 @@ impl Pages {
             while let Some((entry, error)) = decode(&mut bytes) {
                 let offset = offset(page.number(), &entry);
                 pages.insert(offset, entry);
+                if is_placeholder(offset) {
+                    let name = decode_name(&mut bytes).unwrap_or_default();
+                    pages.names.insert(offset, name.into());
+                }
                 if !error.is_empty() {
                     pages.errors.insert(offset, error);
                 }
@@ -176,6 +189,7 @@ impl Pages {
             page.shrink_to_fit();
         }
         self.errors.remove(&offset);
+        self.names.remove(&offset);
         self.len -= 1;
         self.touch(offset);
     }
@@ -236,6 +250,10 @@ impl Pages {
                 bytes.put_u16(error.len() as u16);
                 bytes.put_slice(error.as_bytes());
             }
+            if let Some(name) = self.names.get(&offset(number, entry)) {
+                bytes.put_u16(name.len() as u16);
+                bytes.put_slice(name);
+            }
             page.records += 1;
             page.parked_keys += i32::from(matches!(entry.stage, Stage::Parked(_)));
         }
@@ -266,6 +284,21 @@ fn decode(bytes: &mut &[u8]) -> Option<(Entry, Box<str>)> {
         _ => Stage::Queued,
     };
     Some((entry, error))
+}
+
+fn decode_name<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let len = bytes.try_get_u16().ok()?.into();
+    bytes.split_off(..len)
+}
+
+/// The place of the placeholder for the record at `offset`, or the reverse. A placeholder sorts before all records of its
+/// key, and a write that ends half way has stored it before the end of its record.
+pub(super) fn mirrored(offset: i64) -> i64 {
+    offset ^ i64::MIN
+}
+
+pub(super) fn is_placeholder(offset: i64) -> bool {
+    offset < 0
 }
 
 fn slot(offset: i64) -> u8 {

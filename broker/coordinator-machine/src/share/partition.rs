@@ -210,8 +210,8 @@ impl SharePartition {
     }
 
     /// Gives up the records that retention has deleted. A dead letter that is due stays due.
-    pub fn follow_log_start(&mut self, log_start: i64) {
-        self.held.follow_log_start(log_start);
+    pub fn follow_log_start(&mut self, log_start: i64, rules: &Rules) {
+        self.held.follow_log_start(log_start, rules);
         if log_start > self.start {
             let is_open =
                 |phase: &Phase| matches!(phase, Phase::Available | Phase::Acquired { .. });

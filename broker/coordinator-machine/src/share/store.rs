@@ -209,7 +209,11 @@ impl StateStore {
                 let counts = partitions.map(|partition| self.count_held(group, *partition));
                 (
                     Vec::new(),
-                    Reply::Held(counts.filter(|count| count.records > 0).collect()),
+                    Reply::Held(
+                        counts
+                            .filter(|count| count.records + count.parked_keys > 0)
+                            .collect(),
+                    ),
                 )
             }
             Command::Alter(starts) => {
@@ -353,7 +357,7 @@ impl StateStore {
         };
         HeldCount {
             partition,
-            records: sum(|page| page.records),
+            records: sum(|page| page.records * i32::from(!page.has_placeholders())),
             parked_keys: sum(|page| page.parked_keys),
         }
     }
@@ -368,7 +372,7 @@ impl StateStore {
                 let stored = &entry.stored;
                 let start = self
                     .pages_of(group, *partition)
-                    .next()
+                    .find(|page| !page.has_placeholders())
                     .map_or(stored.start, |page| page.first.min(stored.start));
                 let complete = stored.start - start + stored.complete()
                     - self.count_held(group, *partition).records;

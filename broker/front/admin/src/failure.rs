@@ -123,18 +123,9 @@ pub(super) async fn delete(
     let Some(policy) = api.image().failure_policies.get(id.as_str()).cloned() else {
         return Ok(StatusCode::NO_CONTENT);
     };
-    if options.delete_topics {
-        topics::delete(
-            &api,
-            &id,
-            policy
-                .roles()
-                .into_iter()
-                .map(|role| policy.name(role))
-                .collect(),
-        )
-        .await?;
-    } else {
+    // A ledger would keep the events of deleted retries pending, and suppress their copies for good.
+    let has_ledger = !api.parts.queues.ledgers_of_group(&id).is_empty();
+    if !options.delete_topics || has_ledger {
         let counts = api
             .parts
             .dead_letters
@@ -148,6 +139,10 @@ pub(super) async fn delete(
             );
             return Err(Failure::new(ErrorCode::InUse, message));
         }
+    }
+    if options.delete_topics {
+        let names = policy.roles().into_iter().map(|role| policy.name(role));
+        topics::delete(&api, &id, names.collect()).await?;
     }
     api.submit(command(&id, None)).await?;
     if policy.feeds_inbox() {

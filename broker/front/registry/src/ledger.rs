@@ -97,10 +97,12 @@ async fn claim(call: Call, Body(claim, _memory): Body<Claim>) -> Result<Response
             StatusCode::CONFLICT,
             json!({"outcome": Outcome::Uncertain.as_str()}),
         ),
-        Claimed::Declined(Decision::Known(entry)) => with_receipt(
-            Outcome::Suppressed,
-            &ledger.shown(&event.source, &event.id, entry),
-        ),
+        Claimed::Declined(Decision::Known(entry)) => {
+            let (source, id) = (&event.source, &event.id);
+            let receipt = ledger.shown(source, id, entry);
+            let receipt = ledger.with_result(source, id, receipt).await?;
+            with_receipt(Outcome::Suppressed, &receipt)
+        }
         Claimed::Declined(Decision::Rejected(reason)) => refusal(Outcome::Rejected, &reason),
         Claimed::Declined(Decision::UpdateRequired) => refusal(
             Outcome::UpdateRequired,

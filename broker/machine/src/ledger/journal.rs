@@ -102,6 +102,11 @@ impl Journal {
         self.unwritten.push_back(Arc::new(note));
     }
 
+    /// The offset of the next note.
+    pub fn end(&self) -> u64 {
+        self.start + self.unwritten.len() as u64
+    }
+
     /// The topic has every note below `end`.
     pub fn written(&mut self, end: u64) {
         while self.start < end

@@ -156,3 +156,158 @@ fn a_journal_that_is_not_written_stops_admission_and_stays_bounded() {
     ledger.journal.written(40);
     assert_eq!(ledger.decide(&mut store, &stamp(0)), Decision::Admitted);
 }
+
+const RETRIES: [u8; 4] = [1; 4];
+
+fn place(topic: [u8; 4], offset: u64) -> Place {
+    Place {
+        topic,
+        partition: 0,
+        offset,
+    }
+}
+
+/// The events 0 to 2 are at the same offsets of the inbox.
+fn inbox_ledger() -> (Ledger, Memory, Vec<Event>) {
+    let (mut ledger, mut store) = ledger(false, 99);
+    ledger.inbox = Inbox::new(1);
+    let events = Vec::from_iter((0..3).map(|number| stamp(number).event));
+    events
+        .iter()
+        .for_each(|event| ledger.admit(&mut store, event, 7));
+    (ledger, store, events)
+}
+
+fn failure(event: &Event, place: Option<Place>, rejection: Option<&str>) -> Failure {
+    Failure {
+        event: event.clone(),
+        place,
+        attempt: 0,
+        rejection: rejection.map(str::to_owned),
+    }
+}
+
+fn retry(offset: u64, attempt: u16, event: &Event) -> Retry {
+    Retry {
+        offset,
+        attempt,
+        event: event.clone(),
+    }
+}
+
+/// Receipts, pending events and rejections.
+fn totals(ledger: &Ledger) -> [u64; 3] {
+    [
+        ledger.horizon.receipts(),
+        ledger.pending,
+        ledger.journal.counts[Outcome::Rejected as usize],
+    ]
+}
+
+#[test]
+fn a_retried_event_gets_its_receipt_with_the_first_delivery_that_is_not_reported() {
+    let (mut ledger, mut store, events) = inbox_ledger();
+    ledger.fail(
+        &mut store,
+        &failure(&events[1], Some(place(Place::INBOX, 1)), None),
+        0,
+    );
+    assert!(ledger.commit(&mut store, (0, 0, 3), &events, 0));
+    assert_eq!(totals(&ledger), [2, 1, 0]);
+
+    let again = failure(&events[1], Some(place(RETRIES, 0)), None);
+    let retries = [0, 1].map(|offset| retry(offset, 1, &events[1]));
+    for _repeated in 0..2 {
+        ledger.fail(&mut store, &again, 0);
+        assert_eq!(
+            ledger.commit_retries(&mut store, place(RETRIES, 1), &retries[..1], 0),
+            1
+        );
+        assert_eq!(totals(&ledger), [2, 1, 0]);
+    }
+    assert_eq!(
+        ledger.commit_retries(&mut store, place(RETRIES, 2), &retries, 0),
+        2
+    );
+    assert_eq!(totals(&ledger), [3, 0, 0]);
+    assert_eq!(store.len(), 3 + 2, "no failure entry remains");
+}
+
+#[test]
+fn a_dead_letter_is_rejected_once_and_its_copy_is_admitted() {
+    for reported in [Some(place(Place::INBOX, 0)), None] {
+        let (mut ledger, mut store, events) = inbox_ledger();
+        for _repeated in 0..2 {
+            ledger.fail(
+                &mut store,
+                &failure(&events[0], reported, Some("rejected")),
+                0,
+            );
+        }
+        ledger.commit(&mut store, (0, 0, 3), &events, 0);
+        assert_eq!(totals(&ledger), [2, 0, 1]);
+        assert_eq!(ledger.decide(&mut store, &stamp(0)), Decision::Admitted);
+
+        let replayed = [retry(0, 0, &events[0])];
+        ledger.commit_retries(&mut store, place(RETRIES, 1), &replayed, 0);
+        assert_eq!(totals(&ledger), [3, 0, 1]);
+    }
+}
+
+#[test]
+fn a_result_lasts_as_long_as_its_receipt() {
+    let (mut ledger, mut store) = ledger(false, 99);
+    handle(&mut ledger, &mut store, 0, 0);
+    let key = stamp(1).event.key;
+    ledger.claim(&mut store, &stamp(1), 9, 1_000, 0);
+    ledger.confirm(&mut store, &key, 9, Some("7".to_owned()), 0);
+    ledger.keep_result(&mut store, &key);
+    assert_eq!(ledger.result(&mut store, &stamp(0).event.key), None);
+    assert_eq!(
+        ledger.result(&mut store, &key),
+        Some(KeptResult::Unwritten("7".to_owned()))
+    );
+    ledger.journal.written(2);
+    assert_eq!(
+        ledger.result(&mut store, &key),
+        Some(KeptResult::Journaled(1))
+    );
+    ledger.advance(&mut store, 20_000);
+    assert_eq!(ledger.result(&mut store, &key), None);
+}
+
+#[test]
+fn reports_that_all_name_the_first_delivery_give_no_receipt() {
+    let (mut ledger, mut store, events) = inbox_ledger();
+    let report = |attempt, rejection| Failure {
+        attempt,
+        ..failure(
+            &events[0],
+            Some(place(Place::INBOX, 0)).filter(|_| attempt == 0),
+            rejection,
+        )
+    };
+    for failure in [
+        report(0, None),
+        report(1, None),
+        report(2, Some("delivery_limit")),
+    ] {
+        ledger.fail(&mut store, &failure, 0);
+    }
+    ledger.commit(&mut store, (0, 0, 3), &events, 0);
+    ledger.fail(&mut store, &report(0, Some("rejected")), 0);
+    let retries_and_replay =
+        [(0, 1), (1, 2), (2, 0)].map(|(offset, attempt)| retry(offset, attempt, &events[0]));
+    ledger.commit_retries(&mut store, place(RETRIES, 3), &retries_and_replay, 0);
+    assert_eq!(totals(&ledger), [2, 0, 1]);
+}
+
+#[test]
+fn a_repeated_rejection_leaves_a_later_copy_pending() {
+    let (mut ledger, mut store, events) = inbox_ledger();
+    let rejected = failure(&events[0], Some(place(Place::INBOX, 0)), Some("rejected"));
+    ledger.fail(&mut store, &rejected, 0);
+    ledger.admit(&mut store, &events[0], 8);
+    ledger.fail(&mut store, &rejected, 0);
+    assert_eq!(totals(&ledger), [0, 3, 1]);
+}

@@ -40,6 +40,15 @@ pub struct Index {
 pub type Names = OrdMap<String, Vec<String>>;
 
 impl Contracts {
+    /// The consumers that are Kafka groups.
+    pub fn groups(&self) -> impl Iterator<Item = (&Consumer, &Group)> {
+        let consumers = self
+            .by_name
+            .values()
+            .flat_map(|contract| &contract.consumers);
+        consumers.filter_map(|consumer| Some((consumer, consumer.group.as_ref()?)))
+    }
+
     pub fn is_empty(&self) -> bool {
         self.by_name.is_empty()
     }

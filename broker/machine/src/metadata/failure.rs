@@ -3,12 +3,14 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Refusal, Reply};
+use super::feature::Level;
 use super::image::{ConfigResource, Image, Topic};
 use super::topic::check_name;
 
@@ -17,6 +19,9 @@ pub const OWNER: &str = "millrace.group.owner";
 
 /// The internal topic with the progress of retries, and with the jobs on dead letters.
 pub const STATE_TOPIC: &str = "__dead_letter_state";
+
+/// From this level on, retention waits for the dead letters of failed records, and a parked key outlives its records.
+pub const GUARD_LEVEL: Level = Level(10);
 
 pub const TIERS_MAX: usize = 10;
 const RETIRED_TIERS_MAX: usize = 20;
@@ -74,6 +79,11 @@ impl Policy {
     /// Whether the brokers copy all records of the sources to the inbox.
     pub fn feeds_inbox(&self) -> bool {
         self.is_ordered && !self.is_share
+    }
+
+    /// Whether failed records wait in their source. Those of other groups wait as copies in the group's own topics.
+    pub fn holds_in_place(&self) -> bool {
+        self.is_share || self.is_ordered
     }
 
     pub fn name(&self, role: Role) -> String {
@@ -176,6 +186,19 @@ impl Policy {
         }
         Ok(())
     }
+}
+
+/// The topics in which failed records may wait. Their retention waits until those are dead letters.
+pub fn guarded_topics(image: &Image) -> BTreeSet<Arc<str>> {
+    guards(image).map(|(_, topic)| topic.into()).collect()
+}
+
+/// Each group with each topic whose retention it guards.
+pub fn guards(image: &Image) -> impl Iterator<Item = (&Arc<str>, &str)> {
+    let policies = image.failure_policies.iter();
+    policies
+        .filter(|(_, policy)| image.level >= GUARD_LEVEL && policy.holds_in_place())
+        .flat_map(|(group, policy)| policy.sources.iter().map(move |topic| (group, &**topic)))
 }
 
 pub fn named<'a>(image: &'a Image, name: &str) -> Option<&'a Arc<Topic>> {

@@ -49,7 +49,7 @@ impl Driver {
             let mut round = Round::default();
             for hosted in self.hosted.values_mut() {
                 self.mailbox.count_step();
-                hosted.sweep(now_ms);
+                hosted.sweep(now_ms, None);
                 hosted.scrub(now_ms);
                 round.gather(hosted);
             }

@@ -228,12 +228,30 @@ impl Hosted {
         self.act(effects);
     }
 
-    /// The look that every replica gets once in the retention interval.
-    pub(super) fn sweep(&mut self, now_ms: i64) {
+    /// Applies retention and expires producers. Guarded retention deletes only below `released`.
+    pub(super) fn sweep(&mut self, now_ms: i64, released: Option<Offset>) {
         let wall_ms = clock::wall_ms();
         let start = self.shared.reader.start_offset();
         let expired_ms = wall_ms - self.context.tuning.producers_expire_ms();
-        self.local.sweep(now_ms, wall_ms, expired_ms);
+        // A full disk takes no dead letters, and retention may be the only way to free it.
+        let is_guarded =
+            self.shared.settings.load().is_retention_guarded && !self.context.space.is_exhausted();
+        let due = if is_guarded {
+            let kept = released.unwrap_or(start);
+            self.local.sweep_below(kept, now_ms, wall_ms, expired_ms);
+            self.local
+                .start_after_retention(wall_ms)
+                .unwrap_or_else(|error| {
+                    tracing::error!(partition = %self.partition, %error, "retention failed");
+                    start
+                })
+        } else {
+            self.local.sweep(now_ms, wall_ms, expired_ms);
+            start
+        };
+        self.shared
+            .retention_due
+            .store(due.0, std::sync::atomic::Ordering::Relaxed);
         self.publish();
         if self.shared.reader.start_offset() != start {
             // Who reads nearby must not be sent where the records are gone.

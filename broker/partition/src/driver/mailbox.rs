@@ -52,6 +52,11 @@ pub(crate) enum Job {
         before: Offset,
         answer: oneshot::Sender<Result<Offset, DeleteError>>,
     },
+    /// See [`Handle::release_retention`].
+    ReleaseRetention {
+        partition: TopicPartition,
+        below: Offset,
+    },
     /// Answered when the log has every batch that was sent before.
     WriteAdmitted {
         partition: TopicPartition,

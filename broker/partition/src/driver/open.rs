@@ -87,6 +87,8 @@ impl Hosted {
             progress: watch::channel(Progress::default()).0,
             nearby: Nearby::default(),
             suspected: AtomicBool::new(false),
+            retention_due: 0.into(),
+            space: context.space.clone(),
             key_versions: parking_lot::Mutex::default(),
             turn: tokio::sync::Mutex::default(),
             inflaters: context.inflaters.clone(),

@@ -12,8 +12,12 @@ use crate::{
 
 impl Hosted {
     /// Why a client's batch has no room here now.
-    pub(super) fn shortage(&self, batch: &Batch) -> Option<String> {
-        if self.context.space.is_short() {
+    pub(super) fn shortage(&self, batch: &Batch, origin: crate::Origin) -> Option<String> {
+        let lacks_space = match origin {
+            crate::Origin::DeadLetters => self.context.space.is_exhausted(),
+            _ => self.context.space.is_short(),
+        };
+        if lacks_space {
             return Some(self.context.space.shortage());
         }
         let (records, bytes) = self.local.held();

@@ -54,6 +54,12 @@ impl Server {
     /// A failed record grows by its headers, and loses its compression. If a topic of its group refused it for its
     /// size, it would block all later records of that group.
     async fn append(&self, replica: &Handle, batch: Bytes) -> Answer {
+        let is_awaited = replica.is_disk_short()
+            && batch.len() <= self.mesh.frame_bytes_max() / 2
+            && is_awaited_by_retention(&self.metadata.image(), replica.partition());
+        if is_awaited {
+            return append(replica, batch, Origin::DeadLetters).await;
+        }
         let answer = append(replica, batch.clone(), Origin::Client).await;
         let may_exceed = matches!(answer, Answer::Refused(_))
             // Followers must be able to fetch it.
@@ -189,6 +195,13 @@ fn takes_failed_records(image: &Image, partition: TopicPartition) -> bool {
         failure::owner(image, &topic.name).is_some()
             || failure::group_of_dead_letters(image, &topic.name).is_some()
     })
+}
+
+fn is_awaited_by_retention(image: &Image, partition: TopicPartition) -> bool {
+    let topic = image.topics.get(&partition.topic);
+    let group = topic.and_then(|topic| failure::group_of_dead_letters(image, &topic.name));
+    let policy = group.and_then(|group| image.failure_policies.get(group));
+    policy.is_some_and(|policy| policy.holds_in_place())
 }
 
 async fn append(replica: &Handle, batch: Bytes, origin: Origin) -> Answer {

@@ -1,7 +1,9 @@
 //! The commands of ledgers in a shard's log, and their replies. They need level 9. A new variant goes last.
 
 use bytes::{Bytes, BytesMut};
-use machine::ledger::{Claimed, Decision, Entry, Event, Key, Token, Uncertain};
+use machine::ledger::{
+    Claimed, Decision, Entry, Event, Failure, KeptResult, Key, Place, Retry, Token, Uncertain,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +60,16 @@ pub(crate) enum Request {
         to: u64,
         events: Vec<Event>,
     },
+    /// This request and the later ones need level 10.
+    Failed(Vec<Failure>),
+    /// An ordered group has handled these events.
+    Succeeded(Vec<Event>),
+    /// The group has committed its retry inbox up to `end`.
+    Retried {
+        end: Place,
+        events: Vec<Retry>,
+    },
+    Result(Key),
 }
 
 /// An empty reply says that the shard lacks the ledger.
@@ -68,6 +80,8 @@ pub(crate) enum Answer {
     Entry(Option<Entry>),
     Claimed(Claimed),
     Decisions(Vec<Decision>),
+    Offset(u64),
+    Result(Option<KeptResult>),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

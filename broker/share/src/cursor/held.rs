@@ -120,7 +120,7 @@ impl Cursor {
         let (hosted, rules) = (self.hosted.clone(), &settings.rules);
         let is_needed = || {
             let needed = hosted.change(|partition| {
-                partition.follow_log_start(log_start);
+                partition.follow_log_start(log_start, rules);
                 partition.ready_records() < wanted && partition.enforce_limits(rules) > 0
             });
             needed == Some(true)

@@ -20,7 +20,7 @@ const FRAMING_BYTES: usize = 64;
 pub(super) struct Letter {
     pub(super) offset: i64,
     deliveries: i16,
-    cause: Cause,
+    pub(super) cause: Cause,
 }
 
 /// The source of the letters, as their headers name it.

@@ -13,7 +13,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public class Plain {
     public static void main(String[] arguments) throws Exception {
         String group = arguments[0], topic = arguments[1];
-        Map<String, Object> config = Map.of("bootstrap.servers", System.getenv("KAFKA"), "group.id", group, "enable.auto.commit", false);
+        Map<String, Object> config = Map.of("bootstrap.servers", System.getenv("KAFKA"), "group.id", group, "enable.auto.commit", false,
+            "max.request.size", 2 << 20);
         var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
         var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
 

@@ -19,7 +19,8 @@ import org.springframework.util.backoff.FixedBackOff;
 public class Spring {
     public static void main(String[] arguments) throws Exception {
         String group = arguments[0], topic = arguments[1];
-        Map<String, Object> config = Map.of("bootstrap.servers", System.getenv("KAFKA"), "group.id", group, "enable.auto.commit", false);
+        Map<String, Object> config = Map.of("bootstrap.servers", System.getenv("KAFKA"), "group.id", group, "enable.auto.commit", false,
+            "max.request.size", 2 << 20);
         var consumers = new DefaultKafkaConsumerFactory<>(config, new StringDeserializer(), new StringDeserializer());
         var template = new KafkaTemplate<>(new DefaultKafkaProducerFactory<>(config, new StringSerializer(), new StringSerializer()));
 

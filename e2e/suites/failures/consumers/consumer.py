@@ -26,7 +26,7 @@ def require_delivery(error: KafkaError | None, _: Message) -> None:
 
 
 consumer = Consumer({"bootstrap.servers": brokers, "group.id": group, "enable.auto.commit": False})
-producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True})
+producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True, "message.max.bytes": 2 << 20})
 consumer.subscribe([topic, f"{group}.inbox"])
 while True:
     record = consumer.poll(1)

@@ -3,7 +3,7 @@
 use super::Held;
 use crate::letter::Cause;
 use crate::share::handling::Key;
-use crate::share::pages::Stage;
+use crate::share::pages::{Stage, is_placeholder, mirrored};
 use crate::share::partition::{Rules, SharePartition};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,9 @@ pub enum Resolution {
 pub struct ParkedKey {
     /// Of the record that failed.
     pub offset: i64,
-    /// That record included.
+    /// The first bytes of the key, if that record has left the log.
+    pub name: Option<Vec<u8>>,
+    /// That record included, if the log has it.
     pub records: u64,
     pub since_ms: i64,
     pub cause: Cause,
@@ -44,9 +46,18 @@ impl SharePartition {
                 .errors
                 .get(&offset)
                 .map(|error| error.to_string());
+            let records = held
+                .of_key(entry.key)
+                .filter(|other| !is_placeholder(*other));
+            let name = held.pages.names.get(&offset).map(|name| name.to_vec());
             Some(ParkedKey {
-                offset,
-                records: held.of_key(entry.key).count() as u64,
+                offset: if name.is_some() {
+                    mirrored(offset)
+                } else {
+                    offset
+                },
+                name,
+                records: records.count() as u64,
                 since_ms,
                 cause,
                 error,
@@ -58,7 +69,11 @@ impl SharePartition {
     pub fn resolve(&mut self, key: Option<Key>, resolution: Resolution) -> (u64, u64) {
         let chosen: Vec<ParkedKey> = self.parked(key).collect();
         for parked in &chosen {
-            self.held.resolve(parked.offset, resolution);
+            let place = match parked.name {
+                Some(_) => mirrored(parked.offset),
+                None => parked.offset,
+            };
+            self.held.resolve(place, resolution);
         }
         (
             chosen.len() as u64,
@@ -115,14 +130,20 @@ impl Held {
         let (Stage::Parked(cause), key) = (entry.stage, entry.key) else {
             return;
         };
-        if resolution == Resolution::Release {
+        if is_placeholder(offset) {
+            self.finish(offset);
+        } else if resolution == Resolution::Release {
             (entry.deliveries, entry.is_suspect) = (0, false);
             self.pages.errors.remove(&offset);
-            return self.set(offset, Stage::Queued, 0);
+            self.set(offset, Stage::Queued, 0);
+        } else {
+            self.set(offset, Stage::Dead(cause), 0);
         }
-        self.set(offset, Stage::Dead(cause), 0);
         if resolution == Resolution::Discard {
-            let later: Vec<i64> = self.of_key(key).filter(|other| *other != offset).collect();
+            let later: Vec<i64> = self
+                .of_key(key)
+                .filter(|other| !self.dead.contains(other))
+                .collect();
             later
                 .into_iter()
                 .for_each(|other| self.set(other, Stage::Dead(Cause::Discarded), 0));

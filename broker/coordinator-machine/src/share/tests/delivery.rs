@@ -259,7 +259,7 @@ fn a_record_is_archived_only_after_its_dead_letter() {
     assert_eq!(scene.fetch("a", 1), [(1, 1, 2)]);
     scene.wait(1_000);
     scene.fail_over();
-    scene.partition.follow_log_start(15);
+    scene.partition.follow_log_start(15, &RULES);
     let due = [
         DeadLetters {
             offsets: 0..1,
@@ -282,10 +282,10 @@ fn a_record_is_archived_only_after_its_dead_letter() {
 fn retention_moves_the_start_past_locked_records() {
     let mut scene = Scene::new(3, RULES);
     scene.fetch("a", 10);
-    scene.partition.follow_log_start(4);
+    scene.partition.follow_log_start(4, &RULES);
     assert_eq!(scene.start(), 4);
     scene.ack("a", &[(0, 5, &[RELEASE])]).unwrap();
     assert_eq!(scene.fetch("b", 1), [(4, 5, 2)]);
-    scene.partition.follow_log_start(25);
+    scene.partition.follow_log_start(25, &RULES);
     assert_eq!(scene.fetch("b", 1), [(25, 29, 1)]);
 }

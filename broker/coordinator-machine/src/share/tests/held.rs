@@ -7,6 +7,7 @@ fn rules(park: Option<Park>, held_max: usize) -> Rules {
         is_ordered: true,
         park,
         held_max,
+        has_placeholders: true,
     };
     Rules {
         deliveries_max: 3,
@@ -65,9 +66,10 @@ impl Group {
             leader_epoch: model::Epoch(0),
             topic_partitions: None,
         };
-        let (Reply::Opened(fence, stored, _), Reply::Pages(pages)) =
-            (self.ask(open), self.ask(Command::ReadPages(place(0), 0)))
-        else {
+        let (Reply::Opened(fence, stored, _), Reply::Pages(pages)) = (
+            self.ask(open),
+            self.ask(Command::ReadPages(place(0), i64::MIN)),
+        ) else {
             panic!()
         };
         self.writer = (fence, 0);
@@ -152,6 +154,16 @@ impl Group {
         self.partition.dead_letters_written(0..i64::MAX);
         self.write();
         due
+    }
+
+    fn prepare_deletion(&mut self, end: i64) -> bool {
+        let needed = self.partition.names_needed(end, &self.rules).into_iter();
+        let names = needed.map(|offset| (offset, vec![self.log[offset as usize]]));
+        let is_ready = self
+            .partition
+            .prepare_deletion(end, &names.collect(), &self.rules);
+        self.write();
+        is_ready
     }
 
     fn summary(&mut self) -> (i64, i64) {
@@ -453,4 +465,82 @@ fn a_failure_that_is_reported_late_waits_and_counts_as_an_attempt() {
     assert_eq!(group.fetch("a", 9), []);
     group.now_ms = 100;
     assert_eq!(group.fetch("a", 9), [0]);
+}
+
+#[test]
+fn parked_records_become_dead_letters_before_retention_and_their_key_stays_parked() {
+    let cases = [
+        (Resolution::Release, vec![], vec![3]),
+        (Resolution::Skip, vec![], vec![3]),
+        (Resolution::Discard, vec![(3, Cause::Discarded)], vec![]),
+    ];
+    for (resolution, letters, delivered) in cases {
+        let mut group = Group::new(b"aba", rules(PARK, 99));
+        group.fetch("a", 1);
+        group.answer(&[0], REJECT);
+        assert_eq!(group.drain(), [1]);
+        assert!(!group.prepare_deletion(3));
+        group.fail_over();
+        assert!(!group.prepare_deletion(3));
+        assert_eq!(
+            group.write_letters(),
+            [(0, Cause::Rejected), (2, Cause::Expired)]
+        );
+        assert!(group.prepare_deletion(3));
+        assert_eq!(
+            (group.summary(), group.partition.first_unfinished()),
+            ((3, 0), 3)
+        );
+
+        group.log.extend(b"ab");
+        group.fail_over();
+        assert_eq!(group.drain(), [4]);
+        let parked: Vec<_> = group.partition.parked(None).collect();
+        let shown: Vec<_> = parked
+            .iter()
+            .map(|key| (key.offset, key.name.as_deref(), key.records))
+            .collect();
+        assert_eq!(shown, [(0, Some(&b"a"[..]), 1)]);
+        assert_eq!(
+            group.partition.resolve(Some(group.key(0)), resolution),
+            (1, 1)
+        );
+        assert_eq!(group.write_letters(), letters);
+        assert_eq!(group.drain(), delivered);
+        group.fail_over();
+        assert_eq!(
+            (group.partition.parked(None).count(), group.summary()),
+            (0, (5, 0))
+        );
+    }
+}
+
+#[test]
+fn a_waiting_record_expires_with_the_records_behind_it_but_not_with_other_keys() {
+    for (park, later) in [(None, vec![4]), (PARK, vec![])] {
+        let mut group = Group::new(b"aabba", rules(park, 99));
+        group.fetch("a", 1);
+        group.answer(&[0], RELEASE);
+        assert!(!group.prepare_deletion(4));
+        assert_eq!(
+            group.write_letters(),
+            [(0, Cause::Expired), (1, Cause::Expired)]
+        );
+        assert!(group.prepare_deletion(4));
+        assert_eq!(group.drain(), later);
+    }
+}
+
+#[test]
+fn a_key_stays_parked_when_its_records_are_deleted_without_notice() {
+    for (has_placeholders, later) in [(true, vec![]), (false, vec![1])] {
+        let mut group = Group::new(b"aa", rules(PARK, 99));
+        group.rules.handling.as_mut().unwrap().has_placeholders = has_placeholders;
+        group.fetch("a", 1);
+        group.answer(&[0], REJECT);
+        group.partition.follow_log_start(1, &group.rules);
+        group.write();
+        group.fail_over();
+        assert_eq!(group.drain(), later);
+    }
 }

@@ -3,7 +3,9 @@
 use api::admin::ErrorCode;
 use broker_config::effective::topic_settings;
 use broker_dead_letters::check_writable;
+use machine::ledger::OUTCOMES_LEVEL;
 use machine::metadata::command::{Assignment, Command};
+use machine::metadata::contract;
 use machine::metadata::failure::{OWNER, Policy, Role, named, owner};
 use machine::metadata::image::{ConfigResource, Image, Topic};
 use machine::metadata::owner::{Kind, Owned};
@@ -28,6 +30,7 @@ struct Shape {
 
 pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(), Failure> {
     let image = api.image();
+    check_ledgers(&image, group, policy)?;
     let shape = shape(api, &image, policy)?;
     let mut commands = Vec::new();
     for role in policy.roles() {
@@ -176,6 +179,21 @@ fn initial_configs(shape: &Shape) -> [(&'static str, String); 3] {
     .map(|(key, value)| (key, value.to_string()))
 }
 
+/// An ordered group gets the records of the topics that it names, so those of a ledger's source would bypass the ledger.
+fn check_ledgers(image: &Image, id: &str, policy: &Policy) -> Result<(), Failure> {
+    let mut groups = image.contracts.groups().filter(|(_, group)| group.id == id);
+    let bypassed = groups.find(|(_, group)| policy.sources.contains(&group.from));
+    match bypassed.filter(|_| policy.feeds_inbox() && image.level >= OUTCOMES_LEVEL) {
+        None => Ok(()),
+        Some((consumer, group)) => Err(invalid(format!(
+            "the records of '{}' would bypass the ledger of {}; an ordered group names the ledger's inbox '{}' as its topic",
+            group.from,
+            consumer.id(),
+            group.inbox
+        ))),
+    }
+}
+
 fn shape(api: &Api, image: &Image, policy: &Policy) -> Result<Shape, Failure> {
     let mut shape = Shape {
         partitions: 1,
@@ -184,7 +202,14 @@ fn shape(api: &Api, image: &Image, policy: &Policy) -> Result<Shape, Failure> {
     };
     for name in &policy.sources {
         let topic = named(image, name).ok_or_else(|| Failure::not_found("topic", name))?;
-        if topic.internal {
+        if contract::is_inbox(topic.id) {
+            if image.level < OUTCOMES_LEVEL {
+                return Err(invalid(format!(
+                    "the topic '{name}' is the inbox of a ledger, which a group can name from feature level {} on; raise the level",
+                    OUTCOMES_LEVEL.0
+                )));
+            }
+        } else if topic.internal {
             return Err(invalid(format!(
                 "the topic '{name}' belongs to the cluster"
             )));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use machine::ledger::{Claimed, Decision, Delivery, Entry, State};
+use machine::ledger::{Claimed, Decision, Delivery, Entry, OUTCOMES_LEVEL, State};
 use machine::metadata::image::Queue;
 use machine::metadata::topology::SOURCE_TOPIC;
 use machine::value::Value;
@@ -60,8 +60,19 @@ impl Shard {
                 }
                 Some(Answer::Claimed(claimed))
             }
-            Request::Confirm { key, token, result } => self.with_ledger(id, |ledger, store| {
-                Answer::Entry(ledger.confirm(store, &key, token, result, now_ms))
+            Request::Confirm { key, token, result } => {
+                let keeps_result = result.is_some() && self.state.level >= OUTCOMES_LEVEL.0;
+                self.with_ledger(id, |ledger, store| {
+                    let end = ledger.journal.end();
+                    let receipt = ledger.confirm(store, &key, token, result, now_ms);
+                    if keeps_result && ledger.journal.end() > end {
+                        ledger.keep_result(store, &key);
+                    }
+                    Answer::Entry(receipt)
+                })
+            }
+            Request::Result(key) => self.with_ledger(id, |ledger, store| {
+                Answer::Result(ledger.result(store, &key))
             }),
             Request::Release { key, token } => self
                 .with_ledger(id, |ledger, store| ledger.release(store, &key, token))
@@ -86,12 +97,22 @@ impl Shard {
                 to,
                 events,
             } => self.with_ledger(id, |ledger, store| {
-                let moves = ledger.inbox.commit(partition, from, to);
+                Answer::Done(ledger.commit(store, (partition, from, to), &events, now_ms))
+            }),
+            Request::Failed(failures) => self.with_ledger(id, |ledger, store| {
+                failures
+                    .iter()
+                    .for_each(|failure| ledger.fail(store, failure, now_ms));
+                Answer::Done(true)
+            }),
+            Request::Succeeded(events) => self.with_ledger(id, |ledger, store| {
                 events
                     .iter()
-                    .filter(|_| moves)
                     .for_each(|event| ledger.record(store, event, now_ms));
-                Answer::Done(moves)
+                Answer::Done(true)
+            }),
+            Request::Retried { end, events } => self.with_ledger(id, |ledger, store| {
+                Answer::Offset(ledger.commit_retries(store, end, &events, now_ms))
             }),
         }
     }

@@ -260,7 +260,7 @@ impl Writer {
         }
     }
 
-    /// Deletes the records of the inbox that have their receipts and are older than `keep`.
+    /// Deletes the records of the inbox that are committed and older than `keep`.
     async fn trim(&self, ledger: &Ledger) -> Option<()> {
         let oldest_ms = crate::host::now_ms()
             .saturating_sub(ledger.terms.keep_ms)

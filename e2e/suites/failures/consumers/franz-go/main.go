@@ -17,7 +17,7 @@ func main() {
 	ctx, brokers, group, topic := context.Background(), strings.Split(os.Getenv("KAFKA"), ","), os.Args[1], os.Args[2]
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic, group+".inbox"),
-		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
+		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.ProducerBatchMaxBytes(2<<20))
 	must(err)
 	for {
 		for r := range client.PollFetches(ctx).RecordsAll() {

@@ -18,7 +18,7 @@ func main() {
 
 	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: brokers, GroupID: group, GroupTopics: []string{topic, group + ".inbox"}})
 	// The writer's defaults ask for no acknowledgement, and wait a second for a full batch.
-	writer := &kafka.Writer{Addr: kafka.TCP(brokers...), Topic: group + ".failed", RequiredAcks: kafka.RequireAll, BatchSize: 1}
+	writer := &kafka.Writer{Addr: kafka.TCP(brokers...), Topic: group + ".failed", RequiredAcks: kafka.RequireAll, BatchSize: 1, BatchBytes: 2 << 20}
 	for {
 		m, err := reader.FetchMessage(ctx)
 		must(err)

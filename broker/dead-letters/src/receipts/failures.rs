@@ -1,0 +1,73 @@
+//! Turns the failure reports of one step of a relay into failures for the group's ledgers.
+
+use std::sync::Arc;
+
+use broker_coordinator_machine::letter::{Facts, Origin};
+use broker_queue::ledger::Handle;
+use machine::ledger::{Failure, Place};
+use machine::metadata::failure::{Policy, Role};
+use machine::metadata::image::{Image, Topic};
+use model::batch::Record;
+
+use super::{place, prefix};
+use crate::Error;
+
+pub(crate) struct Failures {
+    ledgers: Vec<(Handle, Vec<Failure>)>,
+    retry_inbox: Option<Arc<Topic>>,
+}
+
+impl Failures {
+    pub(crate) fn new(ledgers: Vec<Handle>, image: &Image, policy: &Policy) -> Self {
+        Self {
+            ledgers: ledgers
+                .into_iter()
+                .map(|ledger| (ledger, Vec::new()))
+                .collect(),
+            retry_inbox: policy.topic(image, Role::Inbox).cloned(),
+        }
+    }
+
+    pub(crate) fn has_ledgers(&self) -> bool {
+        !self.ledgers.is_empty()
+    }
+
+    /// `source` is the delivery that the report names, and `moved` is its retry or its dead letter.
+    pub(crate) fn add(&mut self, source: Option<&Origin>, moved: &Record) {
+        let facts = Facts::of(moved);
+        let origin = facts.origin.as_ref();
+        for (ledger, failures) in &mut self.ledgers {
+            if origin.is_some_and(|origin| origin.topic != ledger.inbox()) {
+                continue;
+            }
+            let place = source.and_then(|source| {
+                let topic = match &self.retry_inbox {
+                    Some(retries) if *retries.name == *source.topic => prefix(retries.id),
+                    // Kafka Connect names the first delivery in the reports of retries too.
+                    _ if facts.attempts == Some(1) => Place::INBOX,
+                    _ => return None,
+                };
+                Some(place(topic, source.partition, source.offset))
+            });
+            let event = ledger.event(moved.clone(), origin.map(|at| (at.partition, at.offset)));
+            failures.extend(event.map(|event| {
+                Failure {
+                    event,
+                    place,
+                    attempt: facts
+                        .attempts
+                        .map_or(0, |failed| failed.max(1) - 1)
+                        .unsigned_abs(),
+                    rejection: facts.cause.map(|cause| cause.name().to_owned()),
+                }
+            }));
+        }
+    }
+
+    pub(crate) async fn tell(self) -> Result<(), Error> {
+        for (ledger, failures) in self.ledgers {
+            ledger.fail(failures).await?;
+        }
+        Ok(())
+    }
+}
