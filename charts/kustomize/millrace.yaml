@@ -4366,8 +4366,8 @@ spec:
                       - External
                       type: string
                     group:
-                      description: The Kafka group that reads an inbox. Its commit
-                        is the receipt.
+                      description: The Kafka group that reads an inbox. A commit without
+                        a failure report gives the receipt.
                       properties:
                         from:
                           description: The topic that has the events.
@@ -5983,12 +5983,13 @@ spec:
                 - null
                 type: string
               compatibilityPolicy:
-                description: 'Lenient lets optional properties of a JSON Schema come
-                  and go. Absent: the subject''s policy stays, which is Strict at
-                  first.'
+                description: |-
+                  Lenient lets optional properties of a JSON Schema come and go. NoReuse keeps the removed numbers of a Protobuf schema reserved.
+                  Absent: the subject's policy stays, which is Strict at first.
                 enum:
                 - Strict
                 - Lenient
+                - NoReuse
                 - null
                 type: string
               deletionPolicy:

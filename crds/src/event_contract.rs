@@ -162,7 +162,7 @@ pub struct Consumer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub queue: Option<String>,
-    /// The Kafka group that reads an inbox. Its commit is the receipt.
+    /// The Kafka group that reads an inbox. A commit without a failure report gives the receipt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<Group>,
     /// The consumer claims and confirms events over HTTP. Write {}.

@@ -75,7 +75,8 @@ pub struct SchemaSpec {
     /// Which versions must be able to read each other's data. Absent: the subject's level stays, which is Backward at first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compatibility: Option<Compatibility>,
-    /// Lenient lets optional properties of a JSON Schema come and go. Absent: the subject's policy stays, which is Strict at first.
+    /// Lenient lets optional properties of a JSON Schema come and go. NoReuse keeps the removed numbers of a Protobuf schema reserved.
+    /// Absent: the subject's policy stays, which is Strict at first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compatibility_policy: Option<CompatibilityPolicy>,
     /// Oldest first, so that a new cluster gives them the same numbers. A version that leaves this list stays registered.
@@ -117,6 +118,7 @@ pub enum Compatibility {
 pub enum CompatibilityPolicy {
     Strict,
     Lenient,
+    NoReuse,
 }
 
 /// One version of a subject.

@@ -130,7 +130,9 @@ spec:
                       - External
                       type: string
                     group:
-                      description: The Kafka group that reads an inbox. Its commit is the receipt.
+                      description: >-
+                        The Kafka group that reads an inbox. A commit without a failure report gives
+                        the receipt.
                       properties:
                         from:
                           description: The topic that has the events.

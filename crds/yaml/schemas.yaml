@@ -93,10 +93,13 @@ spec:
                 - null
                 type: string
               compatibilityPolicy:
-                description: "Lenient lets optional properties of a JSON Schema come and go. Absent: the subject's policy stays, which is Strict at first."
+                description: |-
+                  Lenient lets optional properties of a JSON Schema come and go. NoReuse keeps the removed numbers of a Protobuf schema reserved.
+                  Absent: the subject's policy stays, which is Strict at first.
                 enum:
                 - Strict
                 - Lenient
+                - NoReuse
                 - null
                 type: string
               deletionPolicy:

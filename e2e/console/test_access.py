@@ -265,3 +265,19 @@ def test_a_form_needs_the_rights_of_its_effect_on_a_topic(start):
     assert statuses == dict.fromkeys(statuses, 403) | {"see a contract without objects": 404}
     assert ann.request("queue-edit?kind=queue&name=plain", limit).status == 303
     assert ann.request("replay?kind=queue&name=letters&source=plain", job).status == 303
+
+
+def test_a_message_is_decoded_only_with_a_schema_that_the_user_may_read(start):
+    def schema(subject, field):
+        text = json.dumps({"type": "record", "name": "R", "fields": [{"name": field, "type": "int"}]})
+        return resource("Schema", subject, {"type": "Avro", "versions": [{"text": text}]})
+
+    reads = [{"resource": "Topic", "name": "mine", "operations": ["Read"]}]
+    resources = [resource("User", "ann", {"tags": ["management"], "acls": reads}), schema("mine-value", "own_field"), schema("pay-value", "hidden_field")]
+    cluster = start(1, "--tls", manifests=yaml.safe_dump_all(json.loads(json.dumps(resources))))
+    cluster.env = {key: value for key, value in cluster.env.items() if not key.startswith("MILLRACE_")} | {"MILLRACE_CREDENTIALS": str(cluster.data / "users/admin")}
+    cluster.run("topic", "put", "mine", "--partitions", "1")
+    cluster.run("topic", "produce", "mine", stdin="\0\0\0\0\1\2\n\0\0\0\0\2\2\n")
+    for user, expected in [("admin", [True, True]), ("ann", [True, False])]:
+        page = session_of(cluster, user).request("messages?kind=topic&name=mine").text
+        assert ["own_field" in page, "hidden_field" in page] == expected, user

@@ -111,7 +111,11 @@ impl Login {
 
     /// Whether its messages may name this user in the property `user_id`.
     pub fn may_publish_as(&self, user: &str) -> bool {
-        self.name == user || self.has_tag("impersonator")
+        self.name == user || self.is_impersonator()
+    }
+
+    pub fn is_impersonator(&self) -> bool {
+        self.has_tag("impersonator")
     }
 
     /// May it use that virtual host at all?

@@ -54,6 +54,8 @@ pub enum AdminPlaintext {
 pub struct Limits {
     /// Bytes of a Kafka request before the login.
     pub login_bytes_max: usize,
+    /// The same for an AMQP frame. `None` leaves RabbitMQ's limit.
+    pub amqp_login_bytes_max: Option<u32>,
     pub login_timeout: Duration,
     pub pending_logins_max: usize,
     pub failure_delay: Duration,
@@ -111,6 +113,8 @@ impl Limits {
             login_bytes_max: config
                 .setting_or("millrace.login.bytes.max", 16 << 10)
                 .min(by_kafka),
+            amqp_login_bytes_max: Some(config.setting_or("millrace.login.bytes.max", 0))
+                .filter(|bytes| *bytes > 8 << 10),
             login_timeout: config.millis_or("millrace.login.timeout.ms", Duration::from_secs(10)),
             pending_logins_max: config.setting_or("millrace.login.pending.max", 512),
             failure_delay: config.millis_or(

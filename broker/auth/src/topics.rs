@@ -25,7 +25,7 @@ pub struct Use<'a> {
     pub vhost: &'a str,
 }
 
-impl Use<'_> {
+impl<'a> Use<'a> {
     /// `permits` says whether the user has a permission in a virtual host, for a name. A denial is not reported.
     pub fn is_allowed(
         self,
@@ -49,6 +49,10 @@ impl Use<'_> {
         if self.topic.starts_with("__") && !login.has_tag(ADMINISTRATOR) {
             return false;
         }
+        let mut future_owners = self.future_owners(image);
+        if !future_owners.all(|(vhost, queue)| permits(vhost, Action::Read, queue)) {
+            return false;
+        }
         let (vhost, name) = self.permission_name(image);
         let mut permits = |action| permits(&vhost, action, &name);
         match action(self.operation) {
@@ -57,6 +61,16 @@ impl Use<'_> {
                 .into_iter()
                 .any(permits),
         }
+    }
+
+    /// The streams of other virtual hosts that would create this missing topic. A queue that waits for the topic would get
+    /// their messages, and could pass them on as dead letters.
+    fn future_owners(self, image: &Image) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let is_awaited =
+            self.operation == Operation::Read && !image.topic_names.contains_key(self.topic);
+        let dots = self.topic.match_indices('.').filter(move |_| is_awaited);
+        dots.map(move |(dot, _)| (&self.topic[..dot], &self.topic[dot + 1..]))
+            .filter(move |(vhost, _)| *vhost != self.vhost && image.vhosts.contains_key(*vhost))
     }
 
     /// The virtual host and the name that permissions match.

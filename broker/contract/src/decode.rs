@@ -1,6 +1,6 @@
 //! Reads a value by the schema that it names.
 
-use machine::metadata::registry::Registry;
+use machine::metadata::registry::{Registry, name};
 use model::schema::Format;
 
 use crate::fault::{Fault, INVALID_PAYLOAD};
@@ -20,7 +20,12 @@ impl Checks {
         let frame = Frame::of(parts.header(frame::VALUE_HEADER), parts.value?)?;
         let schema_id = match frame.id {
             SchemaId::Number(number) => Some(number),
-            SchemaId::Guid(guid) => registry.with_guid(guid).next().map(|(_, number)| number),
+            SchemaId::Guid(guid) => {
+                let own = registry
+                    .with_guid(guid)
+                    .filter(|(context, _)| ***context == *name::context(subject));
+                own.last().map(|(_, number)| number)
+            }
         };
         let json = schemas::with_id(registry, subject, frame.id).and_then(|mut found| {
             let parsed = self

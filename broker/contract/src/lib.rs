@@ -11,6 +11,7 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod blocking;
 mod decode;
 mod dropped;
 mod envelope;
@@ -26,6 +27,8 @@ mod stamper;
 #[cfg(test)]
 mod tests;
 mod topic;
+mod uncheckable;
+mod validation;
 
 use std::sync::Arc;
 
@@ -34,6 +37,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 
+pub use blocking::run_blocking;
 pub use decode::Framed;
 pub use envelope::cloud_event_prefix;
 pub use fault::Fault;
@@ -42,6 +46,7 @@ pub use imports::parse_stored;
 pub use judge::{UnknownField, behind, check_reads};
 pub use parts::Parts;
 pub use stamper::{Stamper, intent, key, token};
+pub use validation::validate;
 
 /// The parsed schemas and the counters of one broker. Cheap to clone.
 #[derive(Clone, Default)]

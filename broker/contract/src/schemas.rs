@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use machine::metadata::registry::{Registry, Schema, Stored, name};
 use model::schema::Format;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 use crate::fault::{Fault, INVALID_PAYLOAD, UNKNOWN_ID, WRONG_SUBJECT};
 use crate::frame::{Frame, SchemaId};
@@ -17,7 +17,11 @@ const PATTERN_BYTES_MAX: usize = 64 << 20;
 const ENTRY_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
-pub(crate) struct Schemas(RwLock<Cache>);
+pub(crate) struct Schemas {
+    cache: RwLock<Cache>,
+    /// Held while a schema is parsed, so that many connections need the memory for that only once.
+    parsing: Mutex<()>,
+}
 
 #[derive(Default)]
 struct Cache {
@@ -34,11 +38,24 @@ pub(crate) struct Parsed {
 
 impl Schemas {
     pub(crate) fn get(&self, registry: &Registry, stored: &Stored) -> Result<Arc<Parsed>, Fault> {
+        if let Some(parsed) = self.cached(stored) {
+            return Ok(parsed);
+        }
+        crate::run_blocking(|| {
+            let _parsing = self.parsing.lock();
+            self.cached(stored)
+                .map_or_else(|| self.parse(registry, stored), Ok)
+        })
+    }
+
+    fn cached(&self, stored: &Stored) -> Option<Arc<Parsed>> {
+        let key = Arc::as_ptr(&stored.schema).addr();
+        Some(self.cache.read().parsed.get(&key)?.1.clone())
+    }
+
+    fn parse(&self, registry: &Registry, stored: &Stored) -> Result<Arc<Parsed>, Fault> {
         let subject = stored.places.get_min().map_or("", |(subject, _)| subject);
         let key = Arc::as_ptr(&stored.schema).addr();
-        if let Some((_, parsed)) = self.0.read().parsed.get(&key) {
-            return Ok(parsed.clone());
-        }
         let schema = crate::parse_stored(registry, subject, &stored.schema).map_err(|refused| {
             Fault::new(
                 INVALID_PAYLOAD,
@@ -50,7 +67,7 @@ impl Schemas {
             schema,
         });
         let pattern_bytes = parsed.schema.compile_patterns();
-        let mut cache = self.0.write();
+        let mut cache = self.cache.write();
         if cache.text_bytes > TEXT_BYTES_MAX
             || cache.pattern_bytes + pattern_bytes > PATTERN_BYTES_MAX
         {

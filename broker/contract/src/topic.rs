@@ -12,7 +12,11 @@ pub(crate) fn rules(image: &Image, topic: &Topic) -> Vec<Rule> {
     else {
         return Vec::new();
     };
-    let text = |key: &str| configs.get(key).map(|value| value.trim());
+    rules_by(&topic.name, |key| configs.get(key).map(|value| &**value))
+}
+
+pub(crate) fn rules_by<'a>(topic: &str, config: impl Fn(&str) -> Option<&'a str>) -> Vec<Rule> {
+    let text = |key: &str| config(key).map(str::trim);
     let is_set = |key: &str| text(key).is_some_and(|value| value.eq_ignore_ascii_case("true"));
     let own = match text("millrace.schema.check") {
         Some("id") => Some(Depth::Id),
@@ -46,9 +50,9 @@ pub(crate) fn rules(image: &Image, topic: &Topic) -> Vec<Rule> {
                 prefix: String::new(),
             },
             (None, Some("TopicRecordNameStrategy")) => Subject::RecordName {
-                prefix: format!("{}-", topic.name),
+                prefix: format!("{topic}-"),
             },
-            (None, _) => Subject::named(&format!("{}-{}", topic.name, side.as_str())),
+            (None, _) => Subject::named(&format!("{topic}-{}", side.as_str())),
         };
         Some(Rule {
             side,

@@ -1,6 +1,6 @@
 //! A body as text: by its schema, as a CloudEvent, as JSON, as plain text, or in hex.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api::admin::Decoded;
@@ -8,6 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use broker_contract::{Checks, Parts, cloud_event_prefix};
 use machine::metadata::image::Image;
+use machine::metadata::registry::name;
 use model::schema::Format;
 
 use crate::json;
@@ -20,6 +21,8 @@ pub(crate) struct Decoder {
     pub(crate) image: Arc<Image>,
     /// Schema ids count in the context of this subject.
     pub(crate) subject: String,
+    /// See [`api::admin::MessageSearch::subjects`].
+    pub(crate) visible: Option<BTreeSet<String>>,
 }
 
 pub(crate) struct Body<'a> {
@@ -54,6 +57,9 @@ impl Decoder {
         {
             body.schema_id = framed.schema_id;
             match framed.json {
+                _ if framed.schema_id.is_some_and(|id| self.is_hidden(id)) => {
+                    body.problem = Some("the user may not read this schema".to_owned());
+                }
                 Ok((Format::Avro, json)) => body.content = Content::Json("avro", json),
                 Ok((Format::Protobuf, json)) => body.content = Content::Json("protobuf", json),
                 Ok((Format::Json, json)) => match json::compact(&json) {
@@ -77,6 +83,19 @@ impl Decoder {
             body.content = Content::Json("cloudevent", event);
         }
         Some(body)
+    }
+
+    fn is_hidden(&self, id: i32) -> bool {
+        let stored = self.image.registry.stored(name::context(&self.subject), id);
+        self.visible
+            .as_ref()
+            .zip(stored)
+            .is_some_and(|(visible, stored)| {
+                !stored
+                    .places
+                    .iter()
+                    .any(|(subject, _)| visible.contains(&**subject))
+            })
     }
 }
 

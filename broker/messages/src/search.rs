@@ -129,6 +129,7 @@ impl Browser {
             checks: self.queues.checks().clone(),
             image: self.metadata.image(),
             subject,
+            visible: search.subjects.clone(),
         };
         let selector = Selector::new(search, decoder)?;
         let unread = plan

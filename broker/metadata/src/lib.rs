@@ -102,7 +102,11 @@ struct Inner {
     /// See [`Handle::leadership`].
     asked: leadership::Asked,
     unclean: UncleanElections,
+    validator: std::sync::OnceLock<Validator>,
 }
+
+/// A check of a command that is too costly for every member's state machine.
+pub type Validator = fn(&Image, &Command) -> Result<(), Refusal>;
 
 enum Keeper {
     /// This process alone; the lock makes one command at a time.
@@ -132,6 +136,7 @@ impl Handle {
             submissions: Submissions::new(this),
             asked: leadership::Asked::default(),
             unclean: UncleanElections::default(),
+            validator: std::sync::OnceLock::new(),
         }))
     }
 
@@ -190,6 +195,7 @@ impl Handle {
         let images = image.subscribe();
         tokio::spawn(lease::keep(mesh.clone(), group.voters(), images, renewed));
         let handle = Self(Arc::new(Inner {
+            validator: std::sync::OnceLock::new(),
             this: mesh.this_broker(),
             image,
             keeper: Keeper::Group {
@@ -264,6 +270,11 @@ impl Handle {
         Box::pin(self.settle(command, Through::This))
     }
 
+    /// From now on, this broker submits only commands that pass `validator`.
+    pub fn validate_commands(&self, validator: Validator) {
+        self.0.validator.get_or_init(|| validator);
+    }
+
     /// Waits until [`Handle::image`] has all that the cluster had carried out when this was called.
     pub async fn catch_up(&self) -> Result<(), Unavailable> {
         // Changes nothing, and is carried out behind all that.
@@ -275,7 +286,11 @@ impl Handle {
     }
 
     async fn settle(&self, command: Command, through: Through) -> Result<Reply, Unavailable> {
-        if let Err(refusal) = self.0.image.borrow().admits(&command) {
+        let validated = |validator: &Validator| validator(&self.image(), &command);
+        let admitted = self.0.image.borrow().admits(&command);
+        if let Err(refusal) =
+            admitted.and_then(|()| self.0.validator.get().map_or(Ok(()), validated))
+        {
             return Ok(Reply::Refused(refusal));
         }
         let deadline = Instant::now() + SUBMIT_TIMEOUT;

@@ -25,7 +25,7 @@ pub enum Compatibility {
     FullTransitive,
 }
 
-/// How JSON Schemas are compared.
+/// How JSON Schemas and the numbers of Protobuf schemas are compared.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Policy {
@@ -34,6 +34,8 @@ pub enum Policy {
     Strict,
     /// The writer is assumed to send only the properties that it names.
     Lenient,
+    /// As `Strict`, and a Protobuf number that leaves a schema stays reserved. Needs level 10.
+    NoReuse,
 }
 
 impl Compatibility {

@@ -37,17 +37,48 @@ pub fn decode(mut bytes: Bytes) -> Option<(Message, Properties)> {
     Some((message, properties))
 }
 
-/// A producer's envelope without a `user_id` that the producer may not claim. `None` if it has no such property.
-/// The result is never longer.
-pub fn without_foreign_user(envelope: &[u8], may_claim: impl Fn(&str) -> bool) -> Option<Bytes> {
+/// A producer's envelope without the parts that the broker vouches for: a `user_id` other than `user`, and the death
+/// history, by which a replay chooses its queue. `None` if it has neither. The result is never longer.
+pub fn without_foreign_user_and_deaths(envelope: &[u8], user: Option<&str>) -> Option<Bytes> {
     let (mut message, mut properties) = decode(Bytes::copy_from_slice(envelope))?;
-    properties
+    let foreign = properties
         .user_id
-        .take_if(|user| !may_claim(user.as_str()))?;
+        .take_if(|named| Some(named.as_str()) != user);
+    if message.deaths.take().is_none() && foreign.is_none() {
+        return None;
+    }
     message.properties = properties.to_bytes();
     let mut revised = encode(&message);
     if revised.len() > envelope.len() {
         revised.clear();
     }
     Some(revised.freeze())
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_producer_keeps_only_its_own_user_and_no_deaths() {
+        let properties = Properties {
+            user_id: Some("ann".into()),
+            ..Properties::default()
+        };
+        let mut message = Message {
+            properties: properties.to_bytes(),
+            ..Message::default()
+        };
+        let revised = |message: &Message, user| {
+            let (message, properties) =
+                decode(without_foreign_user_and_deaths(&encode(message), user)?).unwrap();
+            Some((properties.user_id.is_some(), message.deaths.is_some()))
+        };
+        assert_eq!(revised(&message, Some("ann")), None);
+        assert_eq!(revised(&message, Some("eve")), Some((false, false)));
+        assert_eq!(revised(&message, None), Some((false, false)));
+        message.deaths = crate::testing::with_everything().deaths;
+        assert_eq!(revised(&message, Some("ann")), Some((true, false)));
+    }
 }

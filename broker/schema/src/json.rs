@@ -85,6 +85,10 @@ impl Schema {
         self.patterns.compiled_bytes()
     }
 
+    pub(crate) fn uncheckable(&self) -> Option<String> {
+        self.patterns.uncheckable()
+    }
+
     pub(crate) fn canonical(&self) -> String {
         self.text.clone()
     }

@@ -142,6 +142,12 @@ impl Schema {
                 .reads(self, policy)
                 .map_err(|found| found.going(Direction::Forward))?;
         }
+        if let (Parsed::Protobuf(new), Parsed::Protobuf(earlier)) = (&self.0, &earlier.0)
+            && policy == Policy::NoReuse
+        {
+            new.keeps_numbers(earlier)
+                .map_err(|found| found.going(Direction::Backward))?;
+        }
         Ok(())
     }
 
@@ -163,6 +169,19 @@ impl Schema {
             Parsed::Json(schema) => schema.compile_patterns(),
             _ => 0,
         }
+    }
+
+    /// The reason why [`Self::check`] would refuse every value that meets one of the schema's patterns.
+    pub fn uncheckable(&self) -> Option<String> {
+        match &self.0 {
+            Parsed::Json(schema) => schema.uncheckable(),
+            _ => None,
+        }
+    }
+
+    /// Whether a Protobuf schema, or one of its imports, has an option that no file defines.
+    pub fn has_undefined_options(&self) -> bool {
+        matches!(&self.0, Parsed::Protobuf(schema) if schema.has_undefined_options())
     }
 
     /// The payload as JSON text. The payload of a JSON Schema is returned as it is, unchecked.

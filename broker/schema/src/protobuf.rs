@@ -3,7 +3,9 @@
 mod bounds;
 mod builtin;
 mod compare;
+mod custom_options;
 mod json_names;
+mod numbers;
 mod option;
 mod print;
 mod render;
@@ -19,7 +21,7 @@ use protox::prost::Message as _;
 use protox::prost_reflect::prost_types::FileDescriptorProto;
 use protox::prost_reflect::{FileDescriptor, ReflectMessage as _};
 
-use crate::{Difference, Import, Invalid, Source};
+use crate::{Difference, Import, Invalid, Rules, Source};
 
 /// The name of the schema's own file, as in Confluent's registry.
 const ROOT: &str = "default";
@@ -27,7 +29,16 @@ const ROOT: &str = "default";
 const LOCATED_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
-pub(crate) struct Schema(FileDescriptor);
+pub(crate) struct Schema(FileDescriptor, Undefined);
+
+/// The place of options that no file defines. The descriptors there lack all their custom options.
+#[derive(Debug)]
+enum Undefined {
+    Nowhere,
+    InImports,
+    /// The descriptor cannot give the text back, so the text is kept.
+    InText(String),
+}
 
 /// The parsed texts by import path.
 struct Files(BTreeMap<String, File>);
@@ -40,17 +51,47 @@ impl Schema {
                 &Self::decode(&encoded, source.imports)?.canonical(),
                 source.imports,
             ),
-            Err(_) => Self::compile(source.text, source.imports),
+            Err(_) => Self::compile(source.text, source.imports)
+                .or_else(|invalid| Self::without_custom_options(source, invalid)),
         }
     }
 
     fn compile(text: &str, imports: &[Import<'_>]) -> Result<Self, Invalid> {
         let mut files = Files::of(imports)?;
         files.0.insert(ROOT.to_owned(), read(ROOT, text)?);
+        Self::link(files)
+    }
+
+    /// Other registries store options that they cannot resolve. Such a text can be imported, and a new schema can refer to it.
+    fn without_custom_options(source: Source<'_>, invalid: Invalid) -> Result<Self, Invalid> {
+        if !invalid.0.contains("is not defined") {
+            return Err(invalid);
+        }
+        let link = |root: File| {
+            let imports = Files::of(source.imports).ok()?.0.into_iter();
+            let imports = imports.map(|(path, file)| (path, custom_options::without(file)));
+            Self::link(Files(imports.chain([(ROOT.to_owned(), root)]).collect())).ok()
+        };
+        let root = read(ROOT, source.text)?;
+        let whole = (!source.imports.is_empty()).then(|| link(root.clone()));
+        let whole = whole
+            .flatten()
+            .map(|linked| Self(linked.0, Undefined::InImports));
+        let found = whole.or_else(|| {
+            let bare = (source.rules == Rules::Accepted).then(|| custom_options::without(root))?;
+            Some(Self(
+                link(bare)?.0,
+                Undefined::InText(source.text.to_owned()),
+            ))
+        });
+        found.ok_or(invalid)
+    }
+
+    fn link(files: Files) -> Result<Self, Invalid> {
         let mut compiler = Compiler::with_file_resolver(files);
         compiler.open_file(ROOT).map_err(refused)?;
         let root = compiler.descriptor_pool().get_file_by_name(ROOT);
-        root.map(Self)
+        root.map(|root| Self(root, Undefined::Nowhere))
             .ok_or_else(|| Invalid::new("the schema did not compile"))
     }
 
@@ -76,15 +117,26 @@ impl Schema {
             .get_file_by_name(ROOT)
             .ok_or_else(|| invalid(&"it has no file"))?;
         bounds::check_groups(&root)?;
-        Ok(Self(root))
+        Ok(Self(root, Undefined::Nowhere))
+    }
+
+    pub(crate) fn has_undefined_options(&self) -> bool {
+        !matches!(self.1, Undefined::Nowhere)
     }
 
     pub(crate) fn canonical(&self) -> String {
-        print::print(&self.0, false)
+        self.text(false)
     }
 
     pub(crate) fn normalized(&self) -> String {
-        print::print(&self.0, true)
+        self.text(true)
+    }
+
+    fn text(&self, normalizes: bool) -> String {
+        match &self.1 {
+            Undefined::InText(text) => text.clone(),
+            Undefined::Nowhere | Undefined::InImports => print::print(&self.0, normalizes),
+        }
     }
 
     pub(crate) fn serialized(&self) -> String {
@@ -100,6 +152,10 @@ impl Schema {
 
     pub(crate) fn reads(&self, writer: &Self) -> Result<(), Difference> {
         compare::reads(&self.0, &writer.0)
+    }
+
+    pub(crate) fn keeps_numbers(&self, earlier: &Self) -> Result<(), Difference> {
+        numbers::kept(&self.0, &earlier.0)
     }
 }
 

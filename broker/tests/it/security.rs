@@ -46,6 +46,10 @@ struct Secured {
 impl Secured {
     /// `root` is a super user.
     async fn start(count: usize, apart: &[usize]) -> Self {
+        Self::start_with(count, apart, "").await
+    }
+
+    async fn start_with(count: usize, apart: &[usize], more: &str) -> Self {
         let (ca, issuer, dir) = (
             Authority::new("ca"),
             Issuer::new("k1"),
@@ -76,7 +80,7 @@ impl Secured {
              super.users=User:root
              millrace.audit.log={path}/audit.log"
         );
-        let cluster = Cluster::start_with(count, apart, &[&settings]).await;
+        let cluster = Cluster::start_with(count, apart, &[&settings, more]).await;
         let secured = Self {
             guide: cluster.here()[0],
             cluster,

@@ -88,6 +88,26 @@ class Kafka(unittest.TestCase):
         self.assertEqual([record.headers()[0][1] for record in read(name, 4)], [b"5", b"7", b"7", b"1"])
 
 
+class Uncheckable(unittest.TestCase):
+    def test_a_check_and_a_pattern_that_it_cannot_run_are_refused_whichever_comes_second(self):
+        huge, why = json.dumps({"pattern": "(ab{100}){100}"}), "would refuse every value.*cannot be checked"
+        register("huge-value", "JSON", huge)
+        with self.assertRaisesRegex(cluster.Refused, why):
+            topic("huge", {"millrace.schema.check": "payload"})
+        topic("huge", {"millrace.schema.check": "payload", "millrace.schema.mode": "observe"})
+        with self.assertRaisesRegex(cluster.Refused, why):
+            topic("huge", {"millrace.schema.check": "payload", "millrace.schema.mode": "enforce"})
+        with self.assertRaisesRegex(cluster.Refused, why):
+            admin("PUT", "contracts/huge", {"subject": "huge-value"})
+        with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, why):
+            cluster.channel().queue_declare("huge", durable=True, arguments={"x-schema-check": "payload"})
+
+        topic("small", {"millrace.schema.check": "payload"})
+        register("small-value", "JSON", OBJECT)
+        with self.assertRaisesRegex(cluster.Refused, why):
+            register("small-value", "JSON", OBJECT, huge)
+
+
 class Amqp(unittest.TestCase):
     def assert_closed(self, exchange, key, body, text):
         with self.assertRaises(pika.exceptions.ChannelClosedByBroker) as closed:

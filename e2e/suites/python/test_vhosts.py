@@ -79,6 +79,10 @@ def test_a_queue_reaches_a_stream_only_with_the_permission_for_that_stream(hr):
 
 def test_a_queue_that_is_older_than_the_stream_gives_nothing_of_it(hr):
     outsider = new_user("/", ".*")
-    assert code(outsider, "/", declare(f"{hr}-early", fed_by(f"{hr}.pay"))) == 200
+    early = declare(f"{hr}-early", fed_by(f"{hr}.pay"))
+    assert code(outsider, "/", early) == 403
+    grant(outsider, hr, "^pay$")
+    assert code(outsider, "/", early) == 200
+    grant(outsider, hr, "^$")
     assert code(new_user(hr, ".*"), hr, declare("pay", STREAM)) == 200
     assert code(outsider, "/", lambda channel: channel.basic_get(f"{hr}-early")) == 403

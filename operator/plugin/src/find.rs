@@ -40,7 +40,7 @@ impl Selection {
         let config = config.context("cannot load the kubeconfig; KUBECONFIG names its file")?;
         let namespace = self.namespace.as_ref();
         let namespace = namespace.unwrap_or(&config.default_namespace).clone();
-        let client = Client::try_from(config).context("cannot use the kubeconfig")?;
+        let client = Client::try_from(config).map_err(kubeconfig::unusable)?;
         Ok((client, namespace))
     }
 

@@ -25,6 +25,16 @@ pub(crate) async fn load(file: Option<&Path>, context: Option<&str>) -> Result<C
     Ok(Config::from_custom_kubeconfig(kubeconfig, &chosen).await?)
 }
 
+/// The TLS library calls the key invalid when it cannot read the certificate.
+pub(crate) fn unusable(error: kube::Error) -> anyhow::Error {
+    match format!("{error:?}").contains("UnsupportedCertVersion") {
+        true => anyhow::anyhow!(
+            "the kubeconfig's client certificate is of X.509 version 1, which is not supported; use a token, or issue a certificate with an extension such as extendedKeyUsage"
+        ),
+        false => anyhow::Error::new(error).context("cannot use the kubeconfig"),
+    }
+}
+
 /// Skips missing files, unless all are missing. An empty `current-context` is not set.
 fn merged(files: impl Iterator<Item = PathBuf>) -> Result<Kubeconfig> {
     let mut files: Vec<_> = files.collect();

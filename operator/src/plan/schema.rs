@@ -106,5 +106,6 @@ fn policy_name(policy: CompatibilityPolicy) -> &'static str {
     match policy {
         CompatibilityPolicy::Strict => "STRICT",
         CompatibilityPolicy::Lenient => "LENIENT",
+        CompatibilityPolicy::NoReuse => "NO_REUSE",
     }
 }

@@ -1,6 +1,6 @@
 //! Messages of topics and queues, read without delivering them, and records that are produced over HTTP.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::de::{self, Deserializer, SeqAccess};
 use serde::{Deserialize, Serialize};
@@ -27,6 +27,9 @@ pub struct MessageSearch {
     pub wait_ms: u32,
     /// Treats these offsets as the ends of their partitions.
     pub until: Vec<RecordPosition>,
+    /// Decodes only with the schemas of these subjects. Absent: with any schema.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subjects: Option<BTreeSet<String>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! Counts and audits the TLS handshakes that fail.
+//! Counts and audits the handshakes that fail before a user is known.
 
 use std::io;
 use std::sync::Arc;
@@ -32,17 +32,24 @@ impl Lines {
 impl Security {
     /// Ignores an error that TLS has not caused.
     pub fn handshake_failed(&self, origin: &Origin, error: &io::Error) {
-        let Some(reason) = tls::refusal(error) else {
-            return;
-        };
+        if let Some(reason) = tls::refusal(error) {
+            self.refused_early(origin, "TLS", &reason);
+        }
+    }
+
+    /// A SASL message of this size was not read.
+    pub fn login_too_large(&self, origin: &Origin, bytes: i32) {
+        let reason = format!(
+            "a request of {bytes} bytes before the login; raise millrace.login.bytes.max for large tokens"
+        );
+        self.refused_early(origin, "SASL", &reason);
+    }
+
+    fn refused_early(&self, origin: &Origin, mechanism: &'static str, reason: &str) {
         let listener = [("listener", origin.listener.name.to_string())];
         self.0.metrics.logins_failed.get_or_create(&listener).inc();
         if self.0.handshake_lines.lock().take(Instant::now()) {
-            let event = Event::LoginFailed {
-                mechanism: "TLS",
-                reason: &reason,
-            };
-            self.audit(origin, "", event);
+            self.audit(origin, "", Event::LoginFailed { mechanism, reason });
         }
     }
 

@@ -4,7 +4,7 @@
 //! by the permissions of the virtual host `/`, as they do for an AMQP client.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(crate) use broker_auth::topics::behind as topic_behind;
@@ -13,6 +13,7 @@ use broker_auth::{Login, Permissions};
 use machine::access::acl::{Operation, ResourceType};
 use machine::access::{Action, Rights};
 use machine::metadata::image::Image;
+use machine::metadata::registry::name::topic_of;
 
 use crate::object::{Kind, Object};
 use crate::problem::{Problem, Result};
@@ -76,6 +77,15 @@ impl Access {
 
     pub(crate) fn sees(&self, object: Object<'_>) -> bool {
         self.may(Operation::Describe, object)
+    }
+
+    /// The subjects that the registry shows this user. `None` stands for all.
+    pub(crate) fn subjects(&self) -> Option<BTreeSet<String>> {
+        (self.has_acls() && !self.is(Role::Administrator)).then(|| {
+            let all = self.image.registry.subjects.keys();
+            let seen = all.filter(|subject| self.sees(Object::topic(topic_of(subject))));
+            seen.map(ToString::to_string).collect()
+        })
     }
 
     pub(crate) fn may(&self, operation: Operation, object: Object<'_>) -> bool {

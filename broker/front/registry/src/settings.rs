@@ -46,7 +46,7 @@ async fn set_config(
         policy: take(&mut fields, "compatibilityPolicy").map_err(|()| {
             Failure::new(
                 42203,
-                "Invalid compatibility policy. Valid values are strict and lenient",
+                "Invalid compatibility policy. Valid values are strict, lenient and no_reuse",
             )
         })?,
         normalize: take(&mut fields, "normalize")

@@ -80,11 +80,17 @@ impl Default for Level {
     }
 }
 
+const NO_REUSE_LEVEL: i16 = 10;
+
 /// Level from which on a command may be logged. A new variant, or a new meaning of a field, gets the next
 /// one, with which [`Levels::BUILD`] rises.
 fn level_of(command: &Command) -> i16 {
     match command {
         Command::Recovery(_) => super::recovery::LEVEL.0,
+        Command::Registry(super::registry::Request::Configure {
+            config: Some(config),
+            ..
+        }) if config.policy == Some(model::schema::Policy::NoReuse) => NO_REUSE_LEVEL,
         _ if super::depth::has_deep_value(command) => 9,
         command if patterns::look_around(command) => 9,
         Command::MoveQueue { .. }

@@ -99,7 +99,8 @@ impl Admission {
             let value = payload::bytes("headers", value)?;
             // This route does not know the AMQP user.
             let envelope = value.as_ref().filter(|_| name == envelope::NAME);
-            let revised = envelope.and_then(|old| envelope::without_foreign_user(old, |_| false));
+            let revised =
+                envelope.and_then(|old| envelope::without_foreign_user_and_deaths(old, None));
             Ok((name.into(), revised.or(value)))
         });
         Ok(Record {

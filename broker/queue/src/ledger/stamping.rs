@@ -8,7 +8,6 @@ use bytes::Bytes;
 use machine::ledger::{Event, Outcome, SourceRecord, Stamp};
 use machine::metadata::image::{Queue, QueueKind};
 use model::batch::Record;
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use super::call;
 use crate::links::Links;
@@ -44,12 +43,8 @@ pub fn with_parts<T>(message: &Message, check: impl FnOnce(&Parts<'_>) -> T) -> 
             .map(|text| text.as_str().as_bytes()),
         headers: headers.collect(),
     };
-    let has_other_threads = || {
-        Handle::try_current()
-            .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread)
-    };
-    if message.body.len() > INLINE_BYTES_MAX && has_other_threads() {
-        return tokio::task::block_in_place(|| check(&parts));
+    if message.body.len() > INLINE_BYTES_MAX {
+        return broker_contract::run_blocking(|| check(&parts));
     }
     check(&parts)
 }

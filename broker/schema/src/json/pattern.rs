@@ -81,6 +81,18 @@ impl Set {
         self.compiled().bytes
     }
 
+    /// The first pattern that gives no answer for any string, with the reason.
+    pub(super) fn uncheckable(&self) -> Option<String> {
+        let mut all = self.texts.get()?.iter().zip(&self.compiled().matchers);
+        all.find_map(|(text, matcher)| {
+            let why = matcher.as_ref().err()?;
+            Some(format!(
+                "the pattern '{}' cannot be checked: {why}",
+                crate::excerpt(text)
+            ))
+        })
+    }
+
     fn compiled(&self) -> &Compiled {
         self.compiled.get_or_init(|| {
             let mut bytes_left = COMPILED_BYTES_MAX;

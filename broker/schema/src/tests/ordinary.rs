@@ -127,3 +127,71 @@ fn definitions_are_counted_before_the_text_is_parsed() {
     let unparsable = format!("enum A {{ {} ?", "B=1;".repeat(40_001));
     assert!(refusal(Format::Protobuf, &unparsable).contains("more than 20000 types"));
 }
+
+#[test]
+fn an_undefined_option_is_taken_in_an_import_and_in_a_reference() {
+    let text = "syntax = 'proto3'; option (shop.owner) = 'billing';
+        message Order { string id = 1 [(shop.pii) = true, json_name = 'ID']; enum E { A = 0 [(x) = 1]; } }";
+    assert!(refusal(Format::Protobuf, text).contains("is not defined"));
+    let accepted = |text| {
+        Schema::parse(Source {
+            format: Format::Protobuf,
+            text,
+            imports: &[],
+            rules: Rules::Accepted,
+        })
+    };
+    let imported = accepted(text).unwrap();
+    assert_eq!(imported.canonical(), text);
+    assert_eq!(
+        imported.to_json(b"\x0a\x01a", &[0]).unwrap(),
+        r#"{"id":"a"}"#
+    );
+    assert!(accepted("syntax = 'proto3'; message A { Missing b = 1; }").is_err());
+
+    let referring = "syntax = 'proto3'; import 'order.proto'; message Paid { Order order = 1; }";
+    parse_with(Format::Protobuf, referring, &[("order.proto", text)]).unwrap();
+}
+
+#[test]
+fn no_reuse_keeps_each_removed_number_reserved() {
+    let (released, removed) = ("RESERVED_NUMBER_RELEASED", "REMOVED_NUMBER_NOT_RESERVED");
+    for (earlier, new, rule) in [
+        ("string a = 1;", "reserved 1;", None),
+        (
+            "reserved 1 to 4;",
+            "reserved 3 to 9, 1, 2; string b = 10;",
+            None,
+        ),
+        ("string a = 1;", "", Some(removed)),
+        ("reserved 1;", "string b = 1;", Some(released)),
+        ("reserved 1 to 4;", "reserved 1 to 3;", Some(released)),
+        ("message B { reserved 2; }", "message B {}", Some(released)),
+        (
+            "enum E { X = 0; Y = 1; }",
+            "enum E { X = 0; reserved 1; }",
+            None,
+        ),
+        (
+            "enum E { X = 0; reserved 1; }",
+            "enum E { X = 0; Z = 1; }",
+            Some(released),
+        ),
+    ] {
+        let of = |body| {
+            parse(
+                Format::Protobuf,
+                &format!("syntax = 'proto3'; message A {{ {body} }}"),
+            )
+        };
+        let verdict = |policy| of(new).may_follow(&of(earlier), Compatibility::Full, policy);
+        assert_eq!(verdict(Policy::Strict), Ok(()), "{new}");
+        assert_eq!(
+            verdict(Policy::NoReuse)
+                .err()
+                .map(|found| found.difference.rule),
+            rule,
+            "{new}"
+        );
+    }
+}

@@ -331,3 +331,23 @@ async fn a_failed_handshake_is_audited_on_every_listener() {
         ["ADMIN", "AMQP", "KAFKA", "MANAGEMENT", "REGISTRY"]
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_key_admits_a_large_token_and_a_larger_one_is_audited() {
+    let secured = Secured::start_with(1, &[], "millrace.login.bytes.max=20000").await;
+    let claims = json!({"sub": "root", "iss": "idp", "aud": "it", "exp": wall_ms() / 1_000 + 600, "groups": "g".repeat(13_000)});
+    secured
+        .amqp_with(0, "", &secured.issuer.sign(&claims))
+        .await;
+
+    // The broker may close the connection while the client still writes.
+    let _asking = secured.kafka_asking(0, "root", &"p".repeat(20_000)).await;
+    let mut polls = tokio::time::interval(std::time::Duration::from_millis(10));
+    let audit = || std::fs::read_to_string(secured.dir.path().join("audit.log")).unwrap();
+    let audited = async {
+        while !audit().contains("raise millrace.login.bytes.max") {
+            polls.tick().await;
+        }
+    };
+    timeout(LONG, audited).await.unwrap();
+}

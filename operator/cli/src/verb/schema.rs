@@ -62,7 +62,7 @@ enum Verb {
         /// NONE, BACKWARD, FORWARD or FULL; the last three also with _TRANSITIVE
         #[arg(long, value_name = "LEVEL")]
         compatibility: Option<String>,
-        /// STRICT or LENIENT, for JSON Schemas
+        /// STRICT; LENIENT for JSON Schemas; NO_REUSE for Protobuf
         #[arg(long)]
         policy: Option<String>,
     },

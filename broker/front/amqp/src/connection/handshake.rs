@@ -54,10 +54,13 @@ pub(super) async fn shake(
     let stream = stream.inspect_err(|error| front.security.handshake_failed(&origin, error))?;
     let (peer, local, certificate) = (origin.address, stream.local, stream.certificate());
     let mut socket = Socket::new(stream);
-    let config = Config {
+    let mut config = Config {
         offers_external: certificate.is_some(),
         ..wire_config(&front)
     };
+    if let Some(bytes) = front.security.limits().amqp_login_bytes_max {
+        config.handshake_frame_max = bytes;
+    }
     let mut wire = Wire::new(config, clock.now_ms());
     let mut login: Option<Login> = None;
     loop {

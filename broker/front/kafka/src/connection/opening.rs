@@ -95,7 +95,15 @@ async fn identify(
             &front.login_requests,
             front.security.limits().login_bytes_max,
         );
-        login::first(&mut frames, &mut writer, origin, front, pending).await?
+        let session = login::first(&mut frames, &mut writer, origin.clone(), front, pending).await;
+        session.inspect_err(|closed| {
+            if let Closed::Frame(super::frames::FrameError::Length(bytes)) = closed
+                && usize::try_from(*bytes)
+                    .is_ok_and(|bytes| bytes > front.security.limits().login_bytes_max)
+            {
+                front.security.login_too_large(&origin, *bytes);
+            }
+        })?
     } else {
         let login = match certificate {
             Some(certificate) => {

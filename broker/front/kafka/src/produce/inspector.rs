@@ -73,8 +73,11 @@ impl Inspect for Session {
 
     /// The record is not refused, because mirrors and dead-letter reports copy the envelopes of other users.
     fn revise_envelopes(&self, payload: &[u8]) -> Option<Vec<u8>> {
+        if self.login.is_impersonator() {
+            return None;
+        }
         overwrite_headers(payload, envelope::NAME, |value| {
-            envelope::without_foreign_user(value, |user| self.login.may_publish_as(user))
+            envelope::without_foreign_user_and_deaths(value, Some(&self.login.name))
         })
     }
 }

@@ -16,7 +16,7 @@ pub(super) struct Filter {
     /// Only letters of this consumer group
     #[arg(long)]
     group: Option<String>,
-    /// rejected or delivery_limit; in a topic also discarded or unreadable, in a queue expired or maxlen
+    /// rejected, delivery_limit or expired; in a topic also discarded or unreadable, in a queue maxlen
     #[arg(long)]
     reason: Option<String>,
     /// Only letters whose error contains this text

@@ -81,6 +81,7 @@ pub(crate) fn named(
         limit: Some(1),
         bytes_max,
         decode: bytes_max.is_some(),
+        subjects: visit.access.subjects(),
         ..MessageSearch::default()
     };
     let mut found: MessagePage = visit.ask(&object.admin_path().and("search"), &search)?;
