@@ -348,6 +348,7 @@ impl Driver {
         self.context.roster.closed(partition);
         self.touched.remove(&partition);
         let mut hosted = self.hosted.remove(&partition)?;
+        hosted.announce_departure();
         if let Some(at) = hosted.deadline_ms.take() {
             self.deadlines.remove(&(at, partition));
         }

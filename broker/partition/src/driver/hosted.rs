@@ -448,7 +448,10 @@ impl Hosted {
         for (_, waiter) in self.waiting.drain() {
             let _unheard = waiter.answer.send(Err(AppendError::Stopping));
         }
-        // A task that waits for this leader holds a handle, so the channel of progress does not close for it.
+    }
+
+    /// A task that waits for this leader holds a handle, so the channel of progress does not close for it.
+    pub(super) fn announce_departure(&self) {
         let mut snapshot = self.shared.snapshot.write();
         if snapshot.role == Role::Leader {
             (snapshot.role, snapshot.leader) = (Role::Follower, None);
