@@ -38,6 +38,7 @@ IN_FLIGHT_MAX = 2000
 PADDING = b" " + b"x" * 200
 TURN_S = 0.01
 SILENCES_MAX = 10
+UNREACHABLE_MS = 3000
 
 
 class Client(threading.Thread):
@@ -194,7 +195,10 @@ class Publishing(Client):
                 self.ended.wait(0.05)
 
     def publish(self, broker: int) -> None:
-        connection = pika.BlockingConnection(pika.URLParameters(self.brokers.amqp(broker)))
+        parameters = pika.URLParameters(self.brokers.amqp(broker))
+        # The confirms show that the queue serves. Heartbeats alone would keep this client on a cut-off broker for up to 20 s.
+        parameters.tcp_options = {"TCP_USER_TIMEOUT": UNREACHABLE_MS}
+        connection = pika.BlockingConnection(parameters)
         try:
             channel = connection.channel()
             channel.confirm_delivery()
