@@ -2,14 +2,16 @@
 //! would refuse each message.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use machine::metadata::command::{Command, Refusal};
 use machine::metadata::contract::Contract;
-use machine::metadata::image::{ConfigResource, Image};
+use machine::metadata::image::{ConfigResource, Image, Vhost};
 use machine::metadata::policy::Policy;
 use machine::metadata::registry::{Request, Schema, name};
+use machine::policy::{Matcher, Subject as Kind};
 use machine::routing::checks::{Depth, SETTINGS, SchemaCheck, is_topic_key};
-use machine::value::Table;
+use machine::value::{Table, Value};
 use model::schema::Format;
 
 use crate::gate::{Rule, Subject};
@@ -17,16 +19,17 @@ use crate::{parse_stored, run_blocking, topic};
 
 pub(crate) fn refuse_uncheckable(image: &Image, command: &Command) -> Result<(), Refusal> {
     if let Command::Registry(Request::Register(new)) = command {
-        let is_checked = || checked_subjects(image).contains(&new.subject);
+        let is_checked = || is_checked(image, &new.subject, &new.schema);
         let reason = reason(image, &new.subject, &new.schema, is_checked);
         return reason.map_or(Ok(()), |reason| Err(Refusal::InvalidArgument(reason)));
     }
     for subject in attached_subjects(image, command) {
-        let latest = image.registry.numbers(&subject, false).next_back();
-        let latest = latest.and_then(|latest| image.registry.schema_at(&subject, latest));
+        let Some(latest) = latest(image, &subject) else {
+            continue;
+        };
         // A check that exists already may be declared again.
-        let is_new = || !checked_subjects(image).contains(&subject);
-        if let Some(reason) = latest.and_then(|latest| reason(image, &subject, latest, is_new)) {
+        let is_new = || !is_checked(image, &subject, latest);
+        if let Some(reason) = reason(image, &subject, latest, is_new) {
             return Err(match command {
                 Command::CreateTopic { .. }
                 | Command::AlterConfigs { .. }
@@ -60,12 +63,15 @@ fn reason(
 
 fn attached_subjects(image: &Image, command: &Command) -> Vec<String> {
     match command {
-        Command::CreateTopic { name, configs, .. } => of_rules(topic::rules_by(name, |key| {
-            configs
-                .iter()
-                .rfind(|(given, _)| given == key)
-                .map(|(_, value)| &**value)
-        })),
+        Command::CreateTopic { name, configs, .. } => of_rules(
+            image,
+            topic::rules_by(name, |key| {
+                configs
+                    .iter()
+                    .rfind(|(given, _)| given == key)
+                    .map(|(_, value)| &**value)
+            }),
+        ),
         Command::AlterConfigs { resource, changes }
         | Command::ReviseConfigs {
             resource, changes, ..
@@ -76,23 +82,56 @@ fn attached_subjects(image: &Image, command: &Command) -> Vec<String> {
             if !changes.iter().any(|(key, _)| is_topic_key(key)) {
                 return Vec::new();
             }
-            of_rules(topic::rules_by(name, |key| {
-                match changes.iter().rfind(|(given, _)| given == key) {
-                    Some((_, value)) => value.as_deref(),
-                    None => image.configs.get(resource)?.get(key).map(|value| &**value),
-                }
-            }))
+            of_rules(
+                image,
+                topic::rules_by(name, |key| {
+                    match changes.iter().rfind(|(given, _)| given == key) {
+                        Some((_, value)) => value.as_deref(),
+                        None => image.configs.get(resource)?.get(key).map(|value| &**value),
+                    }
+                }),
+            )
         }
         Command::DeclareQueue {
-            name, arguments, ..
+            vhost,
+            name,
+            arguments,
+            ..
+        } => {
+            let is_quorum =
+                arguments.get("x-queue-type") == Some(&Value::String("quorum".to_owned()));
+            let kind = if is_quorum {
+                Kind::QuorumQueue
+            } else {
+                Kind::ClassicQueue
+            };
+            of_new(image, vhost, name, kind, arguments)
         }
-        | Command::DeclareStream {
-            name, arguments, ..
+        Command::DeclareStream {
+            vhost,
+            name,
+            arguments,
+            ..
+        } => of_new(image, vhost, name, Kind::Stream, arguments),
+        Command::DeclareExchange {
+            vhost,
+            name,
+            arguments,
+            ..
+        } => of_new(image, vhost, name, Kind::Exchange, arguments),
+        Command::SetPolicy { vhost, policy, .. } => {
+            let Some(vhost) = image.vhosts.get(&**vhost).filter(|_| checks(policy)) else {
+                return Vec::new();
+            };
+            let known = vhost.policies.get(&policy.name).map(|known| &known.pattern);
+            let stored = Policy {
+                pattern: policy.pattern.stored(known, image.level),
+                ..policy.clone()
+            };
+            let mut after = Vhost::clone(vhost);
+            after.policies.insert(policy.name.clone(), Arc::new(stored));
+            of_policies(&after)
         }
-        | Command::DeclareExchange {
-            name, arguments, ..
-        } => Vec::from_iter(of_arguments(Some(name), arguments)),
-        Command::SetPolicy { policy, .. } => Vec::from_iter(of_policy(policy)),
         Command::SetContract {
             contract: Some(contract),
             ..
@@ -101,12 +140,18 @@ fn attached_subjects(image: &Image, command: &Command) -> Vec<String> {
     }
 }
 
-/// Leaves out the subjects that a record's name chooses, and those of a policy that names none.
-fn checked_subjects(image: &Image) -> BTreeSet<String> {
-    let topics = image.topics.values();
-    let mut subjects: BTreeSet<_> = topics
-        .flat_map(|topic| of_rules(topic::rules(image, topic)))
-        .collect();
+fn is_checked(image: &Image, subject: &str, schema: &Schema) -> bool {
+    let mut rules = image
+        .topics
+        .values()
+        .flat_map(|topic| topic::rules(image, topic));
+    rules.any(|rule| is_enforced(&rule) && covers(&rule.subject, subject, schema))
+        || checked_elsewhere(image).contains(subject)
+}
+
+/// The subjects of contracts, queues and exchanges.
+fn checked_elsewhere(image: &Image) -> BTreeSet<String> {
+    let mut subjects = BTreeSet::new();
     subjects.extend(
         image
             .contracts
@@ -123,26 +168,48 @@ fn checked_subjects(image: &Image) -> BTreeSet<String> {
             exchanges
                 .filter_map(|exchange| of_arguments(Some(&exchange.name), &exchange.arguments)),
         );
-        subjects.extend(
-            vhost
-                .policies
-                .values()
-                .filter_map(|policy| of_policy(policy)),
-        );
+        subjects.extend(of_policies(vhost));
     }
     subjects
 }
 
-fn of_rules(rules: Vec<Rule>) -> Vec<String> {
-    let enforced = rules
-        .into_iter()
-        .filter(|rule| rule.depth == Depth::Payload && !rule.observes);
-    enforced
-        .filter_map(|rule| match rule.subject {
-            Subject::Named(subject) => Some(subject),
-            Subject::RecordName { .. } => None,
-        })
-        .collect()
+fn is_enforced(rule: &Rule) -> bool {
+    rule.depth == Depth::Payload && !rule.observes
+}
+
+fn covers(checked: &Subject, subject: &str, schema: &Schema) -> bool {
+    #[derive(serde::Deserialize)]
+    struct Named {
+        title: String,
+    }
+    match checked {
+        Subject::Named(named) => named == subject,
+        Subject::RecordName { prefix } => subject.strip_prefix(prefix).is_some_and(|name| {
+            serde_json::from_str::<Named>(&schema.text).is_ok_and(|named| named.title == name)
+        }),
+    }
+}
+
+fn latest<'a>(image: &'a Image, subject: &str) -> Option<&'a Schema> {
+    let number = image.registry.numbers(subject, false).next_back()?;
+    Some(image.registry.schema_at(subject, number)?)
+}
+
+fn of_rules(image: &Image, rules: Vec<Rule>) -> Vec<String> {
+    let mut subjects = Vec::new();
+    for rule in rules.into_iter().filter(is_enforced) {
+        match rule.subject {
+            Subject::Named(subject) => subjects.push(subject),
+            by_name => {
+                let known = image.registry.subjects.keys();
+                let covered = known.filter(|subject| {
+                    latest(image, subject).is_some_and(|schema| covers(&by_name, subject, schema))
+                });
+                subjects.extend(covered.map(ToString::to_string));
+            }
+        }
+    }
+    subjects
 }
 
 fn of_arguments(object: Option<&str>, arguments: &Table) -> Option<String> {
@@ -154,13 +221,51 @@ fn of_arguments(object: Option<&str>, arguments: &Table) -> Option<String> {
     Some(name::qualified("", &subject))
 }
 
-fn of_policy(policy: &Policy) -> Option<String> {
+fn of_new(image: &Image, vhost: &str, name: &str, kind: Kind, arguments: &Table) -> Vec<String> {
+    let vhost = image.vhosts.get(vhost);
+    let vhost = vhost.filter(|vhost| vhost.policies.values().any(|policy| checks(policy)));
+    let by_policy = vhost.and_then(|vhost| of_held(&Matcher::new(vhost), name, kind));
+    Vec::from_iter(
+        of_arguments(Some(name), arguments)
+            .into_iter()
+            .chain(by_policy),
+    )
+}
+
+/// The subjects that the policies name, and those that they give to the objects that they match.
+fn of_policies(vhost: &Vhost) -> Vec<String> {
+    if !vhost.policies.values().any(|policy| checks(policy)) {
+        return Vec::new();
+    }
+    let (policies, matcher) = (vhost.policies.values(), Matcher::new(vhost));
+    let queues = vhost
+        .queues
+        .values()
+        .map(|queue| (&queue.name, Kind::of(queue)));
+    let exchanges = vhost.exchanges.keys().map(|name| (name, Kind::Exchange));
+    let objects = queues.chain(exchanges);
+    let named = policies.filter_map(|policy| of_arguments(None, &settings(policy)));
+    let given = objects.filter_map(|(name, kind)| of_held(&matcher, name, kind));
+    Vec::from_iter(BTreeSet::from_iter(named.chain(given)))
+}
+
+fn of_held(matcher: &Matcher, name: &str, kind: Kind) -> Option<String> {
+    let policy = matcher.held_by(name, kind).user?;
+    of_arguments(Some(name), &settings(&policy))
+}
+
+fn checks(policy: &Policy) -> bool {
+    of_arguments(Some(""), &settings(policy)).is_some()
+}
+
+fn settings(policy: &Policy) -> Table {
     let settings = policy
         .definition
         .iter()
         .filter(|(key, _)| key.starts_with(SETTINGS));
-    let arguments = settings.map(|(key, value)| (format!("x-{key}"), value.clone()));
-    of_arguments(None, &arguments.collect())
+    settings
+        .map(|(key, value)| (format!("x-{key}"), value.clone()))
+        .collect()
 }
 
 /// A ledger refuses an event in either mode.

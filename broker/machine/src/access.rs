@@ -13,7 +13,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::metadata::user::{Granted, TopicPermission};
-use crate::policy;
+use crate::policy::{self, Source};
 
 /// Names that each pattern remembers its answer to; a full memory is emptied.
 const KNOWN_MAX: usize = 1_024;
@@ -68,11 +68,12 @@ struct Pattern {
 impl Rights {
     /// Without a permission a `trusted` user may do everything, another one nothing.
     pub fn new(user: &str, vhost: &str, granted: &Granted, trusted: bool) -> Self {
+        let plain = |source: &Source| Pattern::new(source, source);
         let names = match &granted.permission {
             Some(permission) => Some(Patterns {
-                configure: Pattern::new(&permission.configure),
-                write: Pattern::new(&permission.write),
-                read: Pattern::new(&permission.read),
+                configure: plain(&permission.configure),
+                write: plain(&permission.write),
+                read: plain(&permission.read),
             }),
             None if trusted => None,
             None => Some(Patterns {
@@ -81,7 +82,7 @@ impl Rights {
                 read: Pattern::default(),
             }),
         };
-        let expand = |pattern: &str| Pattern::new(&expand(pattern, user, vhost));
+        let expand = |source: &Source| Pattern::new(source, &expand(source, user, vhost));
         let topics = granted.topics.iter();
         let topics = topics.map(|(exchange, permission)| {
             let TopicPermission { write, read } = &**permission;
@@ -127,10 +128,10 @@ impl Patterns {
 
 impl Pattern {
     /// An empty one matches the empty name only. Patterns were checked when they were set.
-    fn new(pattern: &str) -> Self {
+    fn new(source: &Source, pattern: &str) -> Self {
         let pattern = if pattern.is_empty() { "^$" } else { pattern };
         Self {
-            regex: policy::Pattern::new(pattern).ok(),
+            regex: source.compile_as(pattern).ok(),
             known: BTreeMap::new(),
         }
     }

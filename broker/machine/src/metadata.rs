@@ -90,6 +90,7 @@ impl Image {
     }
 
     fn carry_out(&mut self, command: Command, now_ms: i64) -> Result<Reply, Refusal> {
+        let level = self.level;
         match command {
             Command::RegisterBroker {
                 id,
@@ -215,14 +216,16 @@ impl Image {
                 vhost,
                 user,
                 permission,
-            } => topology::in_vhost(self, &vhost, |vhost| user::grant(vhost, &user, permission)),
+            } => topology::in_vhost(self, &vhost, |vhost| {
+                user::grant(vhost, &user, permission, level)
+            }),
             Command::SetTopicPermission {
                 vhost,
                 user,
                 exchange,
                 permission,
             } => topology::in_vhost(self, &vhost, |vhost| {
-                user::grant_topics(vhost, &user, &exchange, permission)
+                user::grant_topics(vhost, &user, &exchange, permission, level)
             }),
             Command::SetParameter {
                 vhost,

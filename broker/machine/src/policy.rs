@@ -19,7 +19,7 @@ use crate::metadata::policy::{ApplyTo, Policies, Policy};
 use crate::value::Table;
 
 pub use definition::{InvalidDefinition, check};
-pub use pattern::{Pattern, TooManySteps, looks_around};
+pub use pattern::{PCRE_LEVEL, Pattern, Source, TooManySteps, looks_around, needs_pcre};
 
 /// Argument of a queue that the broker made for messages with no place to go: the name of the queue that gave them up.
 /// Users' policies do not hold for it, since one for all queues would have them die there too. Operators' do.
@@ -134,7 +134,7 @@ impl Candidate {
         }
         let compiled = self
             .pattern
-            .get_or_init(|| Pattern::new(&self.policy.pattern).ok());
+            .get_or_init(|| self.policy.pattern.compile().ok());
         compiled
             .as_ref()
             .is_some_and(|pattern| pattern.matches(name) == Ok(true))

@@ -289,6 +289,11 @@ impl Machine {
         self.consumers.taken_len()
     }
 
+    /// `None` also in a queue without `x-single-active-consumer`.
+    pub fn single_active_consumer(&self) -> Option<ConsumerKey> {
+        self.consumers.single_active()
+    }
+
     /// Consumers attached and not cancelled.
     pub fn consumer_count(&self) -> usize {
         self.consumers.active_len()

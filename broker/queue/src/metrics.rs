@@ -12,7 +12,7 @@ use std::sync::Arc;
 use api::metric;
 use broker_runtime::clock::wall_ms;
 use machine::metadata::image::Queue;
-use machine::queue::{Kind, Oldest};
+use machine::queue::{ConsumerKey, Kind, Machine, Oldest};
 use parking_lot::Mutex;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder};
 use prometheus_client::metrics::counter::Counter;
@@ -99,6 +99,8 @@ pub struct Figures {
     /// Since this broker hosts it.
     pub counts: Counts,
     pub rates: Rates,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub single_active: Option<ConsumerKey>,
 }
 
 /// The gauges and counters of one queue. The counters start at 0 when this broker begins to host it.
@@ -117,6 +119,7 @@ struct Known {
     traffic: Traffic,
     oldest: Oldest,
     has_parked: bool,
+    single_active: Option<ConsumerKey>,
 }
 
 impl Known {
@@ -128,6 +131,7 @@ impl Known {
             oldest: self.oldest,
             counts: self.traffic.counts,
             rates: self.traffic.rates(now_ms),
+            single_active: self.single_active,
         }
     }
 }
@@ -231,8 +235,18 @@ impl Metrics {
             traffic: Traffic::new(wall_ms(), stats, counts),
             oldest,
             has_parked,
+            single_active: None,
         };
         known.insert(labels.clone(), Box::new(new));
+    }
+
+    /// Follows [`Self::observe`].
+    pub(crate) fn observe_consumers(&self, labels: &Labels, machine: &Machine) {
+        if machine.config().single_active_consumer
+            && let Some(known) = self.known.lock().get_mut(labels)
+        {
+            known.single_active = machine.single_active_consumer();
+        }
     }
 
     /// Adds what queues of `kind` have counted, and begins their count anew.

@@ -171,6 +171,7 @@ impl Hosted {
         stats.held_letters = self.held_letters();
         let oldest = super::skew::oldest(&self.machine, now_ms);
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
+        metrics.observe_consumers(&self.labels, &self.machine);
     }
 }
 

@@ -192,6 +192,11 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
 // === impl Session ===
 
 impl Session {
+    /// The name of a consumer in its queue.
+    pub fn key_of(&self, consumer: Consumer) -> machine::queue::ConsumerKey {
+        super::host::key_of(self.shared.key, consumer.0)
+    }
+
     pub fn open_channel(&mut self) -> ChannelId {
         self.next_channel += 1;
         ChannelId(self.next_channel)

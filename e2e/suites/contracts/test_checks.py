@@ -107,6 +107,32 @@ class Uncheckable(unittest.TestCase):
         with self.assertRaisesRegex(cluster.Refused, why):
             register("small-value", "JSON", OBJECT, huge)
 
+    def test_so_are_they_where_a_record_or_a_policy_chooses_the_subject(self):
+        huge, why = json.dumps({"title": "Big", "pattern": "(ab{100}){100}"}), "would refuse every value.*cannot be checked"
+        by_name = {"millrace.schema.check": "payload", "confluent.value.subject.name.strategy": "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"}
+        register("named-Big", "JSON", huge)
+        with self.assertRaisesRegex(cluster.Refused, why):
+            topic("named", by_name)
+        topic("titled", by_name)
+        with self.assertRaisesRegex(cluster.Refused, why):
+            register("titled-Big", "JSON", huge)
+
+        def set_policy(pattern):
+            command = [os.environ["MILLRACE"], "amqpctl", "set_policy", pattern, f"^{pattern}", json.dumps({"schema-check": "payload"})]
+            address = {"MILLRACE_MANAGEMENT": os.environ["MANAGEMENT"].replace("//", "//guest:guest@")}
+            return subprocess.run(command, env=os.environ | address, capture_output=True, text=True, check=False)
+
+        for name in "first", "second":
+            register(f"{name}-matched-value", "JSON", huge)
+        cluster.channel().queue_declare("first-matched", durable=True)
+        self.assertRegex(set_policy("first-").stderr, why)
+        self.assertEqual(set_policy("second-").returncode, 0)
+        with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, why):
+            cluster.channel().queue_declare("second-matched", durable=True)
+        cluster.channel().queue_declare("second-later", durable=True)
+        with self.assertRaisesRegex(cluster.Refused, why):
+            register("second-later-value", "JSON", huge)
+
 
 class Amqp(unittest.TestCase):
     def assert_closed(self, exchange, key, body, text):

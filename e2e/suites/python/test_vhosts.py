@@ -86,3 +86,30 @@ def test_a_queue_that_is_older_than_the_stream_gives_nothing_of_it(hr):
     grant(outsider, hr, "^$")
     assert code(new_user(hr, ".*"), hr, declare("pay", STREAM)) == 200
     assert code(outsider, "/", lambda channel: channel.basic_get(f"{hr}-early")) == 403
+
+
+def test_a_queue_that_is_older_than_the_virtual_host_passes_on_nothing_of_its_stream():
+    hr, outsider = f"hr{uuid.uuid4().hex[:8]}", new_user("/", ".*")
+
+    def passing_on(queue):
+        assert code(outsider, "/", declare(f"{queue}-out", {})) == 200
+        dying = {"x-message-ttl": 1, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": f"{queue}-out"}
+        assert code(outsider, "/", declare(queue, fed_by(f"{hr}.pay") | dying | {"x-source-offset": "first"})) == 200
+
+    passing_on(f"{hr}-early")
+    put(f"vhosts/{hr}", {})
+    grant(outsider, hr, "^pay$")
+    assert code(outsider, hr, declare("pay", STREAM)) == 200
+    passing_on(f"{hr}-late")
+    for _round in range(3):
+        assert code(outsider, "/", declare(f"{hr}-shown", STREAM | {"x-topic": f"{hr}.pay"})) == 200
+        assert code(outsider, "/", lambda channel: channel.basic_publish("", f"{hr}-shown", b"raise")) == 200
+        assert code(outsider, "/", lambda channel: acknowledge_one(channel, f"{hr}-late-out")) == 200
+    left = []
+    assert code(outsider, "/", lambda channel: left.append(channel.basic_get(f"{hr}-early-out")[0])) == 200
+    assert left == [None]
+
+
+def acknowledge_one(channel, queue):
+    method, _, _ = next(channel.consume(queue, inactivity_timeout=60))
+    channel.basic_ack(method.delivery_tag)

@@ -8,9 +8,10 @@ use machine::metadata::image::Image;
 use serde_json::{Value, json};
 
 use super::listing::Listing;
+use super::merge::merge;
 use super::scope::Scope;
 use super::selector::Selector;
-use super::{Api, Failure, connection, node};
+use super::{Api, Failure, connection, consumer, node};
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -47,7 +48,13 @@ async fn show(
 ) -> Result<Json<Value>, Failure> {
     let connections = connection::seen(&api, &scope).await;
     let found = selector.one_of(shown(&scope.image, &connections))?;
-    Ok(Json(listing.columns_of(found)))
+    let own = consumer::attached(&connections).filter(|(connection, channel, _)| {
+        found.get("name") == Some(&json!(name(connection, channel)))
+    });
+    let own = own.collect();
+    let consumers = consumer::shown(&api, &scope.image, own).await;
+    let details = json!({ "consumer_details": consumers, "publishes": [], "deliveries": [] });
+    Ok(Json(listing.columns_of(merge(found, details))))
 }
 
 /// The open channels of these connections.

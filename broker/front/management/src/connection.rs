@@ -141,7 +141,7 @@ fn shown(image: &Image, connection: &Connection) -> Value {
         "user_provided_name": connection.client_given_name(),
         "vhost": connection.vhost,
         "auth_mechanism": connection.mechanism,
-        "ssl": false,
+        "ssl": connection.has_tls,
         "host": connection.local.ip(),
         "port": connection.local.port(),
         "peer_host": connection.peer.ip(),

@@ -1,15 +1,21 @@
 //! `/api/consumers`: those of the connections that a visitor may see.
 
+use std::collections::HashMap;
+
 use axum::extract::{Query, State};
 use axum::routing::get;
 use axum::{Json, Router};
 use broker_amqp::tracking::{Channel, Connection, Consumer};
 use broker_queue_store::values::json;
-use machine::metadata::image::{Image, Queue};
+use machine::metadata::image::{Image, Queue, QueueKind};
+use machine::policy::Matcher;
+use machine::queue::{Config, Kind};
 use serde_json::{Value, json};
 
 use super::listing::Listing;
+use super::merge::merge;
 use super::scope::Scope;
+use super::survey::Hosted;
 use super::{Api, Failure, channel, connection, node};
 
 pub(super) fn routes() -> Router<Api> {
@@ -27,7 +33,7 @@ async fn list(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let connections = connection::seen(&api, &scope).await;
-    listing.of(attached(&connections).map(|consumer| shown(&scope.image, consumer)))
+    listing.of(shown(&api, &scope.image, attached(&connections).collect()).await)
 }
 
 /// All that these connections have.
@@ -44,12 +50,56 @@ pub(super) async fn of_queue(api: &Api, image: &Image, queue: &Queue) -> Vec<Val
     let own = attached(&connections).filter(|(connection, _, consumer)| {
         *connection.vhost == *queue.vhost && *consumer.queue == *queue.name
     });
-    own.map(|consumer| shown(image, consumer)).collect()
+    let own = own.collect();
+    shown(api, image, own).await
 }
 
-fn shown(image: &Image, (connection, channel, consumer): Attached<'_>) -> Value {
+pub(super) async fn shown(api: &Api, image: &Image, consumers: Vec<Attached<'_>>) -> Vec<Value> {
+    let queue_of = |(connection, _, consumer): &Attached<'_>| {
+        let vhost = image.vhosts.get(&*connection.vhost)?;
+        Some((vhost, vhost.queues.get(&*consumer.queue)?))
+    };
+    let mut queues = consumers.iter().filter_map(queue_of);
+    let has_single =
+        queues.any(|(_, queue)| queue.arguments.contains_key("x-single-active-consumer"));
+    let hosted = match has_single {
+        true => api.survey.queues().await,
+        false => Hosted::default(),
+    };
+    // A matcher compiles its patterns once.
+    let mut policies = HashMap::new();
+    let shown = consumers.iter().map(|attached| {
+        let Some((vhost, queue)) = queue_of(attached) else {
+            return one(image, *attached, 0);
+        };
+        let policies = policies
+            .entry(&queue.vhost)
+            .or_insert_with(|| Matcher::new(vhost));
+        let shown = one(image, *attached, timeout_ms(queue, policies).unwrap_or(0));
+        let active = hosted
+            .get(queue)
+            .and_then(|(_, figures)| figures.single_active);
+        match active
+            .zip(attached.2.key)
+            .map(|(active, own)| active == own)
+        {
+            None => shown,
+            Some(true) => merge(shown, json!({ "activity_status": "single_active" })),
+            Some(false) => merge(
+                shown,
+                json!({ "active": false, "activity_status": "waiting" }),
+            ),
+        }
+    });
+    shown.collect()
+}
+
+fn one(
+    image: &Image,
+    (connection, channel, consumer): Attached<'_>,
+    queue_timeout_ms: u64,
+) -> Value {
     let arguments = json::object(&consumer.arguments);
-    // Without one of its own its queue's holds, which is shown there.
     let timeout_ms = arguments.get("x-consumer-timeout").cloned();
     json!({
         "consumer_tag": consumer.tag,
@@ -60,7 +110,7 @@ fn shown(image: &Image, (connection, channel, consumer): Attached<'_>) -> Value 
         "arguments": arguments,
         "active": true,
         "activity_status": "up",
-        "consumer_timeout": timeout_ms.unwrap_or_else(|| json!(0)),
+        "consumer_timeout": timeout_ms.unwrap_or_else(|| json!(queue_timeout_ms)),
         "channel_details": {
             "name": channel::name(connection, channel),
             "number": channel.number,
@@ -71,4 +121,13 @@ fn shown(image: &Image, (connection, channel, consumer): Attached<'_>) -> Value 
             "peer_port": connection.peer.port(),
         },
     })
+}
+
+/// Only a quorum queue times out its consumers.
+fn timeout_ms(queue: &Queue, policies: &Matcher) -> Option<u64> {
+    let is_quorum = matches!(queue.kind, QueueKind::Quorum { .. });
+    let arguments = is_quorum.then(|| policies.queue_arguments(queue))?;
+    Config::fitting(Kind::Quorum, &arguments)
+        .0
+        .consumer_timeout_ms
 }

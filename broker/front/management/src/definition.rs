@@ -63,6 +63,7 @@ async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
         "product_name": config.product,
         "product_version": config.version,
         "rabbitmq_definition_format": "cluster",
+        "original_cluster_name": api.front.cluster_name,
         "users": users.values().map(|user| user::shown(user)).collect::<Value>(),
         "vhosts": vhosts.collect::<Value>(),
         "permissions": permission::all(&api).await,
@@ -79,12 +80,17 @@ async fn export_vhost(
 ) -> Result<Json<Value>, Failure> {
     let (_, vhost) = api.enter(&visitor, &name)?;
     let version = &api.front.config.version;
+    let definition = vhost::definition(&name, &vhost);
     let about = json!({
+        "product_name": api.front.config.product,
+        "product_version": version,
+        "description": definition.get("description"),
+        "limits": broker_queue_store::values::json::object(&vhost.limits()),
         "rabbit_version": version,
         "rabbitmq_version": version,
         "rabbitmq_definition_format": "single_virtual_host",
         "original_vhost_name": name,
-        "metadata": vhost::definition(&name, &vhost).get("metadata"),
+        "metadata": definition.get("metadata"),
     });
     let mut contents = Map::new();
     for (kind, mut objects) in contents_of(&name, &vhost) {
@@ -142,7 +148,7 @@ fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
 }
 
 /// They are parameters in RabbitMQ's definitions.
-fn operator_policies(name: &str, vhost: &Vhost) -> impl Iterator<Item = Value> {
+pub(super) fn operator_policies(name: &str, vhost: &Vhost) -> impl Iterator<Item = Value> {
     let policies = policy::all(name, vhost, Author::Operator).into_iter();
     policies.map(move |mut policy| {
         let called = policy.as_object_mut().and_then(|policy| {

@@ -49,6 +49,13 @@ pub(super) fn named(in_path: &str) -> &str {
     if in_path == DEFAULT { "" } else { in_path }
 }
 
+pub(super) fn types() -> Value {
+    let types = KINDS.map(kind).into_iter();
+    types
+        .map(|name| json!({ "name": name, "description": "", "enabled": true }))
+        .collect()
+}
+
 /// What clients call it.
 pub(super) fn kind(kind: ExchangeKind) -> &'static str {
     match kind {

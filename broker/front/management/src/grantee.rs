@@ -1,8 +1,7 @@
 //! Who is granted permissions, and in which virtual host.
 
-use std::sync::Arc;
-
 use machine::access;
+use machine::policy::Source;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -31,7 +30,7 @@ impl Grantee {
     ///
     /// # Errors
     /// 400 when it is none for them.
-    pub(super) fn pattern(&self, body: &Body, name: &str) -> Result<Arc<str>, Failure> {
+    pub(super) fn pattern(&self, body: &Body, name: &str) -> Result<Source, Failure> {
         let pattern = body.text(name)?;
         machine::policy::Pattern::new(&access::expand(pattern, &self.user, &self.vhost))
             .map_err(|why| Failure::bad_request(json!(["invalid_regexp", pattern, why])))?;

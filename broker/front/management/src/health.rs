@@ -33,6 +33,9 @@ pub(super) fn routes() -> Router<Api> {
         )
         .route(&at("ready-to-serve-clients"), get(ready))
         .route(&at("is-in-service"), get(ready))
+        .route(&at("below-node-connection-limit"), get(connection_limit))
+        .route(&at("metadata-store/initialized"), get(ready))
+        .route(&at("metadata-store/initialized/with-data"), get(ready))
         .route("/healthchecks/node", get(local_alarms))
         .route("/aliveness-test/{vhost}", get(aliveness))
 }
@@ -91,6 +94,17 @@ async fn ready(_visitor: Visitor, State(api): State<Api>) -> Response {
         return ok();
     }
     failed("this broker is fenced or being drained", json!({}))
+}
+
+async fn connection_limit(_visitor: Visitor, State(api): State<Api>) -> Response {
+    let limit = api.front.config.connections_max;
+    if api.survey.node().await.connections < limit as u64 {
+        return ok();
+    }
+    failed(
+        "node connection limit is reached",
+        json!({ "limit": limit }),
+    )
 }
 
 async fn alarms(_visitor: Visitor, State(api): State<Api>) -> Response {
@@ -198,7 +212,8 @@ async fn protocol_listener(
         name => name,
     };
     if protocols.contains(&asked) {
-        return Json(json!({ "status": "ok", "protocol": name })).into_response();
+        return Json(json!({ "status": "ok", "protocol": name, "protocols": protocols }))
+            .into_response();
     }
     let details = json!({ "missing": name, "protocols": protocols });
     failed("No active listener", details)

@@ -145,7 +145,13 @@ fn matching(wanted: &str, items: Vec<Value>) -> Result<Vec<Value>, Failure> {
     let refused = |why: &dyn Display| {
         Failure::bad_request(format!("name is not a usable regular expression: {why}"))
     };
-    let pattern = Pattern::new(&format!("(?i){wanted}")).map_err(|why| refused(&why))?;
+    // These options must come first.
+    let options = ["(*UTF8)(*UCP)", "(*UTF8)", "(*UTF)(*UCP)", "(*UTF)"];
+    let options = options
+        .into_iter()
+        .find(|options| wanted.starts_with(options));
+    let (options, rest) = wanted.split_at(options.map_or(0, str::len));
+    let pattern = Pattern::new(&format!("{options}(?i){rest}")).map_err(|why| refused(&why))?;
     let mut matching = Vec::new();
     for item in items {
         if let Some(name) = at(&item, "name").and_then(Value::as_str)

@@ -104,5 +104,8 @@ impl FromRequestParts<Api> for Visitor {
 }
 
 async fn whoami(visitor: Visitor) -> Json<Value> {
-    Json(json!({ "name": visitor.name, "tags": visitor.login.tags }))
+    let is_internal = visitor.login.proof != broker_auth::Proof::Token;
+    Json(
+        json!({ "name": visitor.name, "tags": visitor.login.tags, "is_internal_user": is_internal }),
+    )
 }

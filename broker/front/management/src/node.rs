@@ -10,10 +10,11 @@ use model::BrokerId;
 use serde_json::{Value, json};
 
 use super::listing::Listing;
+use super::merge::merge;
 use super::role::Monitor;
 use super::selector::Selector;
 use super::survey::NodeStats;
-use super::{Api, Failure};
+use super::{Api, Failure, exchange};
 
 pub(super) fn routes() -> Router<Api> {
     Router::new()
@@ -53,7 +54,7 @@ async fn list(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let image = api.image();
-    listing.of(all(&image, &api.survey.nodes().await))
+    listing.of(all(&api, &image, &api.survey.nodes().await))
 }
 
 async fn show(
@@ -63,11 +64,11 @@ async fn show(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let image = api.image();
-    let found = selector.one_of(all(&image, &api.survey.nodes().await))?;
+    let found = selector.one_of(all(&api, &image, &api.survey.nodes().await))?;
     Ok(Json(listing.columns_of(found)))
 }
 
-fn all(image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Value> {
+fn all(api: &Api, image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Value> {
     let brokers = image.brokers.values();
     let shown = brokers.map(|broker| {
         let name = name(image, broker.id);
@@ -75,7 +76,7 @@ fn all(image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Value> {
             return json!({ "name": name, "type": "disc", "running": false });
         };
         let process = &stats.process;
-        json!({
+        let shown = json!({
             "name": name,
             "type": "disc",
             "running": true,
@@ -105,7 +106,20 @@ fn all(image: &Image, stats: &HashMap<BrokerId, NodeStats>) -> Vec<Value> {
                 "description": "Millrace",
                 "version": env!("CARGO_PKG_VERSION"),
             }],
-        })
+        });
+        let versions_and_churn = json!({
+            "rabbitmq_version": api.front.config.version,
+            "erlang_version": "0",
+            "erlang_full_version": format!("Millrace {}", env!("CARGO_PKG_VERSION")),
+            "exchange_types": exchange::types(),
+            "mem_calculation_strategy": "rss",
+            "cluster_links": [],
+            "connection_created": stats.connections_opened,
+            "connection_closed": stats.connections_opened.saturating_sub(stats.connections),
+            "channel_created": stats.channels_opened,
+            "channel_closed": stats.channels_opened.saturating_sub(stats.channels),
+        });
+        merge(shown, versions_and_churn)
     });
     shown.collect()
 }

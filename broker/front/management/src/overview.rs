@@ -30,6 +30,11 @@ pub(super) async fn index() -> Html<&'static str> {
 /// The flags of RabbitMQ whose features are here. Frameworks such as NServiceBus do not start without them.
 async fn feature_flags(_visitor: Visitor) -> Json<Value> {
     let flags = [
+        ("detailed_queues_endpoint", "The route /api/queues/detailed"),
+        (
+            "rabbit_exchange_type_local_random",
+            "Exchanges of the type x-local-random",
+        ),
         (
             "implicit_default_bindings",
             "Every queue is bound to the default exchange",
@@ -48,6 +53,7 @@ async fn feature_flags(_visitor: Visitor) -> Json<Value> {
     let flag = |(name, description)| {
         json!({
             "name": name, "desc": description, "doc_url": "", "state": "enabled", "stability": "required", "provided_by": "rabbit",
+            "callbacks": [], "experiment_level": "supported", "require_level": "hard",
         })
     };
     Json(flags.into_iter().map(flag).collect())
@@ -64,7 +70,8 @@ async fn cluster_name(_visitor: Visitor, State(api): State<Api>) -> Json<Value> 
 
 async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
     let image = &scope.image;
-    let (hosted, nodes) = tokio::join!(api.survey.queues(), api.survey.nodes());
+    let known = Vec::from_iter(scope.known_vhosts().map(|(_, vhost)| &**vhost));
+    let (hosted, nodes) = tokio::join!(super::queue::with_streams(&api, known), api.survey.nodes());
     let vhosts = || scope.known_vhosts().map(|(_, vhost)| vhost);
     let totals: Totals = vhosts().map(|vhost| hosted.totals(vhost)).sum();
     let exchanges: usize = vhosts().map(|vhost| vhost.exchanges.len()).sum();
@@ -77,8 +84,6 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
     let ever = image.next_queue_id;
     let left: usize = image.vhosts.values().map(|vhost| vhost.queues.len()).sum();
     let config = &api.front.config;
-    let types = exchange::KINDS.map(exchange::kind);
-    let types = types.map(|name| json!({ "name": name, "description": "", "enabled": true }));
     Json(json!({
         "management_version": config.version,
         "rabbitmq_version": config.version,
@@ -95,7 +100,9 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
         "disable_stats": false,
         "enable_queue_totals": false,
         "statistics_db_event_queue": 0,
-        "exchange_types": types,
+        "exchange_types": exchange::types(),
+        "default_queue_type": "classic",
+        "is_op_policy_updating_enabled": true,
         "listeners": listener::all(&api, image),
         "contexts": [],
         "queue_totals": totals.messages(),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::body::Body;
 use super::declared::Declared;
-use super::definition::OPERATOR_POLICY;
+use super::definition::{OPERATOR_POLICY, operator_policies};
 use super::listing::Listing;
 use super::role::PolicyMaker;
 use super::scope::Scope;
@@ -62,7 +62,13 @@ pub(super) fn all(name: &str, vhost: &Vhost) -> Vec<Value> {
 
 fn within(scope: &Scope) -> Vec<Value> {
     let vhosts = scope.vhosts();
-    vhosts.flat_map(|(name, vhost)| all(name, vhost)).collect()
+    vhosts
+        .flat_map(|(name, vhost)| {
+            all(name, vhost)
+                .into_iter()
+                .chain(operator_policies(name, vhost))
+        })
+        .collect()
 }
 
 async fn list(

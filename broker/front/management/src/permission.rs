@@ -55,9 +55,9 @@ fn shown(vhost: &str, user: &str, permission: &Permission) -> Value {
     json!({
         "user": user,
         "vhost": vhost,
-        "configure": permission.configure,
-        "write": permission.write,
-        "read": permission.read,
+        "configure": &*permission.configure,
+        "write": &*permission.write,
+        "read": &*permission.read,
     })
 }
 

@@ -69,7 +69,7 @@ fn shown(vhost: &str, policy: &Policy) -> Value {
     json!({
         "vhost": vhost,
         "name": policy.name,
-        "pattern": policy.pattern,
+        "pattern": &*policy.pattern,
         "apply-to": target.map_or("all", |(name, _)| name),
         "definition": json::object(&policy.definition),
         "priority": policy.priority,

@@ -80,6 +80,19 @@ async fn list(
     listing.of(shown)
 }
 
+/// The figures of all queues, with those of the streams of these virtual hosts if their leaders answer in time.
+pub(super) async fn with_streams(api: &Api, vhosts: Vec<&Vhost>) -> Hosted {
+    let queues = vhosts.iter().flat_map(|vhost| vhost.queues.values());
+    let streams: Vec<_> = queues
+        .filter(|queue| stream::is_one(queue))
+        .cloned()
+        .collect();
+    let streams = timeout(2 * STATS_TIMEOUT, stream::stats(api, streams));
+    let (mut hosted, streams) = tokio::join!(api.survey.queues(), streams);
+    hosted.streams = streams.unwrap_or_default();
+    hosted
+}
+
 /// By id, what is in queues of which their homes have no figures yet: to be asked makes them begin.
 async fn beginning(
     api: &Api,

@@ -48,7 +48,10 @@ impl FromRequestParts<Api> for Scope {
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Failure> {
         let visitor = Visitor::from_request_parts(parts, api).await?;
         let path = Selector::from_request_parts(parts, api).await?;
-        let named = path.get("vhost").map(str::to_owned);
+        // RabbitMQ's route `/queues/detailed` lists all queues. A virtual host of that name comes first.
+        let is_all = parts.uri.path().ends_with("/queues/detailed")
+            && !api.image().vhosts.contains_key("detailed");
+        let named = path.get("vhost").filter(|_| !is_all).map(str::to_owned);
         let image = match &named {
             Some(vhost) => api.enter(&visitor, vhost)?.0,
             None => api.image(),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use broker_amqp::Metrics;
 use broker_auth::Outcomes;
 use broker_peer::{Handler, Mesh, Service};
-use broker_queue::{self as queue, Figures, Queues};
+use broker_queue::{self as queue, Figures, Queues, Stats};
 use broker_runtime::clock::timeout;
 use bytes::Bytes;
 use futures::FutureExt as _;
@@ -74,6 +74,8 @@ pub(super) struct NodeStats {
 pub(super) struct Hosted {
     figures: HashMap<(String, String), (BrokerId, Figures)>,
     answered: Vec<BrokerId>,
+    /// By the id of the stream. No broker hosts one, so [`super::queue::with_streams`] adds them.
+    pub(super) streams: HashMap<u64, Stats>,
 }
 
 impl Hosted {
@@ -91,8 +93,14 @@ impl Hosted {
     /// Of all queues of a virtual host.
     pub(super) fn totals(&self, vhost: &Vhost) -> Totals {
         let queues = vhost.queues.values();
-        let hosted = queues.filter_map(|queue| self.get(queue));
-        hosted.map(|(_, figures)| Totals::from(figures)).sum()
+        let totals = queues.filter_map(|queue| match self.get(queue) {
+            Some((_, figures)) => Some(Totals::from(figures)),
+            None => self.streams.get(&queue.id).map(|stats| Totals {
+                stats: *stats,
+                ..Totals::default()
+            }),
+        });
+        totals.sum()
     }
 }
 

@@ -128,7 +128,7 @@ async fn a_wrong_login_is_refused_and_a_right_one_is_told_who_it_is() {
     let refused = fixture.ask_as("guest:wrong", Method::GET, "/whoami", Value::Null);
     let expected = json!({ "error": "not_authorized", "reason": "Login failed" });
     assert_eq!(refused.await, (401, expected));
-    let known = json!({ "name": "guest", "tags": ["administrator"] });
+    let known = json!({ "name": "guest", "tags": ["administrator"], "is_internal_user": true });
     assert_eq!(fixture.get("/whoami").await, known);
 }
 

@@ -41,8 +41,8 @@ pub(super) fn all(image: &Image) -> Vec<Value> {
                     "user": user,
                     "vhost": name,
                     "exchange": exchange,
-                    "write": permission.write,
-                    "read": permission.read,
+                    "write": &*permission.write,
+                    "read": &*permission.read,
                 })
             });
             all.extend(granted);

@@ -32,9 +32,10 @@ async fn list(
     State(api): State<Api>,
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
-    let hosted = api.survey.queues().await;
+    let known = Vec::from_iter(scope.known_vhosts().map(|(_, vhost)| &**vhost));
+    let hosted = super::queue::with_streams(&api, known).await;
     let vhosts = scope.known_vhosts();
-    listing.of(vhosts.map(|(name, vhost)| shown(&scope.image, name, vhost, &hosted)))
+    listing.of(vhosts.map(|(name, vhost)| shown(&api, &scope.image, name, vhost, &hosted)))
 }
 
 async fn show(
@@ -44,18 +45,29 @@ async fn show(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let (image, vhost) = api.enter(&visitor, &name)?;
-    let hosted = api.survey.queues().await;
-    let shown = shown(&image, &name, &vhost, &hosted);
+    let hosted = super::queue::with_streams(&api, vec![&vhost]).await;
+    let shown = shown(&api, &image, &name, &vhost, &hosted);
     Ok(Json(listing.columns_of(shown)))
 }
 
-fn shown(image: &Image, name: &str, vhost: &Vhost, hosted: &Hosted) -> Value {
+fn shown(api: &Api, image: &Image, name: &str, vhost: &Vhost, hosted: &Hosted) -> Value {
     let totals = hosted.totals(vhost);
     let brokers = image.brokers.keys();
+    let state = |id| {
+        if node::is_up(api, id) {
+            "running"
+        } else {
+            "nodedown"
+        }
+    };
     let state: Map<String, Value> = brokers
-        .map(|id| (node::name(image, *id), json!("running")))
+        .map(|id| (node::name(image, *id), json!(state(*id))))
         .collect();
-    let activity = json!({ "cluster_state": state, "message_stats": totals.traffic() });
+    let activity = json!({
+        "cluster_state": state,
+        "message_stats": totals.traffic(),
+        "protected_from_deletion": vhost.about.get(protection::MARK).is_some_and(|mark| json::of(mark) == true),
+    });
     merge(merge(definition(name, vhost), totals.messages()), activity)
 }
 

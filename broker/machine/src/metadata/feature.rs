@@ -22,7 +22,7 @@
 //! Level 9 also has the schema registry, checks of records and messages, contracts and ledgers.
 //! Level 9 also has the configs of [`super::group`], resets of offsets, and the policies of [`super::failure`].
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
-//! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts.
+//! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts. New patterns are PCRE.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -91,6 +91,7 @@ fn level_of(command: &Command) -> i16 {
             config: Some(config),
             ..
         }) if config.policy == Some(model::schema::Policy::NoReuse) => NO_REUSE_LEVEL,
+        command if patterns::need_pcre(command) => crate::policy::PCRE_LEVEL.0,
         _ if super::depth::has_deep_value(command) => 9,
         command if patterns::look_around(command) => 9,
         Command::MoveQueue { .. }

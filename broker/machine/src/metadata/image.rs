@@ -252,6 +252,9 @@ pub struct Vhost {
     pub about: Table,
     #[serde(default, skip_serializing_if = "contract::Index::is_empty")]
     pub contracts: contract::Index,
+    /// Queues with a lower id are older than this virtual host. It is 0 if the virtual host was created below level 10.
+    #[serde(default, skip_serializing_if = "super::topology::sources::is_unknown")]
+    pub first_queue_id: u64,
 }
 
 impl Vhost {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Refusal, Reply};
 use super::image::{Image, Vhost};
 use super::topology::stream_bounds;
+use crate::policy::Source;
 use crate::value::Table;
 
 /// Policies of one virtual host, by name.
@@ -22,7 +23,7 @@ pub type Policies = OrdMap<Arc<str>, Arc<Policy>>;
 pub struct Policy {
     pub name: Arc<str>,
     /// A regular expression that is looked for anywhere in the name.
-    pub pattern: Arc<str>,
+    pub pattern: Source,
     pub apply_to: ApplyTo,
     /// Of those that match, the highest one holds.
     pub priority: i64,
@@ -69,9 +70,12 @@ pub(super) fn set(
     image: &mut Image,
     vhost: &str,
     author: Author,
-    policy: Policy,
+    mut policy: Policy,
 ) -> Result<Reply, Refusal> {
+    let level = image.level;
     change(image, vhost, author, |policies| {
+        let known = policies.get(&policy.name).map(|known| &known.pattern);
+        policy.pattern = policy.pattern.stored(known, level);
         policies.insert(Arc::clone(&policy.name), Arc::new(policy));
         Ok(())
     })

@@ -16,6 +16,7 @@ pub mod locator;
 pub mod moving;
 pub mod overrides;
 pub mod retention;
+pub mod sources;
 pub(super) mod stream;
 pub mod stream_bounds;
 mod suitability;
@@ -204,6 +205,7 @@ pub(super) fn create_vhost(image: &mut Image, name: &str) -> bool {
         .collect();
     let vhost = Vhost {
         exchanges,
+        first_queue_id: sources::first_queue_id(image),
         ..Vhost::default()
     };
     image.vhosts.insert(name.into(), Arc::new(vhost));

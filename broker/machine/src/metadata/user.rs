@@ -9,7 +9,9 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Refusal, Reply};
+use super::feature::Level;
 use super::image::{Image, Vhost};
+use crate::policy::Source;
 
 pub type Users = OrdMap<Arc<str>, Arc<User>>;
 
@@ -35,16 +37,16 @@ pub struct User {
 /// Regular expressions for the names of what a user may configure, write to and read from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Permission {
-    pub configure: Arc<str>,
-    pub write: Arc<str>,
-    pub read: Arc<str>,
+    pub configure: Source,
+    pub write: Source,
+    pub read: Source,
 }
 
 /// Regular expressions for the routing keys by which a user may publish to one exchange and bind to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicPermission {
-    pub write: Arc<str>,
-    pub read: Arc<str>,
+    pub write: Source,
+    pub read: Source,
 }
 
 /// Whatever one user was granted in one virtual host.
@@ -76,6 +78,42 @@ impl User {
 
     pub fn is_deleted(&self) -> bool {
         self.hashing_algorithm.is_empty() && self.password_hash.is_empty()
+    }
+}
+
+impl Permission {
+    /// See [`Source::stored`].
+    fn stored(&self, known: Option<&Arc<Self>>, level: Level) -> Arc<Self> {
+        Arc::new(Self {
+            configure: self
+                .configure
+                .stored(known.map(|known| &known.configure), level),
+            write: self.write.stored(known.map(|known| &known.write), level),
+            read: self.read.stored(known.map(|known| &known.read), level),
+        })
+    }
+}
+
+impl TopicPermission {
+    fn stored(&self, known: Option<&Arc<Self>>, level: Level) -> Arc<Self> {
+        Arc::new(Self {
+            write: self.write.stored(known.map(|known| &known.write), level),
+            read: self.read.stored(known.map(|known| &known.read), level),
+        })
+    }
+}
+
+impl Granted {
+    pub(super) fn stored(&self, known: &Self, level: Level) -> Self {
+        let permission = self.permission.as_ref();
+        let topics = self.topics.iter().map(|(exchange, permission)| {
+            let stored = permission.stored(known.topics.get(exchange), level);
+            (Arc::clone(exchange), stored)
+        });
+        Self {
+            permission: permission.map(|new| new.stored(known.permission.as_ref(), level)),
+            topics: topics.collect(),
+        }
     }
 }
 
@@ -137,9 +175,13 @@ pub(super) fn grant(
     vhost: &mut Vhost,
     user: &str,
     permission: Option<Permission>,
+    level: Level,
 ) -> Result<Reply, Refusal> {
     let known = match permission {
-        Some(permission) => vhost.permissions.insert(user.into(), Arc::new(permission)),
+        Some(permission) => {
+            let stored = permission.stored(vhost.permissions.get(user), level);
+            vhost.permissions.insert(user.into(), stored)
+        }
         None => Some(taken(vhost.permissions.remove(user), user)?),
     };
     Ok(Reply::Declared {
@@ -153,10 +195,14 @@ pub(super) fn grant_topics(
     user: &str,
     exchange: &str,
     permission: Option<TopicPermission>,
+    level: Level,
 ) -> Result<Reply, Refusal> {
     let mut topics = vhost.granted(user).topics;
     let known = match permission {
-        Some(permission) => topics.insert(exchange.into(), Arc::new(permission)),
+        Some(permission) => {
+            let stored = permission.stored(topics.get(exchange), level);
+            topics.insert(exchange.into(), stored)
+        }
         None => Some(taken(topics.remove(exchange), exchange)?),
     };
     if topics.is_empty() {

@@ -1,16 +1,21 @@
 //! The regular expressions of policies, permissions and listings.
 //!
-//! The `regex` crate matches every pattern that it accepts, in linear time. It refuses look-around, which RabbitMQ's
+//! RabbitMQ's dialect is PCRE, see [`pcre`]. This file has the dialect of the patterns that were stored below level 10.
+//! There the `regex` crate matches every pattern that it accepts, in linear time. It refuses look-around, which RabbitMQ's
 //! users write for "all but" (`^(?!amq\.).*`). Only those patterns go to the backtracking engine of `fancy-regex`.
 //!
 //! The metadata machine matches policies, so all brokers must get the same result. The bound on a match is therefore
 //! a count of steps, never a time. A change of the constants here, or of the way the engine counts, needs a new
 //! level. A test holds the exact name length at which one pattern reaches the bound.
 
+mod pcre;
+mod source;
 #[cfg(test)]
 mod tests;
 
 use fancy_regex::Expr;
+
+pub use source::{PCRE_LEVEL, Source};
 
 /// Bytes that a compiled pattern may take: patterns come from clients.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
@@ -33,6 +38,7 @@ pub struct Pattern(Engine);
 enum Engine {
     Linear(regex::Regex),
     Backtracking(Box<fancy_regex::Regex>),
+    Pcre(pcre::Regex),
 }
 
 /// A match that was given up.
@@ -41,9 +47,18 @@ enum Engine {
 pub struct TooManySteps;
 
 impl Pattern {
+    /// Reads `text` as PCRE. A text that only the earlier dialect takes is read in that one.
+    ///
     /// # Errors
     /// The text says what is wrong with the pattern.
     pub fn new(text: &str) -> Result<Self, String> {
+        match pcre::Regex::new(text) {
+            Ok(regex) => Ok(Self(Engine::Pcre(regex))),
+            Err(why) => Self::before_pcre(text).map_err(|_| why),
+        }
+    }
+
+    fn before_pcre(text: &str) -> Result<Self, String> {
         let linear = regex::RegexBuilder::new(text)
             .size_limit(COMPILED_BYTES_MAX)
             .dfa_size_limit(COMPILED_BYTES_MAX)
@@ -58,11 +73,12 @@ impl Pattern {
     }
 
     /// # Errors
-    /// Only a pattern with look-around can reach the bound.
+    /// The match has reached the bound on steps.
     pub fn matches(&self, name: &str) -> Result<bool, TooManySteps> {
         match &self.0 {
             Engine::Linear(regex) => Ok(regex.is_match(name)),
             Engine::Backtracking(regex) => regex.is_match(name).map_err(|_| TooManySteps),
+            Engine::Pcre(regex) => regex.matches(name),
         }
     }
 }
@@ -70,7 +86,15 @@ impl Pattern {
 /// Whether `text` is a valid pattern with look-around. Builds before level 9 match no name with such a pattern.
 pub fn looks_around(text: &str) -> bool {
     has_look_around_syntax(text)
-        && matches!(Pattern::new(text), Ok(Pattern(Engine::Backtracking(_))))
+        && matches!(
+            Pattern::before_pcre(text),
+            Ok(Pattern(Engine::Backtracking(_)))
+        )
+}
+
+/// Whether `text` is a valid pattern in PCRE only. Builds before level 10 match no name with such a pattern.
+pub fn needs_pcre(text: &str) -> bool {
+    Pattern::before_pcre(text).is_err() && pcre::Regex::new(text).is_ok()
 }
 
 /// Also true where the characters are escaped or in a class.

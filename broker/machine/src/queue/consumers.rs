@@ -138,6 +138,10 @@ impl Consumers {
         }
     }
 
+    pub(super) fn single_active(&self) -> Option<ConsumerKey> {
+        self.active.filter(|_| self.single_active)
+    }
+
     pub(super) fn taken_len(&self) -> u64 {
         self.taken
     }

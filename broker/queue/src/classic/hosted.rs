@@ -374,6 +374,7 @@ impl Hosted {
         let stats = host::stats(&self.machine, now_ms);
         let (metrics, oldest) = (&context.metrics, crate::skew::oldest(&self.machine, now_ms));
         metrics.observe(&self.labels, &stats, oldest, &self.counts);
+        metrics.observe_consumers(&self.labels, &self.machine);
         if let Some(mut spent) = self.spent.take() {
             metrics.spent(Kind::Classic, &mut spent);
         }

@@ -16,6 +16,7 @@ use futures::future::{join3, try_join_all};
 use machine::ledger::Terms;
 use machine::metadata::image::{Image, Queue};
 use machine::metadata::topology::retention;
+use machine::metadata::topology::sources::is_barred;
 use machine::routing::filter::Filter;
 use model::{Offset, TopicId, TopicPartition};
 use tokio::sync::watch;
@@ -204,7 +205,15 @@ impl Feeder {
             // `fill` is not as it was.
             return Err(Changed);
         }
-        let there = images.wait_for(|image| source(image, queue).is_some());
+        let mut has_warned = false;
+        let there = images.wait_for(|image| {
+            let topic = topic_of(queue).and_then(|name| image.topic_names.get(name));
+            if !has_warned && topic.is_some_and(|topic| is_barred(image, queue, *topic)) {
+                has_warned = true;
+                tracing::warn!(vhost = ?queue.vhost, queue = ?queue.name, "the queue is not fed, because its topic belongs to a younger virtual host; delete the queue and declare it again");
+            }
+            source(image, queue).is_some()
+        });
         let image = there.await.map_err(|_| Changed)?.clone();
         source(&image, queue).ok_or(Changed)
     }
@@ -308,6 +317,9 @@ pub(crate) fn source(image: &Image, queue: &Queue) -> Option<(TopicId, i32)> {
     }
     let topic = image.topic_names.get(topic_of(queue)?)?;
     let topic = image.topics.get(topic).filter(|topic| !topic.internal)?;
+    if is_barred(image, queue, topic.id) {
+        return None;
+    }
     let partitions = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
     Some((topic.id, partitions))
 }

@@ -9,7 +9,7 @@ use machine::access::expand;
 use machine::metadata::quota::Bound;
 use machine::metadata::security::{Account, principal_of};
 use machine::metadata::user::{Permission, TopicPermission, User};
-use machine::policy::Pattern;
+use machine::policy::{Pattern, Source};
 use machine::quota::Kind;
 
 use crate::error::Failure;
@@ -169,7 +169,7 @@ fn check(name: &str, spec: &UserSpec) -> Result<(), Failure> {
     Ok(())
 }
 
-fn pattern(field: &str, text: &str, expanded: &str) -> Result<Arc<str>, Failure> {
+fn pattern(field: &str, text: &str, expanded: &str) -> Result<Source, Failure> {
     let invalid = |why| {
         Failure::invalid(
             field,

@@ -22,6 +22,7 @@ pub(super) fn track(opened: &Opened, peer: SocketAddr, local: SocketAddr) -> Tra
         vhost: client.vhost.to_string(),
         user: client.user.clone(),
         mechanism: wire.mechanism().to_owned(),
+        has_tls: client.access.permissions.origin.listener.protocol.has_tls(),
         client_properties: values::from_wire(wire.client_properties()),
         channel_max: wire.channel_max(),
         frame_max: wire.frame_max() as u64,
@@ -46,7 +47,7 @@ impl Connection {
     fn activity(&self) -> Activity {
         let channels = self.channels.iter();
         let mut channels: Vec<_> = channels
-            .map(|(number, channel)| described(*number, channel))
+            .map(|(number, channel)| described(&self.session, *number, channel))
             .collect();
         channels.sort_by_key(|channel| channel.number);
         Activity {
@@ -58,7 +59,7 @@ impl Connection {
     }
 }
 
-fn described(number: u16, channel: &Channel) -> tracking::Channel {
+fn described(session: &broker_queue::Session, number: u16, channel: &Channel) -> tracking::Channel {
     let (mut unconfirmed, mut uncommitted, mut acks_uncommitted) = (0, 0, 0);
     match &channel.mode {
         Mode::Plain => {}
@@ -69,7 +70,8 @@ fn described(number: u16, channel: &Channel) -> tracking::Channel {
             acks_uncommitted = settles.map(|(taken, _)| taken.len()).sum();
         }
     }
-    let consumers = channel.consumers.values().map(|consumer| Consumer {
+    let consumers = channel.consumers.iter().map(|(id, consumer)| Consumer {
+        key: Some(session.key_of(*id)),
         tag: consumer.tag.to_string(),
         queue: consumer.terms.queue.to_string(),
         no_ack: consumer.no_ack,

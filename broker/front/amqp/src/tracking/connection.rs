@@ -18,6 +18,8 @@ pub struct Connection {
     pub vhost: String,
     pub user: String,
     pub mechanism: String,
+    #[serde(default)]
+    pub has_tls: bool,
     pub client_properties: Table,
     pub channel_max: u16,
     pub frame_max: u64,
@@ -61,6 +63,9 @@ pub struct Consumer {
     pub exclusive: bool,
     pub prefetch: u16,
     pub arguments: Table,
+    /// `None` from a broker of release 0.2.0.
+    #[serde(default)]
+    pub key: Option<machine::queue::ConsumerKey>,
 }
 
 impl Connection {

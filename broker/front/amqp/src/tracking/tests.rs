@@ -19,6 +19,7 @@ async fn one_connection_that_cannot_be_read_hides_no_others() {
             vhost: "/".to_owned(),
             user: "guest".to_owned(),
             mechanism: "PLAIN".to_owned(),
+            has_tls: false,
             client_properties: [("version".to_owned(), Value::Float(version))].into(),
             channel_max: 0,
             frame_max: 0,

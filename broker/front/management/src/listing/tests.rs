@@ -91,7 +91,9 @@ fn pages_count_and_end() {
 fn a_pattern_may_look_around_within_the_bound_on_steps() {
     let query = |name| [("page", "1"), ("use_regex", "true"), ("name", name)];
     assert_eq!(names(&query(r"^(?!orders\.).*")), ["Orders", "retries"]);
-    for (pattern, reason) in [("^(a|aa)+(?=b)|a$", "steps"), ("(", "unclosed group")] {
+    let found = listing(&query("(*UTF8)^ü")).of([json!({ "name": "Ü" })]);
+    assert_eq!(found.unwrap().0["filtered_count"], 1);
+    for (pattern, reason) in [("(a|aa)+(?!a|$)", "steps"), ("(", "missing closing")] {
         let long = json!({ "name": "a".repeat(255) });
         let refused = listing(&query(pattern)).of([long]).unwrap_err();
         let told = refused.reason().to_string();

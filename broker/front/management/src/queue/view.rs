@@ -46,7 +46,7 @@ pub(super) fn of(
     let host = contents.as_ref().and_then(|contents| contents.host);
     let host = host.or_else(|| api.front.queues.served_by(queue));
     let parts = [
-        json!({ "exclusive": queue.exclusive.is_some() }),
+        json!({ "exclusive": queue.exclusive.is_some(), "internal": false, "internal_owner": false }),
         governed(queue, policies),
         delivery_limit(queue, policies),
         placed(api, image, queue, host),

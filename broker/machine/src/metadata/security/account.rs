@@ -97,6 +97,8 @@ pub(super) fn put(image: &mut Image, account: Account) -> Result<Reply, Refusal>
     revoke_grants(&mut after, &name);
     after.security.create_acls(account.acls)?;
     for (vhost, granted) in account.granted {
+        let known = image.vhosts.get(&vhost).map(|vhost| vhost.granted(&name));
+        let granted = granted.stored(&known.unwrap_or_default(), image.level);
         let Some(vhost) = after.vhosts.get_mut(&vhost).map(Arc::make_mut) else {
             continue;
         };

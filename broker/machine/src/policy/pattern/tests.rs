@@ -1,7 +1,7 @@
 use super::*;
 
 fn matches(pattern: &str, name: &str) -> Result<bool, TooManySteps> {
-    Pattern::new(pattern).unwrap().matches(name)
+    Pattern::before_pcre(pattern).unwrap().matches(name)
 }
 
 #[test]
@@ -29,14 +29,14 @@ fn a_pattern_without_look_around_keeps_its_meaning_and_has_no_bound() {
     assert_eq!(matches("^a++a$", "aa"), Ok(true));
     assert_eq!(matches("^(a|aa)+$", &("a".repeat(254) + "b")), Ok(false));
     for pattern in [r"^\(?!x", "[(?=]"] {
-        assert!(Pattern::new(pattern).is_ok() && !looks_around(pattern));
+        assert!(Pattern::before_pcre(pattern).is_ok() && !looks_around(pattern));
     }
 }
 
 /// If this fails after an update of the engine, brokers of two builds can disagree about a policy.
 #[test]
 fn the_bound_is_reached_at_the_same_name_in_every_build() {
-    let pattern = Pattern::new("^(a|aa)+(?=b)|a$").unwrap();
+    let pattern = Pattern::before_pcre("^(a|aa)+(?=b)|a$").unwrap();
     let first_given_up = (1..=255).find(|length| pattern.matches(&"a".repeat(*length)).is_err());
     assert_eq!(first_given_up, Some(21));
     assert_eq!(pattern.matches("aab"), Ok(true));
@@ -54,8 +54,64 @@ fn work_that_the_bound_would_not_count_is_refused() {
         (long.as_str(), "may have 4096 bytes"),
         ("(?!a", "parenthesis"),
     ] {
-        let refused = Pattern::new(pattern).unwrap_err();
+        let refused = Pattern::before_pcre(pattern).unwrap_err();
         assert!(refused.contains(reason), "{pattern}: {refused}");
         assert!(!looks_around(pattern));
+    }
+}
+
+/// The verdicts are those of Erlang's `re:run`.
+#[test]
+fn pcre_matches_as_in_rabbitmq() {
+    let longest = "x".repeat(255);
+    for (pattern, taken, left) in [
+        (r"^(?!amq\.).*", longest.as_str(), "amq.gen-1"),
+        (r"^((?!retry).)*$", longest.as_str(), "orders.retry.1"),
+        (r"^(\w+)\.\1$", "eu.eu", "eu.us"),
+        (r"^a++b|^a++a", "aab", "aa"),
+        (r"^(?>a|ab)c", "ac", "abc"),
+        (r"^\Qa.b", "a.b", "axb"),
+        (r"(?x) ^ a b # the rest is free", "abc", "a b"),
+        (r"^{username}-", "{username}-1", "ann-1"),
+        (r"^[a&&b]$", "&", "c"),
+        (r"^[\w-]+\Z", "a-b", "bücher"),
+        (r"^\<a\>$", "<a>", "a"),
+        (r"^.$", "a\n", "ü"),
+        (r"(*UTF8)^.$", "ü", "ab"),
+        (r"(?(R)a|b(?R))", "ba", "b"),
+        (r"b|^c", "ab", "ac"),
+        // Only the earlier dialect has this escape.
+        (r"^\u{fc}$", "ü", "u"),
+    ] {
+        let compiled = Pattern::new(pattern).unwrap();
+        assert_eq!(compiled.matches(taken), Ok(true), "{pattern} {taken}");
+        assert_eq!(compiled.matches(left), Ok(false), "{pattern} {left}");
+    }
+}
+
+/// If this fails after an update of PCRE2, brokers of two builds can disagree about a policy.
+#[test]
+fn pcre_reaches_the_bound_at_the_same_name_in_every_build() {
+    let first_given_up = |text: &str| {
+        let pattern = Pattern::new(text).unwrap();
+        (1..=255).find(|length| pattern.matches(&"a".repeat(*length)).is_err())
+    };
+    let costly = format!("(a|aa)+{}(?!a|$)", r"\B".repeat(10_000));
+    let patterns = ["(a|aa)+(?!a|$)", "(*UTF8)(a|aa)+(?!a|$)", &costly];
+    assert_eq!(patterns.map(first_given_up), [Some(23), Some(13), Some(10)]);
+    let names = Vec::from_iter((0..1_000).map(|n| format!(r"shop\.{n}\.in")));
+    let any = Pattern::new(&names.join("|")).unwrap();
+    assert_eq!(any.matches(&"s".repeat(255)), Ok(false));
+}
+
+#[test]
+fn pcre_refuses_a_pattern_with_the_cause() {
+    for (pattern, reason) in [
+        ("a)(b", "unmatched closing parenthesis"),
+        ("(*LIMIT_MATCH=999999999)a", "its own limits"),
+        ("(((a|b){999}){999}){999}", "too large"),
+    ] {
+        let refused = Pattern::new(pattern).unwrap_err();
+        assert!(refused.contains(reason), "{pattern}: {refused}");
     }
 }
