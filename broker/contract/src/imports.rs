@@ -98,13 +98,25 @@ impl<'a> Imports<'a> {
     }
 
     pub(crate) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Refused> {
-        let source = Source {
+        schema::Schema::parse(self.source(text, rules)).map_err(Refused::invalid_schema)
+    }
+
+    /// For a text that a client has sent.
+    pub(crate) fn parse_given(&self, text: &str) -> Result<schema::Schema, Refused> {
+        let source = self.source(text, Rules::Accepted);
+        let parsed = source
+            .check_density()
+            .and_then(|()| schema::Schema::parse(source));
+        parsed.map_err(Refused::invalid_schema)
+    }
+
+    fn source<'b>(&'b self, text: &'b str, rules: Rules) -> Source<'b> {
+        Source {
             format: self.format,
             text,
             imports: &self.found,
             rules,
-        };
-        schema::Schema::parse(source).map_err(Refused::invalid_schema)
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 
 mod avro;
 mod comparison;
+mod density;
 mod json;
 mod payload;
 mod protobuf;

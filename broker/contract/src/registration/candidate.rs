@@ -131,7 +131,7 @@ impl Candidate {
     ) -> Result<Self, Refused> {
         let (format, references) = (given.format()?, given.pinned_references(registry, subject)?);
         let imports = Imports::of(registry, subject, format, &references)?;
-        let parsed = imports.parse(given.schema.as_deref().unwrap_or_default(), Rules::Accepted)?;
+        let parsed = imports.parse_given(given.schema.as_deref().unwrap_or_default())?;
         Ok(Self {
             parsed,
             format,

@@ -47,13 +47,7 @@ pub(super) async fn put(
         submit(&api, request).await?;
     }
     for index in 0..declared.versions.len() {
-        if let Some(request) = compute(&api, &declared, move |declared, registry| {
-            declared.registration(registry, index)
-        })
-        .await??
-        {
-            submit(&api, request).await?;
-        }
+        register(&api, &declared, index).await?;
     }
     let object = compute(&api, &declared, standing).await?;
     let outcome = match before.exists {
@@ -62,6 +56,24 @@ pub(super) async fn put(
         true => Outcome::Altered,
     };
     Ok((Extension(outcome), Json(Put { outcome, object })))
+}
+
+/// A change to the settings of any subject makes a registration stale. It is then judged again.
+async fn register(api: &Api, declared: &Arc<Declared>, index: usize) -> Result<(), Failure> {
+    const ATTEMPTS: usize = 20;
+    for _ in 0..ATTEMPTS {
+        let judge =
+            move |declared: &Declared, registry: &Registry| declared.registration(registry, index);
+        let Some(request) = compute(api, declared, judge).await?? else {
+            return Ok(());
+        };
+        match api.submit(Command::Registry(request)).await? {
+            Reply::Registry(Err(Refusal::Stale)) => {}
+            Reply::Registry(Err(refusal)) => return Err(refused(refusal)),
+            _ => return Ok(()),
+        }
+    }
+    Err(refused(Refusal::Stale))
 }
 
 pub(super) async fn delete(
