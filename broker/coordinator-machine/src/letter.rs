@@ -20,6 +20,8 @@ const MESSAGE: &str = "__dlq.errors.message";
 const REASON: &str = "millrace-reason";
 /// Marks a record of an inbox whose failure the leader of its source partition handles.
 const ORDERED: &str = "millrace-ordered";
+/// Marks a dead letter that was replayed to its group's inbox, and its further retries. The value is its origin.
+const REPLAYED: &str = "millrace-replayed";
 
 /// The headers that [`Facts::stamp`] replaces.
 const OWN: [&str; 11] = [
@@ -162,6 +164,17 @@ impl Facts {
     }
 }
 
+pub fn mark_replayed(record: &mut Record, origin: &Origin) {
+    let headers = &mut record.headers;
+    headers.retain(|(name, _)| name != REPLAYED.as_bytes());
+    headers.push((Bytes::from(REPLAYED), Some(Bytes::from(origin.text()))));
+}
+
+/// False for a marked record that was produced again, because it has another origin then.
+pub fn is_replayed(record: &Record, origin: &Origin) -> bool {
+    last(record, REPLAYED).is_some_and(|mark| mark == origin.text().as_bytes())
+}
+
 /// Spring Kafka appends an origin at each failure, and writes numbers in binary.
 fn spring(record: &Record, choose: for<'a> fn(&'a Record, &str) -> Option<&'a [u8]>) -> Facts {
     let origin = || {
@@ -205,6 +218,10 @@ fn connect(record: &Record) -> Facts {
 }
 
 impl Origin {
+    fn text(&self) -> String {
+        format!("{}:{}:{}", self.topic, self.partition, self.offset)
+    }
+
     fn is_possible(&self) -> bool {
         !self.topic.is_empty() && self.partition >= 0 && (0..i64::MAX).contains(&self.offset)
     }

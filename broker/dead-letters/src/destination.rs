@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use api::admin::LetterAction;
 use broker_coordinator_machine::GroupId;
-use broker_coordinator_machine::letter::{Facts, Origin};
+use broker_coordinator_machine::letter::{Facts, Origin, mark_replayed};
 use broker_runtime::clock::wall_ms;
+use machine::metadata::contract::is_inbox;
 use machine::metadata::failure::{Role, group_of_dead_letters, named, partition_for};
 use machine::metadata::image::{Image, Topic};
 use model::batch::Record;
@@ -129,12 +130,19 @@ impl<'a> Router<'a> {
         Ok(match policy.filter(|policy| !policy.is_share) {
             Some(policy) => {
                 let facts = Facts {
-                    origin,
+                    origin: origin.clone(),
                     group: Some(group.to_string()),
                     attempts: Some(0),
                     ..Facts::default()
                 };
-                again(topic(&image, &policy.name(Role::Inbox))?, facts)
+                let mut copy = again(topic(&image, &policy.name(Role::Inbox))?, facts);
+                let is_of_ledger = source.is_some_and(|source| is_inbox(source.topic));
+                if let (Destination::Topic(.., record), Some(origin)) = (&mut copy, &origin)
+                    && is_of_ledger
+                {
+                    mark_replayed(record, origin);
+                }
+                copy
             }
             None if is_deleted => Destination::Refused(format!(
                 "the source topic no longer has the record; {USE_TO}"

@@ -13,12 +13,14 @@ use broker_coordinator_machine::letter::{Facts, Origin};
 use broker_queue::Queues;
 use broker_queue::ledger::Handle;
 use broker_share::Outcomes;
-use machine::ledger::{Failure, Place, Retry};
-use machine::metadata::failure::Role;
+use machine::ledger::{Event, Failure, Place, Retry};
+use machine::metadata::failure::{Role, named};
+use model::batch::Record;
 use model::{Offset, TopicPartition};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 pub(crate) use self::failures::Failures;
+use crate::counts::COUNT_TIMEOUT;
 use crate::remote::Call;
 use crate::state::{Session, group_key};
 use crate::transfer::STEP_BYTES_MAX;
@@ -130,30 +132,70 @@ impl DeadLetters {
         if end <= offsets.start {
             return Ok(None);
         }
-        let events = run
-            .filter(|record| record.offset.0 < end)
-            .filter_map(|record| {
-                let (facts, offset) = (Facts::of(&record), record.offset.0.unsigned_abs());
-                // The leader of the source decides the deliveries of an ordered group.
-                let is_decided_here =
-                    |origin: &Origin| origin.topic == ledger.inbox() && facts.ordered_in.is_none();
-                let origin = facts
-                    .origin
-                    .as_ref()
-                    .filter(|origin| is_decided_here(origin))?;
-                Some(Retry {
+        let mut events = Vec::new();
+        for record in run.filter(|record| record.offset.0 < end) {
+            let (facts, offset) = (Facts::of(&record), record.offset.0.unsigned_abs());
+            // The leader of the source decides the deliveries of an ordered group.
+            let is_decided_here =
+                |origin: &Origin| origin.topic == ledger.inbox() && facts.ordered_in.is_none();
+            let origin = facts.origin.as_ref();
+            if origin.is_some_and(is_decided_here)
+                && let Some(event) = self.event_of(ledger, record, origin).await?
+            {
+                events.push(Retry {
                     offset,
                     attempt: facts.attempts.unwrap_or(0).unsigned_abs(),
-                    event: ledger.event(record, Some((origin.partition, origin.offset)))?,
-                })
-            });
-        let (end, events) = (
-            place(prefix(source.topic), source.partition, end),
-            events.collect(),
-        );
+                    event,
+                });
+            }
+        }
+        let end = place(prefix(source.topic), source.partition, end);
         Ok(Some(
             ledger.commit_retries(end, events).await?.cast_signed(),
         ))
+    }
+
+    /// The event of a report or a retry. If the member has removed the event's id, the record at its origin has it.
+    async fn event_of(
+        &self,
+        ledger: &Handle,
+        record: Record,
+        origin: Option<&Origin>,
+    ) -> Result<Option<Event>, Error> {
+        let at = origin.map(|origin| (origin.partition, origin.offset));
+        let event = ledger.event(record, at);
+        let (None, Some((partition, offset))) = (&event, at) else {
+            return Ok(event);
+        };
+        let source = named(&self.image(), ledger.inbox())
+            .and_then(|inbox| partitions(inbox).find(|of| of.partition == partition));
+        let Some(source) = source else {
+            return Ok(None);
+        };
+        let mut run = self.leaders().read(source, Offset(offset), 1).await?;
+        let original = run.find(|record| record.offset.0 == offset);
+        Ok(original.and_then(|record| ledger.event(record, at)))
+    }
+
+    /// The records of the retry inbox whose outcome a ledger of the group still awaits. `None` while a broker does not answer.
+    pub async fn undecided_retries(&self, group: &str) -> Option<i64> {
+        let image = self.image();
+        let policy = image.failure_policies.get(group)?;
+        // An ordered group's records are delivered again from their source.
+        let inbox = policy
+            .topic(&image, Role::Inbox)
+            .filter(|_| !policy.holds_in_place());
+        let sources = Vec::from_iter(inbox.into_iter().flat_map(|inbox| partitions(inbox)));
+        let counting = async {
+            let mut count = 0;
+            for source in sources {
+                let first = self.needed_by_ledgers(group, source).await.ok()?;
+                let ends = self.leaders().ends(source).await.ok()?;
+                count += (ends.end.0 - first.max(ends.start.0)).max(0);
+            }
+            Some(count)
+        };
+        timeout(COUNT_TIMEOUT, counting).await.ok()?
     }
 
     /// The offset of the retry inbox from which a ledger of the group still needs the records.

@@ -73,7 +73,7 @@ impl DeadLetters {
                     forward(&image, group, policy, record, is_tier, &starts)?
                 {
                     if let Some(report) = report {
-                        failures.add(report.source.as_ref(), &record);
+                        failures.add(self, report.source.as_ref(), &record).await?;
                     }
                     outgoing.add(destination, record);
                 }

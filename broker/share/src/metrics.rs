@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::Tally;
 use broker_runtime::telemetry::Telemetry;
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
@@ -31,6 +33,8 @@ pub(crate) struct Metrics {
     pub(crate) write_failures: Counter,
     pub(crate) dead_letters: Counter,
     pub(crate) dead_letter_failures: Counter,
+    /// One entry for each partition whose retention waited in the last round.
+    pub(crate) retention_waits: Arc<Mutex<Vec<GroupId>>>,
 }
 
 #[derive(Debug)]
@@ -126,13 +130,19 @@ impl Collector for Gauges {
             )?)?;
         }
 
-        let mut groups: BTreeMap<&str, [u64; 2]> = BTreeMap::new();
+        let mut groups: BTreeMap<&str, [u64; 3]> = BTreeMap::new();
+        let policies = inner.metadata.image().failure_policies.clone();
+        let waits = inner.metrics.retention_waits.lock().clone();
+        // No round runs after the last policy is removed.
+        for group in waits.iter().filter(|group| policies.contains_key(*group)) {
+            groups.entry(group).or_default()[2] += 1;
+        }
         for hosted in &hosted {
             if let Some((locked, archiving)) =
                 hosted.look(|p| (p.locked_records(), p.archiving_records()))
             {
                 let sums = groups.entry(&hosted.group).or_default();
-                *sums = [sums[0] + locked, sums[1] + archiving];
+                *sums = [sums[0] + locked, sums[1] + archiving, sums[2]];
             }
         }
         let by_group = [
@@ -143,6 +153,10 @@ impl Collector for Gauges {
             (
                 "waiting_dead_letters",
                 "Records of a share group whose dead letter is not written yet.",
+            ),
+            (
+                "retention_waiting_partitions",
+                "Partitions whose retention waits for the dead letters of a group.",
             ),
         ];
         for (n, (name, help)) in by_group.into_iter().enumerate() {

@@ -7,7 +7,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use broker_coordinator_machine::GroupId;
-use broker_coordinator_machine::share::NAME_BYTES_MAX;
+use broker_coordinator_machine::share::{NAME_BYTES_MAX, Rules, SharePartition};
 use broker_partition::{Handle, Role};
 use futures::StreamExt;
 use machine::metadata::failure::{guards, named};
@@ -21,6 +21,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MAX: Duration = Duration::from_secs(30);
 const PARTITIONS_AT_ONCE: usize = 64;
 
+type Step = fn(&mut SharePartition, i64, &BTreeMap<i64, Vec<u8>>, &Rules) -> bool;
+
 pub(crate) async fn supervise(inner: Weak<Inner>) {
     let Some(mut images) = inner.upgrade().map(|inner| inner.metadata.watch()) else {
         return;
@@ -33,9 +35,12 @@ pub(crate) async fn supervise(inner: Weak<Inner>) {
         let Some(shares) = inner.upgrade().map(Shares) else {
             return;
         };
-        futures::stream::iter(due(&shares))
-            .for_each_concurrent(PARTITIONS_AT_ONCE, |due| release(&shares, due))
+        let releases = futures::stream::iter(due(&shares)).map(|due| release(&shares, due));
+        let waiting: Vec<_> = releases
+            .buffer_unordered(PARTITIONS_AT_ONCE)
+            .collect()
             .await;
+        *shares.0.metrics.retention_waits.lock() = waiting.into_iter().flatten().collect();
         drop(shares);
         sleep(INTERVAL).await;
     }
@@ -80,6 +85,7 @@ fn due(shares: &Shares) -> Vec<Due> {
     all
 }
 
+/// Returns the group for which retention still waits.
 async fn release(
     shares: &Shares,
     Due {
@@ -87,28 +93,39 @@ async fn release(
         below,
         groups,
     }: Due,
-) {
-    for group in &groups {
-        match timeout(WAIT_MAX, prepare(shares, group, &replica, below.0)).await {
-            // A group without state in the partition has no failed record there.
-            Ok(Ok(()) | Err(Error::NoMembers)) => {}
-            Ok(Err(error)) => {
-                return tracing::debug!(?group, partition = %replica.partition(), %error, "retention waits for a group");
-            }
-            Err(_) => {
-                return tracing::warn!(?group, partition = %replica.partition(), "retention waits until the group's failed records are in its dead-letter topic");
+) -> Option<GroupId> {
+    // Every group goes on reading while one of them makes retention wait.
+    let first = (groups.len() > 1).then_some(SharePartition::expire_failed as Step);
+    for step in first
+        .into_iter()
+        .chain([SharePartition::prepare_deletion as Step])
+    {
+        for group in &groups {
+            match timeout(WAIT_MAX, prepare(shares, group, &replica, below.0, step)).await {
+                // A group without state in the partition has no failed record there.
+                Ok(Ok(()) | Err(Error::NoMembers)) => {}
+                Ok(Err(error)) => {
+                    tracing::debug!(?group, partition = %replica.partition(), %error, "retention waits for a group");
+                    return Some(group.clone());
+                }
+                Err(_) => {
+                    tracing::warn!(?group, partition = %replica.partition(), "retention waits until the group's failed records are in its dead-letter topic");
+                    return Some(group.clone());
+                }
             }
         }
     }
     replica.release_retention(below);
+    None
 }
 
-/// Returns when the group's stored state has no unfinished record below `end`.
+/// Returns when `step` is complete below `end`, and the group's state is stored.
 async fn prepare(
     shares: &Shares,
     group: &GroupId,
     replica: &Handle,
     end: i64,
+    step: Step,
 ) -> Result<(), Error> {
     let hosted = shares.loaded(group, replica).await?;
     let mut changes = hosted.changes.subscribe();
@@ -116,7 +133,7 @@ async fn prepare(
     loop {
         let rules = shares.settings(group).rules;
         let prepared = hosted.change(|partition| {
-            let is_ready = partition.prepare_deletion(end, &names, &rules);
+            let is_ready = step(partition, end, &names, &rules);
             (
                 is_ready,
                 partition.version(),

@@ -123,6 +123,18 @@ groups:
           description: |
             The dead-letter topic of group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} is missing, misnamed,
             not enabled or short of replicas. The group's partitions stall until the dead letters are written.
+      - alert: MillraceRetentionWaiting
+        expr: |
+          last_over_time((max by (namespace, cluster, group) (millrace_share_retention_waiting_partitions))[2m:15s]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/retention-waiting.md
+          dashboard: /d/millrace-group?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}&var-group={{ $labels.group | urlquery }}
+          summary: Retention waits for group {{ $labels.group }}
+          description: |
+            Group {{ $labels.group }} in cluster {{ $labels.namespace }}/{{ $labels.cluster }} has failed records past their topic's retention.
+            The topic grows until they are in the group's dead-letter topic.
       # operator/src/consumer_group/failures.rs has the same default.
       - alert: MillraceGroupDeadLetterOld
         expr: |

@@ -72,6 +72,7 @@ descriptions:
   millrace_share_sessions: Open share sessions.
   millrace_share_state_write_failures_total: Failed attempts to write to `__share_group_state`.
   millrace_share_state_writes_total: Writes to `__share_group_state`.
+  millrace_share_retention_waiting_partitions: Partitions whose retention waits for the dead letters of a group.
   millrace_share_waiting_dead_letters: Records of a share group whose dead letter is not written yet.
   millrace_transaction_ids_evicted_total: Transactional ids that expired early, because their partition's share of `millrace.transaction.bytes` was full.
   millrace_transaction_memory_bytes: Memory of the transactional ids that this broker coordinates.
@@ -142,6 +143,7 @@ descriptions:
   MillraceDiskFullSoon: The trend of the last 6 hours fills a broker's disk within 4 hours. The rule needs 6 hours of history.
   MillraceDriftUncorrected: A resource has had the condition `Drifted` for more than 30 minutes.
   MillraceTransactionHoldsBackGroup: One open transaction has held back the last stable offset of a group's partition for more than 5 minutes.
+  MillraceRetentionWaiting: A topic's retention waits for the dead letters of a group.
   MillraceShareDeadLettersHeld: A share group has dead letters that the broker cannot write.
   MillraceGroupOvertaken: A group's committed offset is below the log start offset, or the group lost records in the last 15 minutes.
   MillraceLagRecordsAboveSLO: A group's lag over its declared topics exceeds `spec.slo.maxLagRecords` of its `ConsumerGroup`.

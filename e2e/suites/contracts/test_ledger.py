@@ -318,7 +318,7 @@ class Member:
     def send(self, *event_ids):
         produce(producer(), self.name, [record(one) | {"key": one} for one in event_ids])
 
-    def handle(self, count, failing=""):
+    def handle(self, count, failing="", reported=None):
         """Handles that many deliveries, and returns their ids."""
         seen = ""
         for _ in range(count):
@@ -326,7 +326,7 @@ class Member:
             seen += json.loads(one.value())["id"]
             if seen[-1] in failing:
                 headers = [*(one.headers() or []), ("millrace-source", f"{one.topic()}:{one.partition()}:{one.offset()}")]
-                produce(producer(), f"{self.name}.failed", [{"key": one.key(), "value": one.value(), "headers": headers}])
+                produce(producer(), f"{self.name}.failed", [{"key": one.key(), "value": reported or one.value(), "headers": headers}])
             self.consumer.commit(one, asynchronous=False)
         return "".join(sorted(seen))
 
@@ -357,6 +357,46 @@ class Retries(unittest.TestCase):
                 self.assertEqual(millrace("dlq", "replay", f"{name}.dlq", "--key", "d").returncode, 0)
                 self.assertEqual(member.handle(1), "d")
                 await_ledger(f"{name}@1", receipts=4, pending=0)
+
+    def test_a_report_without_the_event_gives_no_receipt(self):
+        member = self.member("mangled", ["mangled"], max_attempts=1)
+        member.send("a", "b")
+        self.assertEqual(member.handle(2, failing="a", reported=b"lost"), "ab")
+        self.assertEqual(member.outcomes(2), [("a", "rejected"), ("b", RECORDED)])
+
+    def test_a_replay_that_fails_leaves_a_later_copy_pending(self):
+        member = self.member("twice", ["twice"], max_attempts=1)
+        member.send("a")
+        member.handle(1, failing="a")
+        read("twice.dlq", 1)
+        member.consumer.subscribe(["twice.inbox"])
+        member.send("a")
+        await_ledger("twice@1", pending=1)
+        self.assertEqual(millrace("dlq", "replay", "twice.dlq", "--key", "a").returncode, 0)
+        member.handle(1, failing="a")
+        cluster.until("the second dead letter", lambda: admin("GET", "groups/twice/failures")["counts"]["dead_letters"]["records"] == 1)
+        cluster.until("the end of the report", lambda: admin("GET", "groups/twice/failures")["counts"]["reports"] == 0)
+        member.send("a")
+        self.assertEqual(member.outcomes(2), [("a", "duplicate-or-replay-suppressed"), ("a", "rejected")])
+
+    def test_a_group_is_not_deleted_while_its_ledger_awaits_a_retry(self):
+        member = self.member("leaving", ["leaving"])
+        member.send("a")
+        member.handle(1, failing="a")
+        read("leaving.inbox", 1)
+        cluster.until("the end of the report", lambda: admin("GET", "groups/leaving/failures")["counts"]["reports"] == 0)
+        for path in "groups/leaving/failures", "groups/leaving/failures?delete_topics=true":
+            with self.assertRaisesRegex(Refused, "1 records wait for a retry"):
+                admin("DELETE", path)
+        member.handle(1)
+        await_ledger("leaving@1", receipts=1, pending=0)
+        admin("DELETE", "groups/leaving/failures?delete_topics=true")
+
+    def test_a_ledger_is_refused_for_a_group_that_orders_its_source(self):
+        policy = {"topics": [topic("bypass")], "topic_prefix": "bypass", "dead_letter_topic": "bypass.dlq", "max_held_records": 9}
+        admin("PUT", "groups/bypass/failures", policy | {"max_attempts": 1, "ordered": True})
+        with self.assertRaisesRegex(Refused, "would bypass the ledger"):
+            contract("bypass", [{"name": "bypass", "group": {"id": "bypass", "from": "bypass", "inbox": "bypass.events"}}])
 
     def test_a_parked_event_stays_pending_and_holds_up_no_other_receipt(self):
         policy = {"ordered": True, "max_attempts": 1, "park": {"max_keys": 9, "dead_letter_at_limit": False}}

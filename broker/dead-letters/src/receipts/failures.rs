@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use broker_coordinator_machine::letter::{Facts, Origin};
+use broker_coordinator_machine::letter::{Facts, Origin, is_replayed};
 use broker_queue::ledger::Handle;
 use machine::ledger::{Failure, Place};
 use machine::metadata::failure::{Policy, Role};
@@ -10,7 +10,7 @@ use machine::metadata::image::{Image, Topic};
 use model::batch::Record;
 
 use super::{place, prefix};
-use crate::Error;
+use crate::{DeadLetters, Error};
 
 pub(crate) struct Failures {
     ledgers: Vec<(Handle, Vec<Failure>)>,
@@ -33,9 +33,17 @@ impl Failures {
     }
 
     /// `source` is the delivery that the report names, and `moved` is its retry or its dead letter.
-    pub(crate) fn add(&mut self, source: Option<&Origin>, moved: &Record) {
+    pub(crate) async fn add(
+        &mut self,
+        letters: &DeadLetters,
+        source: Option<&Origin>,
+        moved: &Record,
+    ) -> Result<(), Error> {
         let facts = Facts::of(moved);
         let origin = facts.origin.as_ref();
+        // The first rejection has freed the key. A later copy of the event may hold it now.
+        let holds_key = !origin.is_some_and(|origin| is_replayed(moved, origin));
+        let cause = facts.cause.filter(|_| holds_key);
         for (ledger, failures) in &mut self.ledgers {
             if origin.is_some_and(|origin| origin.topic != ledger.inbox()) {
                 continue;
@@ -49,7 +57,7 @@ impl Failures {
                 };
                 Some(place(topic, source.partition, source.offset))
             });
-            let event = ledger.event(moved.clone(), origin.map(|at| (at.partition, at.offset)));
+            let event = letters.event_of(ledger, moved.clone(), origin).await?;
             failures.extend(event.map(|event| {
                 Failure {
                     event,
@@ -58,10 +66,11 @@ impl Failures {
                         .attempts
                         .map_or(0, |failed| failed.max(1) - 1)
                         .unsigned_abs(),
-                    rejection: facts.cause.map(|cause| cause.name().to_owned()),
+                    rejection: cause.map(|cause| cause.name().to_owned()),
                 }
             }));
         }
+        Ok(())
     }
 
     pub(crate) async fn tell(self) -> Result<(), Error> {

@@ -113,6 +113,12 @@ pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
         .consumers
         .iter()
         .filter(|consumer| image.contracts.consumer(&consumer.id()).is_none());
+    for consumer in new.clone() {
+        let group = consumer.group.as_ref();
+        if let Some(policy) = group.and_then(|group| image.failure_policies.get(&*group.id)) {
+            super::failure::check_ledger(image, consumer, policy)?;
+        }
+    }
     if let Some(group) = new
         .filter_map(|consumer| consumer.group.as_ref())
         .find(|group| !image.topic_names.contains_key(&*group.from))

@@ -147,10 +147,9 @@ impl DryRun {
         group: &str,
         policy: api::admin::FailurePolicy,
     ) -> Result<(), ErrorBody> {
-        self.submit(super::failure::command(
-            group,
-            Some(super::failure::stored(policy)),
-        ))
+        let policy = super::failure::stored(policy);
+        super::failure::check_ledgers(&self.image, group, &policy)?;
+        self.submit(super::failure::command(group, Some(policy)))
     }
 
     fn register(&mut self, request: Option<registry::Request>) -> Result<(), ErrorBody> {

@@ -9,8 +9,11 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use broker_dead_letters::ShareGroupStatus;
+use machine::ledger::OUTCOMES_LEVEL;
 use machine::metadata::command::Command;
+use machine::metadata::contract::Consumer;
 use machine::metadata::failure::{self, Park, Policy, Role};
+use machine::metadata::image::Image;
 use serde::Deserialize;
 
 use super::Api;
@@ -132,7 +135,13 @@ pub(super) async fn delete(
             .counts(&id)
             .await
             .ok_or_else(|| unanswered("count the group's waiting records"))?;
-        let (waiting, keys) = (counts.reports + counts.retries, counts.parked_keys);
+        let undecided = match has_ledger {
+            true => api.parts.dead_letters.undecided_retries(&id).await,
+            false => Some(0),
+        };
+        let undecided = undecided.ok_or_else(|| unanswered("count the group's retries"))?;
+        let waiting = counts.reports + counts.retries + undecided;
+        let keys = counts.parked_keys;
         if waiting + keys > 0 {
             let message = format!(
                 "{waiting} records wait for a retry and {keys} keys are parked; the policy stays until they are handled"
@@ -197,6 +206,34 @@ async fn check_type(api: &Api, id: &str, policy: &Policy) -> Result<(), Failure>
         ErrorCode::Invalid,
         format!("'{id}' is a {is} group; set its type to {fix}"),
     ))
+}
+
+pub(super) fn check_ledgers(image: &Image, id: &str, policy: &Policy) -> Result<(), Failure> {
+    let mut groups = image.contracts.groups().filter(|(_, group)| group.id == id);
+    groups.try_for_each(|(consumer, _)| check_ledger(image, consumer, policy))
+}
+
+/// An ordered group gets the records of the topics that it names, so those of a ledger's source would bypass the ledger.
+pub(super) fn check_ledger(
+    image: &Image,
+    consumer: &Consumer,
+    policy: &Policy,
+) -> Result<(), Failure> {
+    let bypassed = consumer.group.as_ref().filter(|group| {
+        policy.feeds_inbox()
+            && policy.sources.contains(&group.from)
+            && image.level >= OUTCOMES_LEVEL
+    });
+    let Some(group) = bypassed else {
+        return Ok(());
+    };
+    let message = format!(
+        "the records of '{}' would bypass the ledger of {}; an ordered group names the ledger's inbox '{}' as its topic",
+        group.from,
+        consumer.id(),
+        group.inbox
+    );
+    Err(Failure::new(ErrorCode::Invalid, message))
 }
 
 async fn delete_share_state(api: &Api, id: &str) -> Result<(), Failure> {

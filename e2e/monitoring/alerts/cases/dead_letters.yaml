@@ -86,6 +86,20 @@ MillraceQueueDeadLettersHeld:
     millrace_queue_held_letters{$jobs}: 3x6 | 3x3
     firing: [5, 12]
 
+MillraceRetentionWaiting:
+  labels: $main,group="shipping"
+  fires:
+    millrace_share_retention_waiting_partitions{$main,group="shipping"}: _x2 3x10
+    firing: [7, 12]
+  quiet:
+    millrace_share_retention_waiting_partitions{$main,group="shipping"}: 1x2 0x10
+  recovers:
+    millrace_share_retention_waiting_partitions{$main,group="shipping"}: 3x7 0x6
+    firing: [5, 7]
+  leader moves:
+    millrace_share_retention_waiting_partitions{$main,group="shipping"}: 3x2 | 3x8
+    firing: [5, 11]
+
 MillraceShareDeadLettersHeld:
   labels: $main,group="shipping"
   fires:

@@ -21,9 +21,24 @@ impl SharePartition {
         failed.map(|(offset, _)| offset).collect()
     }
 
-    /// Prepares the deletion of the log below `end`. Returns true if that may follow the next write of the state.
-    /// Otherwise the caller asks again, after dead letters are written or with further names.
+    /// As [`Self::expire_failed`], and then gives up the other records below `end`, so that none of them can fail before its deletion.
+    /// If it returns true, the deletion may follow the next write of the state.
     pub fn prepare_deletion(
+        &mut self,
+        end: i64,
+        names: &BTreeMap<i64, Vec<u8>>,
+        rules: &Rules,
+    ) -> bool {
+        let is_ready = self.expire_failed(end, names, rules);
+        if is_ready {
+            self.follow_log_start(end, rules);
+        }
+        is_ready
+    }
+
+    /// Makes dead letters of the failed records below `end`. Returns true if all are written.
+    /// Otherwise the caller asks again, after dead letters are written or with further names.
+    pub fn expire_failed(
         &mut self,
         end: i64,
         names: &BTreeMap<i64, Vec<u8>>,
@@ -41,12 +56,7 @@ impl SharePartition {
             self.held.set(offset, Stage::Dead(cause), 0);
         }
         let first_letter = self.dead_letters().map(|due| due.offsets.start).min();
-        let is_ready = first_letter.is_none_or(|first| first >= end);
-        if is_ready {
-            // None of the other records may fail between now and its deletion.
-            self.follow_log_start(end, rules);
-        }
-        is_ready
+        first_letter.is_none_or(|first| first >= end)
     }
 }
 

@@ -468,6 +468,14 @@ fn a_failure_that_is_reported_late_waits_and_counts_as_an_attempt() {
 }
 
 #[test]
+fn a_group_reads_on_while_retention_waits_for_another() {
+    let mut group = Group::new(b"abc", rules(PARK, 99));
+    let names = std::collections::BTreeMap::new();
+    assert!(group.partition.expire_failed(3, &names, &group.rules));
+    assert_eq!(group.drain(), [0, 1, 2]);
+}
+
+#[test]
 fn parked_records_become_dead_letters_before_retention_and_their_key_stays_parked() {
     let cases = [
         (Resolution::Release, vec![], vec![3]),

@@ -30,7 +30,7 @@ struct Shape {
 
 pub(super) async fn provide(api: &Api, group: &str, policy: &Policy) -> Result<(), Failure> {
     let image = api.image();
-    check_ledgers(&image, group, policy)?;
+    super::check_ledgers(&image, group, policy)?;
     let shape = shape(api, &image, policy)?;
     let mut commands = Vec::new();
     for role in policy.roles() {
@@ -177,21 +177,6 @@ fn initial_configs(shape: &Shape) -> [(&'static str, String); 3] {
         ("segment.bytes", SEGMENT_BYTES),
     ]
     .map(|(key, value)| (key, value.to_string()))
-}
-
-/// An ordered group gets the records of the topics that it names, so those of a ledger's source would bypass the ledger.
-fn check_ledgers(image: &Image, id: &str, policy: &Policy) -> Result<(), Failure> {
-    let mut groups = image.contracts.groups().filter(|(_, group)| group.id == id);
-    let bypassed = groups.find(|(_, group)| policy.sources.contains(&group.from));
-    match bypassed.filter(|_| policy.feeds_inbox() && image.level >= OUTCOMES_LEVEL) {
-        None => Ok(()),
-        Some((consumer, group)) => Err(invalid(format!(
-            "the records of '{}' would bypass the ledger of {}; an ordered group names the ledger's inbox '{}' as its topic",
-            group.from,
-            consumer.id(),
-            group.inbox
-        ))),
-    }
 }
 
 fn shape(api: &Api, image: &Image, policy: &Policy) -> Result<Shape, Failure> {
