@@ -200,13 +200,18 @@ pub struct Registered {
     pub id: i32,
 }
 
+/// The brokers take `:.:NAME` for `NAME` in the default context, unless that would read as another context.
+#[must_use]
+pub fn unqualified(subject: &str) -> &str {
+    let rest = subject.strip_prefix(":.:");
+    rest.filter(|rest| !rest.starts_with(":."))
+        .unwrap_or(subject)
+}
+
 impl Schema {
     #[must_use]
     pub fn subject(&self) -> &str {
-        self.spec
-            .subject
-            .as_deref()
-            .or(self.metadata.name.as_deref())
-            .unwrap_or_default()
+        let stated = self.spec.subject.as_deref();
+        unqualified(stated.or(self.metadata.name.as_deref()).unwrap_or_default())
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use api::admin::{self, ErrorCode, OwnedKind};
 use api::client::Admin;
+use crds::broker_cluster::Tenant;
 use crds::cluster_ref::ClusterRef;
 use crds::condition::{Finding, Summary};
 use crds::consumer_group::{ConsumerGroup, ConsumerGroupStatus, LAG_WITHIN_SLO, Lag, Slo};
@@ -14,9 +15,11 @@ use crds::policy::{AdoptionPolicy, DriftPolicy};
 
 use crate::declared::{
     Applied, Cause, Declared, Gap, History, OnlyIf, Policies, Removal, Report, Surroundings,
+    topic_demands,
 };
 use crate::error::{Doing, Error, found};
 use crate::plan::{self, Facts};
+use crate::tenancy::quota::Demand;
 
 mod failures;
 mod health;
@@ -127,6 +130,19 @@ impl Declared for ConsumerGroup {
 
     fn gap(&self, _: &Observation, _: &Facts) -> Gap {
         Gap::default()
+    }
+
+    async fn demands(
+        &self,
+        seen: &Observation,
+        tenant: &Tenant,
+        around: Surroundings<'_>,
+    ) -> Result<Vec<Demand>, Error> {
+        let Some(policy) = plan::failure::policy(self) else {
+            return Ok(Vec::new());
+        };
+        let names = plan::failure::new_topics(&policy, seen.failures.as_ref());
+        topic_demands("retries", names, &policy.topics, tenant, around.brokers).await
     }
 
     async fn apply(

@@ -45,6 +45,7 @@ pub(crate) mod sweep;
 pub(crate) use claimants::Claimants;
 pub use conditions::is_paused;
 pub(crate) use conditions::{Cause, Health};
+pub(crate) use confinement::{queue_demand, refused_uses, topic_demands};
 pub(crate) use installation::Installation;
 pub(crate) use reconcile::Declarer;
 
@@ -57,6 +58,8 @@ pub(crate) trait Declared: Kind + Footprint {
     const NOUN: &'static str;
     /// Deleting the object revokes access. A rival or a withdrawn allowance therefore does not keep it.
     const GRANTS_ACCESS: bool = false;
+    /// The kind has a [`Self::revoke`] of its own.
+    const AFFECTS_OTHERS: bool = false;
 
     fn cluster_ref(&self) -> &ClusterRef;
 
@@ -85,6 +88,15 @@ pub(crate) trait Declared: Kind + Footprint {
     /// Uses that only the brokers' state shows.
     fn seen_uses(_seen: &Self::Seen) -> Vec<Use> {
         Vec::new()
+    }
+
+    /// Takes from the object in the brokers what `namespace` may not use. See [`crate::tenancy::revocation`].
+    fn revoke(
+        &self,
+        _namespace: &str,
+        _around: Surroundings<'_>,
+    ) -> impl Future<Output = Result<(), Error>> + Send {
+        std::future::ready(Ok(()))
     }
 
     /// What [`Self::apply`] would add to the tenant's quotas.

@@ -11,13 +11,14 @@ use crds::queue::{Queue, QueueStatus};
 
 use crate::declared::{
     Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, make_vhost,
-    managed_by_its_fields,
+    managed_by_its_fields, queue_demand, topic_demands,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::queue::{alteration, declaration, effective};
 use crate::tenancy::quota::Demand;
+use crate::tenancy::{Effect, Footprint, Name};
 
 pub(crate) mod alter;
 mod health;
@@ -52,22 +53,19 @@ impl Declared for Queue {
         tenant: &Tenant,
         around: Surroundings<'_>,
     ) -> Result<Vec<Demand>, Error> {
-        let limit = tenant.quotas.as_ref().and_then(|quotas| quotas.queues);
-        if seen.is_some() || limit.is_none() {
+        if seen.is_some() {
             return Ok(Vec::new());
         }
-        let mut used = 0;
-        for vhost in &tenant.vhosts {
-            let queues = found(around.brokers.queues(vhost).await).doing("list the queues")?;
-            used += queues.unwrap_or_default().len();
-        }
-        Ok(vec![Demand {
-            field: "name",
-            quota: "queues",
-            limit,
-            used,
-            added: 1,
-        }])
+        let topics = self.uses().into_iter().filter_map(|one| match one.name {
+            Name::Topic(topic) | Name::StreamTopic(topic) if one.effect != Effect::Reads => {
+                Some(topic)
+            }
+            _ => None,
+        });
+        let topics = topics.collect();
+        let mut all = topic_demands("type", topics, &[], tenant, around.brokers).await?;
+        all.push(queue_demand("name", 1, tenant, around.brokers).await?);
+        Ok(all)
     }
 
     fn gap(&self, seen: &Self::Seen, _: &Facts) -> Gap {

@@ -10,6 +10,7 @@ use crate::plan::Refusal;
 
 mod footprint;
 pub(crate) mod quota;
+pub(crate) mod revocation;
 #[cfg(test)]
 mod tests;
 
@@ -47,6 +48,8 @@ pub(crate) enum Effect {
     /// A client may write there, or do more.
     Writes,
     Reads,
+    /// The resource reads a subject, which cannot be deleted meanwhile.
+    Refers,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,14 +134,15 @@ pub(crate) fn check(cluster: &BrokerCluster, namespace: &str, one: &Use) -> Resu
     if cluster.trusts_namespace(namespace) || own.is_some_and(|own| name.is_within(own)) {
         return Ok(());
     }
-    let is_managed = matches!(one.effect, Effect::Declares | Effect::Changes);
+    let is_managed = matches!(one.effect, Effect::Declares | Effect::Changes)
+        || (one.effect == Effect::Refers && own.is_none());
     let mut tenants = cluster.spec.tenants.iter();
     let other = tenants.find(|tenant| is_managed && name.is_within(tenant));
     let why = match (own, other, name) {
         (_, Some(other), _) => format!("belongs to the tenant {}", other.namespace),
         (None, None, _) | (Some(_), None, Name::StreamTopic(_)) => return Ok(()),
         (Some(own), None, Name::Topic(read) | Name::Subject(read))
-            if one.effect == Effect::Reads =>
+            if matches!(one.effect, Effect::Reads | Effect::Refers) =>
         {
             if has_prefix(read, &own.read_prefixes) {
                 return Ok(());

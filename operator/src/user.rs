@@ -23,6 +23,7 @@ use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
 use crate::plan::{Facts, NEEDS_LEVEL, Refusal};
 use crate::tenancy::quota::Demand;
+use crate::tenancy::revocation;
 
 pub(crate) mod change;
 pub(crate) mod credentials;
@@ -57,6 +58,7 @@ impl Declared for User {
     const OWNED: OwnedKind = OwnedKind::User;
     const NOUN: &'static str = "user";
     const GRANTS_ACCESS: bool = true;
+    const AFFECTS_OTHERS: bool = true;
 
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
@@ -125,6 +127,40 @@ impl Declared for User {
             }
         }
         Ok(None)
+    }
+
+    async fn revoke(&self, namespace: &str, around: Surroundings<'_>) -> Result<(), Error> {
+        let (name, brokers) = (self.broker_name(), around.brokers);
+        let Some(cluster) = around
+            .cluster
+            .valid()
+            .filter(|cluster| cluster.tenant(namespace).is_some())
+        else {
+            return Ok(());
+        };
+        let Some(user) = self.look(brokers).await?.user else {
+            return Ok(());
+        };
+        let (acls, change) = revocation::of_user(cluster, namespace, &user.grants);
+        if !acls.is_empty() {
+            let principal = format!("User:{name}");
+            let bindings = Vec::from_iter(acls.into_iter().map(|acl| admin::AclBinding {
+                principal: principal.clone(),
+                acl,
+            }));
+            match brokers.delete_acls(&bindings).await {
+                // Brokers without an authorizer refuse the request, and enforce no ACL.
+                Err(error) if error.code() == Some(admin::ErrorCode::Conflict) => {}
+                deleted => deleted.doing("revoke the user's ACLs")?,
+            }
+        }
+        if change != admin::UserChange::default() {
+            brokers
+                .change_user(name, &change)
+                .await
+                .doing("revoke the user's rights")?;
+        }
+        Ok(())
     }
 
     async fn demands(

@@ -114,17 +114,27 @@ impl<K: Declared> Declarer<K> {
     }
 
     /// A resource in a namespace that the cluster does not allow is no rival. One in a namespace that it does not
-    /// trust is a rival only within that namespace.
+    /// trust is a rival only within that namespace. So is one that a tenant's names keep from the object.
     pub(super) fn rivals(
         &self,
         object: &K,
         cluster: &Parsed<BrokerCluster>,
     ) -> Vec<Arc<Parsed<K>>> {
         let mut rivals = self.claimants.rivals(object);
+        let mut uses = object.uses().into_iter();
+        let declared = uses.find(|one| one.effect == crate::tenancy::Effect::Declares);
         rivals.retain(|rival| {
             let namespace = rival.meta().namespace.as_deref().unwrap_or_default();
             let is_neighbour = rival.meta().namespace == object.meta().namespace;
-            allows(cluster, namespace) && (is_neighbour || K::trusts(cluster, namespace))
+            let may_declare =
+                cluster
+                    .valid()
+                    .zip(declared.as_ref())
+                    .is_none_or(|(cluster, declared)| {
+                        crate::tenancy::check(cluster, namespace, declared).is_ok()
+                    });
+            allows(cluster, namespace)
+                && (is_neighbour || (may_declare && K::trusts(cluster, namespace)))
         });
         rivals
     }

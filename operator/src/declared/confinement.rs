@@ -4,11 +4,12 @@ use api::admin::OwnerSwap;
 use api::client::Admin;
 use crds::broker_cluster::{BrokerCluster, Tenant};
 
-use super::{Declared, name_of};
-use crate::error::{Doing, Error};
+use super::{Declared, Surroundings, name_of};
+use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
 use crate::plan::{Refusal, needs_level};
-use crate::tenancy::{self, Effect, Use};
+use crate::tenancy::quota::Demand;
+use crate::tenancy::{self, Effect, Use, has_prefix};
 
 /// The uses that a resource may not make, each with its refusal.
 #[derive(Default)]
@@ -47,6 +48,82 @@ pub(super) async fn trespasses(
         }
     }
     Ok(found)
+}
+
+pub(crate) async fn refused_uses(
+    uses: Vec<Use>,
+    namespace: &str,
+    around: Surroundings<'_>,
+) -> Result<Vec<Use>, Error> {
+    Ok(trespasses(uses, namespace, around.cluster, around.brokers)
+        .await?
+        .uses)
+}
+
+/// For the topics that a resource makes beside its own object. Each has as many partitions as the largest of `sources`.
+pub(crate) async fn topic_demands(
+    field: &'static str,
+    mut names: Vec<String>,
+    sources: &[String],
+    tenant: &Tenant,
+    brokers: &Admin,
+) -> Result<Vec<Demand>, Error> {
+    let quotas = tenant.quotas.clone().unwrap_or_default();
+    if names.is_empty() || quotas.topics.or(quotas.partitions).is_none() {
+        return Ok(Vec::new());
+    }
+    let topics = brokers.topics().await.doing("list the topics")?;
+    names.retain(|name| {
+        has_prefix(name, &tenant.prefixes) && topics.iter().all(|topic| topic.name != *name)
+    });
+    let sources = topics.iter().filter(|topic| sources.contains(&topic.name));
+    let partitions = sources.map(|topic| topic.partitions.len()).max();
+    let own = || {
+        topics
+            .iter()
+            .filter(|topic| has_prefix(&topic.name, &tenant.prefixes))
+    };
+    Ok(vec![
+        Demand {
+            field,
+            quota: "topics",
+            limit: quotas.topics,
+            used: own().count(),
+            added: names.len(),
+        },
+        Demand {
+            field,
+            quota: "partitions",
+            limit: quotas.partitions,
+            used: own().map(|topic| topic.partitions.len()).sum(),
+            added: names.len() * partitions.unwrap_or(1),
+        },
+    ])
+}
+
+pub(crate) async fn queue_demand(
+    field: &'static str,
+    added: usize,
+    tenant: &Tenant,
+    brokers: &Admin,
+) -> Result<Demand, Error> {
+    let limit = tenant.quotas.as_ref().and_then(|quotas| quotas.queues);
+    let mut used = 0;
+    for vhost in tenant
+        .vhosts
+        .iter()
+        .filter(|_| limit.is_some() && added > 0)
+    {
+        let queues = found(brokers.queues(vhost).await).doing("list the queues")?;
+        used += queues.unwrap_or_default().len();
+    }
+    Ok(Demand {
+        field,
+        quota: "queues",
+        limit,
+        used,
+        added,
+    })
 }
 
 async fn owning_namespace(one: &Use, brokers: &Admin) -> Result<Option<String>, Error> {

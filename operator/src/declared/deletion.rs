@@ -162,6 +162,10 @@ impl<K: Declared> Declarer<K> {
             // Brokers that do not answer are no reason to use up the limit.
             object.look(brokers).await?;
             let uid = object.uid().ok_or(Error::Incomplete("uid"))?;
+            let uid = match super::confinement::tenant_of(object, cluster) {
+                Some(tenant) => format!("{}_{uid}", tenant.namespace),
+                None => uid,
+            };
             let removal = object.remove(brokers, only_if);
             return self.installation.guard.admit(cluster, &uid, removal).await;
         }

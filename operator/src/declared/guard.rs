@@ -29,7 +29,7 @@ pub(super) const HELD: &str = "DeletionHeld";
 /// Marks a ConfigMap as a ledger.
 const LEDGER_LABEL: &str = "millrace.dev/deletions-of";
 
-/// The time of each deletion in seconds since 1970, by the resource's uid.
+/// The time of each deletion in seconds since 1970, by the resource's uid. A tenant's entries begin with `NAMESPACE_`.
 type Ledger = BTreeMap<String, String>;
 
 pub(super) struct Guard {
@@ -142,7 +142,14 @@ impl Limit {
         let mut ledger = ledger.clone();
         ledger.retain(|_, at| at.parse::<i64>().is_ok_and(|at| at > start));
         if !ledger.contains_key(uid) {
-            if ledger.len() >= self.deletions {
+            // Each tenant has its own limit, so it cannot hold the deletions of others.
+            let tenant = |entry: &str| entry.split_once('_').map(|(tenant, _)| tenant.to_owned());
+            if ledger
+                .keys()
+                .filter(|entry| tenant(entry) == tenant(uid))
+                .count()
+                >= self.deletions
+            {
                 return None;
             }
             ledger.insert(uid.to_owned(), now.to_string());

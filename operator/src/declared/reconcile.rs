@@ -77,14 +77,15 @@ impl<S> Outcome<S> {
     }
 }
 
+/// Makes the count of a tenant's objects and the creation of more a single step. Several kinds add to one quota.
+static QUOTA_TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
 /// The reconcile of kind `K`.
 pub(crate) struct Declarer<K: Declared> {
     pub(super) desk: Desk,
     pub(super) claimants: Claimants<K>,
     pub(super) installation: Arc<Installation>,
     cache: Cache,
-    /// Makes the count of a tenant's objects and the creation of one more a single step.
-    quota_turn: tokio::sync::Mutex<()>,
 }
 
 impl<K: Declared> Reconciler for Declarer<K> {
@@ -133,7 +134,6 @@ impl<K: Declared> Declarer<K> {
             claimants,
             installation,
             cache: Cache::default(),
-            quota_turn: tokio::sync::Mutex::default(),
         }
     }
 
@@ -213,7 +213,22 @@ impl<K: Declared> Declarer<K> {
         cluster: &Parsed<BrokerCluster>,
         brokers: &Admin,
     ) -> Result<Outcome<K::Status>, Error> {
-        let found = trespasses(object.uses(), &name_of(object).0, cluster, brokers).await?;
+        let (namespace, _) = name_of(object);
+        if K::AFFECTS_OTHERS
+            && cluster
+                .valid()
+                .is_some_and(|cluster| !cluster.trusts_namespace(&namespace))
+            && let (Claim::Held { .. }, _) = self.claim(object, cluster, brokers).await?
+        {
+            let around = Surroundings {
+                client: &self.desk.client,
+                cluster,
+                brokers,
+                manages: true,
+            };
+            Box::pin(object.revoke(&namespace, around)).await?;
+        }
+        let found = trespasses(object.uses(), &namespace, cluster, brokers).await?;
         let bounded = tenant_of(object, cluster).and_then(|tenant| object.bounded(tenant));
         let object = bounded.as_ref().unwrap_or(object);
         let Some(cause) = refused(&found.refusals) else {
@@ -290,7 +305,7 @@ impl<K: Declared> Declarer<K> {
             Mandate::Apply => {
                 let mut _turn = None;
                 if let Some(tenant) = tenant_of(object, cluster).filter(|t| t.quotas.is_some()) {
-                    _turn = Some(self.quota_turn.lock().await);
+                    _turn = Some(QUOTA_TURN.lock().await);
                     let demands = object.demands(&seen, tenant, around).await?;
                     let over: Vec<_> = demands.iter().filter_map(|d| d.refusal(tenant)).collect();
                     if let Some(cause) = refused(&over) {

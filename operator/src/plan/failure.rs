@@ -64,6 +64,19 @@ pub fn policy(resource: &ConsumerGroup) -> Option<FailurePolicy> {
     })
 }
 
+/// One name for each topic that the policy may add. Only the brokers know the whole name of a tier.
+#[must_use]
+pub fn new_topics(wanted: &FailurePolicy, have: Option<&GroupFailures>) -> Vec<String> {
+    let mut names = vec![wanted.dead_letter_topic.clone()];
+    if !wanted.share {
+        names.extend(["failed", "inbox"].map(|suffix| format!("{}.{suffix}", wanted.topic_prefix)));
+    }
+    let tiers = wanted.tiers_ms.iter().filter(|_| !wanted.share);
+    let tiers = tiers.filter(|tier| have.is_none_or(|have| !have.policy.tiers_ms.contains(tier)));
+    names.extend(tiers.map(|tier| format!("{}.retry.{tier}", wanted.topic_prefix)));
+    names
+}
+
 #[must_use]
 pub fn is_due(wanted: &FailurePolicy, have: Option<&GroupFailures>) -> bool {
     have.is_none_or(|have| have.policy != *wanted || have.needs_repair)

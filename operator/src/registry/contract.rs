@@ -2,15 +2,19 @@
 
 use api::admin::{self, ErrorCode, Outcome, OwnedKind};
 use api::client::Admin;
+use crds::broker_cluster::Tenant;
 use crds::condition::Summary;
 use crds::event_contract::{EventContract, EventContractStatus};
 
 use crate::declared::{
     Applied, Declared, Gap, OnlyIf, Removal, Report, Surroundings, managed_by_its_fields,
+    queue_demand, refused_uses, topic_demands,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error, found};
 use crate::plan::{self, Facts, Refusal};
+use crate::tenancy::quota::Demand;
+use crate::tenancy::revocation;
 
 pub(crate) struct Seen {
     contract: Option<admin::Contract>,
@@ -21,6 +25,7 @@ impl Declared for EventContract {
     type Seen = Seen;
     const OWNED: OwnedKind = OwnedKind::Contract;
     const NOUN: &'static str = "contract";
+    const AFFECTS_OTHERS: bool = true;
 
     managed_by_its_fields!(default adoption: Adopt);
 
@@ -43,6 +48,38 @@ impl Declared for EventContract {
         around: Surroundings<'_>,
     ) -> Result<Option<Summary>, Error> {
         super::needs_level(around.brokers, "an EventContract").await
+    }
+
+    async fn revoke(&self, namespace: &str, around: Surroundings<'_>) -> Result<(), Error> {
+        let Some(have) = self.look(around.brokers).await?.contract else {
+            return Ok(());
+        };
+        let refused = refused_uses(revocation::targets(&have.spec), namespace, around).await?;
+        if !refused.is_empty() {
+            let rest = revocation::contract_without(have.spec, &refused);
+            let put = around.brokers.put_contract(self.broker_name(), &rest).await;
+            put.doing("remove the contract's foreign targets")?;
+        }
+        Ok(())
+    }
+
+    async fn demands(
+        &self,
+        seen: &Seen,
+        tenant: &Tenant,
+        around: Surroundings<'_>,
+    ) -> Result<Vec<Demand>, Error> {
+        let had = || seen.contract.iter().flat_map(|have| &have.spec.consumers);
+        let mut new = plan::contract::declaration(&self.spec).consumers;
+        new.retain(|one| {
+            !had().any(|had| had.name == one.name && had.result_version == one.result_version)
+        });
+        let groups = new.iter().filter_map(|one| one.group.clone());
+        let (inboxes, sources): (Vec<_>, Vec<_>) =
+            groups.map(|group| (group.inbox, group.from)).unzip();
+        let mut all = topic_demands("consumers", inboxes, &sources, tenant, around.brokers).await?;
+        all.push(queue_demand("consumers", new.len(), tenant, around.brokers).await?);
+        Ok(all)
     }
 
     fn gap(&self, seen: &Seen, _: &Facts) -> Gap {

@@ -10,12 +10,12 @@ use crds::event_contract::{Consumer, EventContract};
 use crds::exchange::Exchange;
 use crds::policy::DriftPolicy;
 use crds::queue::{Queue, QueueType};
-use crds::schema::Schema;
+use crds::schema::{Schema, unqualified};
 use crds::topic::Topic;
 use crds::user::{self, Acl, Operation, ResourceType, Tag, User};
 use kube::ResourceExt;
 
-use super::Effect::{Changes, Declares, Reads, Writes};
+use super::Effect::{Changes, Declares, Reads, Refers, Writes};
 use super::{Effect, Name, Use};
 use crate::plan::failure;
 use crate::user::tenancy::is_privileged;
@@ -32,7 +32,7 @@ pub(crate) trait Footprint: Sized {
         None
     }
 
-    /// A copy with the tenant's bounds for a single object, if those change it.
+    /// A copy with the tenant's bounds for a single object, if it has any.
     fn bounded(&self, _tenant: &Tenant) -> Option<Self> {
         None
     }
@@ -108,6 +108,8 @@ impl Footprint for ConsumerGroup {
         let mut all = vec![of("groupId", Name::Group(self.id().to_owned()), Declares)];
         let topics = self.spec.topics.iter().cloned();
         all.extend(topics.map(|topic| of("topics", Name::Topic(topic), Reads)));
+        let reset = self.spec.reset.iter().flat_map(|reset| &reset.topics);
+        all.extend(reset.map(|topic| of("reset", Name::Topic(topic.clone()), Reads)));
         if let Some(policy) = failure::policy(self) {
             let own = ["failed", "inbox"].map(|suffix| format!("{}.{suffix}", policy.topic_prefix));
             all.extend(own.map(|topic| of("topicPrefix", Name::Topic(topic), Changes)));
@@ -135,16 +137,22 @@ impl Footprint for Schema {
             .versions
             .iter()
             .flat_map(|version| &version.references);
-        all.extend(references.map(|one| of("versions", Name::Subject(one.subject.clone()), Reads)));
+        all.extend(references.map(|one| {
+            of(
+                "versions",
+                Name::Subject(unqualified(&one.subject).to_owned()),
+                Refers,
+            )
+        }));
         all
     }
 }
 
-fn topic_target(name: &str) -> Use {
+pub(super) fn topic_target(name: &str) -> Use {
     of("appliesTo.topics", Name::Topic(name.to_owned()), Changes)
 }
 
-fn exchange_target(vhost: &str, name: &str) -> Use {
+pub(super) fn exchange_target(vhost: &str, name: &str) -> Use {
     let (vhost, name) = (vhost.to_owned(), name.to_owned());
     of(
         "appliesTo.exchanges",
@@ -153,7 +161,7 @@ fn exchange_target(vhost: &str, name: &str) -> Use {
     )
 }
 
-fn queue_target(field: &'static str, vhost: &str, name: &str) -> Use {
+pub(super) fn queue_target(field: &'static str, vhost: &str, name: &str) -> Use {
     let (vhost, name) = (vhost.to_owned(), name.to_owned());
     of(field, Name::Queue { vhost, name }, Changes)
 }
@@ -186,6 +194,8 @@ impl Footprint for EventContract {
             Name::Contract(self.broker_name().to_owned()),
             Declares,
         )];
+        // A contract creates its virtual host, and its consumers' queues of refused events in it. `/` is only the default.
+        all.extend((vhost != "/").then(|| of("vhost", Name::Vhost(vhost.clone()), Changes)));
         if let Some(targets) = &self.spec.applies_to {
             all.extend(targets.topics.iter().map(|name| topic_target(name)));
             all.extend(
@@ -215,27 +225,6 @@ impl Footprint for EventContract {
         );
         all
     }
-
-    fn without(&self, refused: &[Use]) -> Option<Self> {
-        let (mut copy, vhost) = (self.clone(), &self.spec.vhost);
-        let stays = |one: Use| !refused.contains(&one);
-        if let Some(targets) = &mut copy.spec.applies_to {
-            targets.topics.retain(|name| stays(topic_target(name)));
-            targets
-                .exchanges
-                .retain(|name| stays(exchange_target(vhost, name)));
-            targets
-                .queues
-                .retain(|name| stays(queue_target("appliesTo.queues", vhost, name)));
-        }
-        // A consumer goes with its receipts, so a wrong name alone does not remove it.
-        let is_harmless = |one: Use| one.effect == Declares || stays(one);
-        (copy.spec.consumers)
-            .retain(|consumer| consumer_uses(vhost, consumer).into_iter().all(is_harmless));
-        copy.spec.drift_policy = Some(DriftPolicy::Correct);
-        copy.annotations_mut().remove(PAUSE);
-        Some(copy)
-    }
 }
 
 fn acl_use(acl: &Acl) -> Option<Use> {
@@ -258,17 +247,15 @@ fn acl_use(acl: &Acl) -> Option<Use> {
     Some(of("acls", name, if only_reads { Reads } else { Writes }))
 }
 
-fn permission_use(vhost: &str) -> Use {
+pub(super) fn permission_use(vhost: &str) -> Use {
     of("permissions", Name::Vhost(vhost.to_owned()), Writes)
 }
 
 impl Footprint for User {
     fn uses(&self) -> Vec<Use> {
-        let permissions = self
-            .spec
-            .permissions
-            .iter()
-            .map(|one| permission_use(&one.vhost));
+        let of_topics = self.spec.topic_permissions.iter().map(|one| &one.vhost);
+        let vhosts = self.spec.permissions.iter().map(|one| &one.vhost);
+        let permissions = vhosts.chain(of_topics).map(|vhost| permission_use(vhost));
         self.spec
             .acls
             .iter()
@@ -312,11 +299,13 @@ impl Footprint for User {
             .into_iter()
             .chain(bounds.max_connections)
             .min();
-        let is_same = self.spec.quotas.clone().unwrap_or_default() == quotas
-            && self.spec.limits.clone().unwrap_or_default() == limits;
+        // A spec within the bounds is no proof that the brokers have it.
+        let has_bound = bounds.producer_byte_rate.is_some()
+            || bounds.consumer_byte_rate.is_some()
+            || bounds.max_connections.is_some();
         (copy.spec.quotas, copy.spec.limits) = (Some(quotas), Some(limits));
         copy.spec.drift_policy = Some(DriftPolicy::Correct);
         copy.annotations_mut().remove(PAUSE);
-        (!is_same).then_some(copy)
+        has_bound.then_some(copy)
     }
 }

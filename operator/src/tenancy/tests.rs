@@ -102,6 +102,11 @@ fn groups_and_schemas_stay_within_their_tenant() {
         ""
     );
     assert_eq!(group(json!({ "topics": ["hr.pay"] })), "topics");
+    let reset = json!({ "requestId": "1", "position": "Latest", "topics": ["hr.pay"] });
+    assert_eq!(
+        group(json!({ "topics": ["shop.a"], "reset": reset })),
+        "reset"
+    );
     assert_eq!(
         group(json!({ "topics": ["shop.a"], "deadLetter": { "topic": "hr.public.a" } })),
         "deadLetter"
@@ -116,9 +121,16 @@ fn groups_and_schemas_stay_within_their_tenant() {
         let spec = json!({ "subject": subject, "type": "Avro", "versions": [{ "text": "", "references": references }] });
         fields::<Schema>("s", spec)
     };
-    assert_eq!(schema("shop.a-value", "hr.public.money"), ["", "subject"]);
+    assert_eq!(
+        schema("shop.a-value", "hr.public.money"),
+        ["", "subject versions"]
+    );
     assert_eq!(schema("shop.a-value", "hr.pay")[0], "versions");
-    assert_eq!(schema("hr.pay-value", "shop.a"), ["subject", "subject"]);
+    assert_eq!(schema("hr.pay-value", "x")[1], "subject");
+    assert_eq!(
+        schema(":.:hr.pay-value", ":.:shop.a"),
+        ["subject", "subject versions"]
+    );
 }
 
 #[test]
@@ -133,16 +145,16 @@ fn a_contract_loses_only_the_targets_and_consumers_outside_its_tenant() {
         ],
     });
     let contract: EventContract = resource("shop.c", spec);
-    let rest = contract.without(&refused("shop", &contract)).unwrap();
-    let targets = rest.spec.applies_to.clone().unwrap();
-    assert_eq!([targets.topics, targets.queues], [["shop.a"], ["q"]]);
-    let names: Vec<_> = rest.spec.consumers.iter().map(|one| &one.name).collect();
+    let stored = crate::plan::contract::declaration(&contract.spec);
+    let mut outside = revocation::targets(&stored);
+    outside.retain(|one| check(&cluster(), "shop", one).is_err());
+    let rest = revocation::contract_without(stored, &outside);
+    assert_eq!([rest.topics, rest.queues], [["shop.a"], ["q"]]);
+    let names: Vec<_> = rest.consumers.iter().map(|one| &one.name).collect();
     assert_eq!(names, ["shop-bill", "bill"]);
-    assert!(!crate::declared::is_paused(&rest));
-    let left = refused("shop", &rest);
     assert_eq!(
-        left.iter().map(|one| &one.name).collect::<Vec<_>>(),
-        [&Name::Consumer("bill".into())]
+        fields::<EventContract>("c", json!({ "vhost": "hr" })),
+        ["name vhost", "vhost"]
     );
 }
 
@@ -172,6 +184,14 @@ fn a_user_keeps_only_the_rights_within_its_tenant() {
         json!({ "acls": kept, "permissions": [{ "vhost": "shop" }], "driftPolicy": "Correct" }),
     );
     assert_eq!(rest.spec, expected.spec);
+
+    let stored = crate::plan::user::grants(&user).unwrap();
+    let (acls, change) = revocation::of_user(&cluster(), "shop", &stored);
+    assert_eq!(acls.len(), lost.len());
+    assert_eq!(change.remove_tags, ["administrator"]);
+    assert_eq!(Vec::from_iter(change.permissions), [("/".to_owned(), None)]);
+    let of_topics = json!({ "topicPermissions": [{ "vhost": "hr", "exchange": "x" }] });
+    assert_eq!(fields::<User>("shop.app", of_topics)[0], "permissions");
 }
 
 #[test]
@@ -189,12 +209,11 @@ fn a_user_gets_the_lower_of_its_own_and_its_tenants_bounds() {
         );
         assert_eq!(spec.limits.unwrap().max_connections, Some(5));
     }
-    assert!(
-        bounded(
-            json!({ "quotas": { "producerByteRate": "1Ki" }, "limits": { "maxConnections": 1 } })
-        )
-        .is_none()
-    );
+    let lower =
+        json!({ "quotas": { "producerByteRate": "1Ki" }, "limits": { "maxConnections": 1 } });
+    let lower = bounded(lower).unwrap();
+    assert!(!crate::declared::is_paused(&lower));
+    assert_eq!(lower.spec.limits.unwrap().max_connections, Some(1));
 }
 
 #[test]

@@ -13,6 +13,9 @@ fn the_ledger_admits_the_limit_in_each_window_and_counts_a_retry_once() {
         ("b", 120, true),
         ("c", 159, false),
         ("b", 159, true),
+        ("shop_x", 159, true),
+        ("shop_y", 159, true),
+        ("shop_z", 159, false),
         ("d", 160, true),
         ("e", 161, false),
     ] {
@@ -20,5 +23,8 @@ fn the_ledger_admits_the_limit_in_each_window_and_counts_a_retry_once() {
         assert_eq!(entered.is_some(), is_admitted, "{uid} at {second}");
         ledger = entered.unwrap_or(ledger);
     }
-    assert_eq!(ledger.keys().collect::<Vec<_>>(), ["b", "d"]);
+    assert_eq!(
+        ledger.keys().collect::<Vec<_>>(),
+        ["b", "d", "shop_x", "shop_y"]
+    );
 }
