@@ -98,7 +98,10 @@ MillraceRetentionWaiting:
     firing: [5, 7]
   leader moves:
     millrace_share_retention_waiting_partitions{$main,group="shipping"}: 3x2 | 3x8
-    firing: [5, 11]
+    firing: [5, 12]
+  pod replaced:
+    millrace_share_retention_waiting_partitions{$main,group="shipping"}: 3x6 | 3x3
+    firing: [5, 12]
 
 MillraceShareDeadLettersHeld:
   labels: $main,group="shipping"
