@@ -219,7 +219,7 @@ class Entrances(unittest.TestCase):
         self.check(False)
 
     def test_every_entrance_has_a_row(self):
-        """The admin API has no rows. It goes by tags alone, and a route without a line in its table of roles needs an administrator."""
+        """The admin API goes by tags alone. Its table is broker/tests/it/security/http_routes.txt."""
         pages = (SOURCE / "front/console/src/page.rs").read_text()
         entrances = {
             "console": re.findall(r'page\("([\w-]+)"[^()]*\)\s*\.post\(', pages),
