@@ -1,6 +1,6 @@
-//! What a user or a contract loses when its namespace may no longer use a name. Pure.
+//! The rights and targets that a user or a contract loses when its namespace may no longer use a name. Pure.
 //!
-//! It goes by the object in the brokers. The resource's author could otherwise keep it with a pause or a spec that is refused.
+//! The decision goes by the object in the brokers. The resource's author could otherwise keep it with a pause or a spec that is refused.
 
 use api::admin::{Acl, AclOperation, AclResource, ConsumerSpec, ContractSpec, Grants, UserChange};
 use crds::broker_cluster::BrokerCluster;

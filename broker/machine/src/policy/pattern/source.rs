@@ -21,7 +21,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// What the image stores when this replaces `known`. An unchanged text keeps its dialect.
+    /// The form in which the image stores this pattern in place of `known`. An unchanged text keeps its dialect.
     #[must_use]
     pub fn stored(&self, known: Option<&Self>, level: Level) -> Self {
         match known {
