@@ -1,49 +1,16 @@
 """Each stated limit on the size of an input, at its largest admitted size and one past it, in a memory cgroup of 512 MiB. Prints each peak."""
 
-import base64
 import itertools
 import json
 import os
 import re
 import socket
 import struct
-import unittest
-from pathlib import Path
 
 import pika
 from broker import DEADLINE_S, PROMPT, Broker, Refused, event, send, until
+from capped import CAP_BYTES, GUEST, KIB, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register
 from confluent_kafka import Consumer, TopicPartition
-
-KIB, MIB = 1 << 10, 1 << 20
-CAP_BYTES, SCHEMA_COST_BYTES = 512 * MIB, 128 * MIB
-GUEST = {"Authorization": "Basic " + base64.b64encode(b"guest:guest").decode()}
-_numbers = itertools.count()
-
-
-def fresh():
-    return f"n{next(_numbers)}"
-
-
-def compact(value):
-    return json.dumps(value, separators=(",", ":"))
-
-
-def filled(size, head, parts, tail):
-    """Exactly `size` bytes, with as many parts as fit."""
-    body, used = [], len(head) + len(tail) - 1
-    for part in parts:
-        if (used := used + len(part) + 1) > size:
-            break
-        body.append(part)
-    return (head + ",".join(body) + tail).ljust(size)
-
-
-def register(broker, text, kind="JSON", subject=None, references=()):
-    subject = subject or fresh()
-    named = [{"name": name, "subject": name, "version": 1} for name in references]
-    body = {"schemaType": kind, "schema": text, "references": named}
-    broker.http("REGISTRY", "POST", f"/subjects/{subject}/versions", body)
-    return subject
 
 
 def referring(broker, names, padding=0):
@@ -96,13 +63,6 @@ def reference_chain(broker, depth):
 def references_in_all(broker, count):
     groups = [min(100, count - first) for first in range(0, count, 100)]
     referring(broker, [referring(broker, [referring(broker, []) for _ in range(size - 1)]) for size in groups])
-
-
-def checked(broker, schema, payload, kind="JSON"):
-    name = fresh()
-    frame = broker.schema(f"{name}-value", schema, kind)
-    broker.topic(name, {"millrace.schema.check": "payload", "max.message.bytes": 2 * MIB})
-    send(broker.producer({"message.max.bytes": 2 * MIB}), name, frame + payload)
 
 
 def avro_nesting(broker, depth):
@@ -235,15 +195,7 @@ OTHER_LIMITS = {
 }
 
 
-class Limits(unittest.TestCase):
-    def setUp(self):
-        own = re.search(r"^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$", Path("/proc/self/cgroup").read_text(), re.MULTILINE)
-        self.assertTrue(own, "this test needs the memory controller of cgroup v1")
-        self.cgroup = Path(f"/sys/fs/cgroup/memory{own[1]}/millrace-limits-{os.getpid()}")
-        self.cgroup.mkdir()
-        self.addCleanup(self.cgroup.rmdir)
-        (self.cgroup / "memory.limit_in_bytes").write_text(str(CAP_BYTES))
-
+class Limits(Capped):
     def check(self, limits, cost_max):
         for name, (limit, act) in limits.items():
             if not re.search(os.environ.get("LIMITS", ""), name):
@@ -256,17 +208,14 @@ class Limits(unittest.TestCase):
                     broker.close()
 
     def measure(self, broker, name, limit, act, cost_max):
-        def peak():
-            return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{broker.process.pid}/status").read_text())[1]) * KIB
-
-        idle = peak()
+        idle = peak(broker)
         act(broker, limit)
-        admitted = peak()
+        admitted = peak(broker)
         with self.assertRaises(Refused):
             act(broker, limit + 1)
         self.assertTrue(broker.is_ready())
-        print(f"\n{name}: {limit}; peak {admitted // MIB} MiB, after the refusal {peak() // MIB} MiB, idle {idle // MIB} MiB", end="", flush=True)
-        self.assertLess(peak() - idle, cost_max)
+        print(f"\n{name}: {limit}; peak {admitted // MIB} MiB, after the refusal {peak(broker) // MIB} MiB, idle {idle // MIB} MiB", end="", flush=True)
+        self.assertLess(peak(broker) - idle, cost_max)
 
     def test_schemas(self):
         self.check(SCHEMA_LIMITS, SCHEMA_COST_BYTES)
