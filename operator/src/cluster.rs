@@ -61,7 +61,7 @@ mod trouble;
 mod unconfined;
 mod validated;
 mod view;
-mod volumes;
+pub(crate) mod volumes;
 
 use deployed::Deployed;
 use pass::{Pass, SOON};

@@ -20,6 +20,7 @@ use crate::declared::{
 use crate::error::{Doing, Error, found};
 use crate::plan::{self, Facts};
 use crate::tenancy::quota::Demand;
+use crate::tenancy::revocation;
 
 mod failures;
 mod health;
@@ -62,6 +63,7 @@ impl Declared for ConsumerGroup {
     type Seen = Observation;
     const OWNED: OwnedKind = OwnedKind::Group;
     const NOUN: &'static str = "group";
+    const AFFECTS_OTHERS: bool = true;
 
     fn cluster_ref(&self) -> &ClusterRef {
         &self.spec.cluster_ref
@@ -130,6 +132,22 @@ impl Declared for ConsumerGroup {
 
     fn gap(&self, _: &Observation, _: &Facts) -> Gap {
         Gap::default()
+    }
+
+    async fn revoke(&self, namespace: &str, around: Surroundings<'_>) -> Result<(), Error> {
+        let cluster = around.cluster.valid();
+        let Some(cluster) = cluster.filter(|cluster| cluster.tenant(namespace).is_some()) else {
+            return Ok(());
+        };
+        let have = found(around.brokers.failures(self.id()).await)
+            .doing("read the group's failure policy")?;
+        if let Some(rest) =
+            have.and_then(|have| revocation::of_group(cluster, namespace, &have.policy))
+        {
+            let put = around.brokers.put_failure_policy(self.id(), &rest).await;
+            put.doing("remove the group's foreign topics")?;
+        }
+        Ok(())
     }
 
     async fn demands(

@@ -13,6 +13,7 @@ pub(crate) mod quota;
 pub(crate) mod revocation;
 #[cfg(test)]
 mod tests;
+mod user;
 
 pub(crate) use footprint::Footprint;
 

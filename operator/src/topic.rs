@@ -15,8 +15,8 @@ use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::NEEDS_LEVEL;
 use crate::plan::topic::{Plan, plan};
-use crate::tenancy::quota::Demand;
-use crate::tenancy::{Effect, Name, Use, has_prefix};
+use crate::tenancy::quota::{self, Demand};
+use crate::tenancy::{Effect, Name, Use};
 
 pub(crate) mod alter;
 mod report;
@@ -90,25 +90,9 @@ impl Declared for Topic {
         if added == 0 {
             return Ok(Vec::new());
         }
-        let mut own = around.brokers.topics().await.doing("list the topics")?;
-        own.retain(|topic| has_prefix(&topic.name, &tenant.prefixes));
-        let quotas = tenant.quotas.clone().unwrap_or_default();
-        Ok(vec![
-            Demand {
-                field: "name",
-                quota: "topics",
-                limit: quotas.topics,
-                used: own.len(),
-                added: have.is_none().into(),
-            },
-            Demand {
-                field: "partitions",
-                quota: "partitions",
-                limit: quotas.partitions,
-                used: own.iter().map(|topic| topic.partitions.len()).sum(),
-                added,
-            },
-        ])
+        let all = around.brokers.topics().await.doing("list the topics")?;
+        let added = [("name", have.is_none().into()), ("partitions", added)];
+        Ok(quota::of_topics(tenant, &all, added))
     }
 
     fn gap(&self, seen: &Seen, facts: &Facts) -> Gap {

@@ -197,6 +197,8 @@ pub(crate) fn tls_advice(error: &reqwest::Error) -> Option<String> {
     let is_https = error.url().is_some_and(|url| url.scheme() == "https");
     let fix = if has("not valid for name") {
         "use one of those names in the address"
+    } else if has("CaUsedAsEndEntity") {
+        "the broker's certificate is a CA; issue it again with basicConstraints=critical,CA:FALSE"
     } else if has("invalid peer certificate") {
         "give the cluster's CA with --ca-file or --credentials"
     } else if has("received fatal alert") {

@@ -33,6 +33,14 @@ impl Files {
 
 /// What the brokers of a new cluster would refuse, asked in the order in which `local` applies manifests.
 pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Problem>> {
+    dry_run(manifests, &mut Vec::new())
+}
+
+/// As [`refused_by_brokers`], and adds the brokers' warnings to `warnings`.
+pub(crate) fn dry_run(
+    manifests: &Manifests,
+    warnings: &mut Vec<Problem>,
+) -> anyhow::Result<Vec<Problem>> {
     let config = broker::Config::parse(&manifests.broker_properties(), &[]);
     let config = match (config, &manifests.cluster) {
         (Ok(config), _) => config,
@@ -109,6 +117,12 @@ pub(crate) fn refused_by_brokers(manifests: &Manifests) -> anyhow::Result<Vec<Pr
         &mut brokers,
         &config,
     ));
+    for Located { resource, document } in &manifests.contracts {
+        let found = brokers
+            .contract_warnings(resource.broker_name())
+            .into_iter();
+        warnings.extend(found.map(|warning| document.problem("spec.consumers", warning)));
+    }
     Ok(problems)
 }
 

@@ -41,7 +41,7 @@ pub(super) fn check(
         });
     }
     let is_new = deployed == 0 && of_brokers(cluster, 0, claims).next().is_none();
-    match too_small(cluster) {
+    match too_small(&cluster.storage.size) {
         Some(fault) if is_new => Err(Error::Stalled {
             reason: VOLUMES_TOO_SMALL,
             message: format!("{fault}: raise it"),
@@ -63,12 +63,13 @@ pub(super) fn warnings(cluster: &Cluster, claims: &[PersistentVolumeClaim]) -> V
         );
         warnings.push(Finding::warning(VOLUMES_DIFFER, message));
     }
-    warnings.extend(too_small(cluster).map(|fault| Finding::warning(VOLUMES_TOO_SMALL, fault)));
+    warnings.extend(
+        too_small(&cluster.storage.size).map(|fault| Finding::warning(VOLUMES_TOO_SMALL, fault)),
+    );
     warnings
 }
 
-fn too_small(cluster: &Cluster) -> Option<String> {
-    let size = &cluster.storage.size;
+pub(crate) fn too_small(size: &Bytes) -> Option<String> {
     (size.get() < SIZE_MIN_MIB << 20).then(|| {
         format!("spec.storage.size is {size}, and a broker needs at least {SIZE_MIN_MIB}Mi to accept records")
     })

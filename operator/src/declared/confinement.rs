@@ -8,12 +8,12 @@ use super::{Declared, Surroundings, name_of};
 use crate::error::{Doing, Error, found};
 use crate::parsed::Parsed;
 use crate::plan::{Refusal, needs_level};
-use crate::tenancy::quota::Demand;
+use crate::tenancy::quota::{self, Demand};
 use crate::tenancy::{self, Effect, Use, has_prefix};
 
 /// The uses that a resource may not make, each with its refusal.
 #[derive(Default)]
-pub(super) struct Trespasses {
+pub(super) struct RefusedUses {
     pub(super) uses: Vec<Use>,
     pub(super) refusals: Vec<Refusal>,
     /// The verdict changes when another namespace takes an object, which no watch of this kind shows.
@@ -21,13 +21,13 @@ pub(super) struct Trespasses {
 }
 
 /// Finds none for a trusted namespace.
-pub(super) async fn trespasses(
+pub(super) async fn judge_uses(
     uses: Vec<Use>,
     namespace: &str,
     cluster: &Parsed<BrokerCluster>,
     brokers: &Admin,
-) -> Result<Trespasses, Error> {
-    let mut found = Trespasses::default();
+) -> Result<RefusedUses, Error> {
+    let mut found = RefusedUses::default();
     let Some(cluster) = cluster
         .valid()
         .filter(|cluster| !cluster.trusts_namespace(namespace))
@@ -55,7 +55,7 @@ pub(crate) async fn refused_uses(
     namespace: &str,
     around: Surroundings<'_>,
 ) -> Result<Vec<Use>, Error> {
-    Ok(trespasses(uses, namespace, around.cluster, around.brokers)
+    Ok(judge_uses(uses, namespace, around.cluster, around.brokers)
         .await?
         .uses)
 }
@@ -78,27 +78,12 @@ pub(crate) async fn topic_demands(
     });
     let sources = topics.iter().filter(|topic| sources.contains(&topic.name));
     let partitions = sources.map(|topic| topic.partitions.len()).max();
-    let own = || {
-        topics
-            .iter()
-            .filter(|topic| has_prefix(&topic.name, &tenant.prefixes))
-    };
-    Ok(vec![
-        Demand {
-            field,
-            quota: "topics",
-            limit: quotas.topics,
-            used: own().count(),
-            added: names.len(),
-        },
-        Demand {
-            field,
-            quota: "partitions",
-            limit: quotas.partitions,
-            used: own().map(|topic| topic.partitions.len()).sum(),
-            added: names.len() * partitions.unwrap_or(1),
-        },
-    ])
+    let added = [names.len(), names.len() * partitions.unwrap_or(1)];
+    Ok(quota::of_topics(
+        tenant,
+        &topics,
+        added.map(|added| (field, added)),
+    ))
 }
 
 pub(crate) async fn queue_demand(

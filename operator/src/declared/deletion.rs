@@ -10,7 +10,7 @@ use crds::deletion::DeletionPolicy;
 use kube::{Resource, ResourceExt};
 
 use super::conditions::is_annotated;
-use super::confinement::trespasses;
+use super::confinement::judge_uses;
 use super::guard::{CONFIRM, HELD};
 use super::ownership::Claim;
 use super::reconcile::Outcome;
@@ -114,7 +114,7 @@ impl<K: Declared> Declarer<K> {
         if !K::GRANTS_ACCESS && K::OWNED != OwnedKind::Contract {
             let mut uses = object.uses();
             uses.retain(|one| matches!(one.effect, Effect::Declares | Effect::Changes));
-            let found = trespasses(uses, &name_of(object).0, &cluster, &brokers).await?;
+            let found = judge_uses(uses, &name_of(object).0, &cluster, &brokers).await?;
             if let Some(refusal) = found.refusals.first() {
                 return retained(&refusal.message);
             }

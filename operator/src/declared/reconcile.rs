@@ -10,7 +10,7 @@ use crds::deletion::Origin;
 
 use super::cache::Cache;
 use super::claim::Record;
-use super::confinement::{tenant_of, trespasses};
+use super::confinement::{judge_uses, tenant_of};
 use super::mandate::{Mandate, Standing, mandate, refused};
 use super::ownership::Claim;
 use super::{
@@ -228,7 +228,7 @@ impl<K: Declared> Declarer<K> {
             };
             Box::pin(object.revoke(&namespace, around)).await?;
         }
-        let found = trespasses(object.uses(), &namespace, cluster, brokers).await?;
+        let found = judge_uses(object.uses(), &namespace, cluster, brokers).await?;
         let bounded = tenant_of(object, cluster).and_then(|tenant| object.bounded(tenant));
         let object = bounded.as_ref().unwrap_or(object);
         let Some(cause) = refused(&found.refusals) else {
@@ -289,7 +289,7 @@ impl<K: Declared> Declarer<K> {
         if let Some(summary) = object.prepare(&mut seen, around).await? {
             return Ok(Outcome::unobserved(object, summary));
         }
-        let found = trespasses(K::seen_uses(&seen), &name_of(object).0, cluster, brokers).await?;
+        let found = judge_uses(K::seen_uses(&seen), &name_of(object).0, cluster, brokers).await?;
         if let Some(cause) = refused(&found.refusals) {
             return Ok(Outcome::unobserved(object, cause.stalled()));
         }

@@ -4,21 +4,17 @@ use std::collections::BTreeMap;
 
 use crds::argument::Argument;
 use crds::broker_cluster::Tenant;
-use crds::condition::PAUSE;
 use crds::consumer_group::ConsumerGroup;
 use crds::event_contract::{Consumer, EventContract};
 use crds::exchange::Exchange;
-use crds::policy::DriftPolicy;
 use crds::queue::{Queue, QueueType};
 use crds::schema::{Schema, unqualified};
 use crds::topic::Topic;
-use crds::user::{self, Acl, Operation, ResourceType, Tag, User};
-use kube::ResourceExt;
+use crds::user::{self, Acl, Operation, ResourceType, User};
 
 use super::Effect::{Changes, Declares, Reads, Refers, Writes};
 use super::{Effect, Name, Use};
 use crate::plan::failure;
-use crate::user::tenancy::is_privileged;
 
 const SUBJECT_ARGUMENT: &str = "x-schema-subject";
 const SUBJECT_CONFIG: &str = "millrace.schema.subject";
@@ -111,7 +107,8 @@ impl Footprint for ConsumerGroup {
         let reset = self.spec.reset.iter().flat_map(|reset| &reset.topics);
         all.extend(reset.map(|topic| of("reset", Name::Topic(topic.clone()), Reads)));
         if let Some(policy) = failure::policy(self) {
-            let own = ["failed", "inbox"].map(|suffix| format!("{}.{suffix}", policy.topic_prefix));
+            let own = failure::new_topics(&policy, None).into_iter();
+            let own = own.filter(|topic| *topic != policy.dead_letter_topic);
             all.extend(own.map(|topic| of("topicPrefix", Name::Topic(topic), Changes)));
             all.push(of(
                 "deadLetter",
@@ -166,6 +163,14 @@ pub(super) fn queue_target(field: &'static str, vhost: &str, name: &str) -> Use 
     of(field, Name::Queue { vhost, name }, Changes)
 }
 
+pub(super) fn group_uses(id: &str, inbox: &str, from: &str) -> [Use; 3] {
+    [
+        of("consumers", Name::Group(id.to_owned()), Changes),
+        of("consumers", Name::Topic(inbox.to_owned()), Changes),
+        of("consumers", Name::Topic(from.to_owned()), Reads),
+    ]
+}
+
 fn consumer_uses(vhost: &str, consumer: &Consumer) -> Vec<Use> {
     let mut all = vec![of(
         "consumers",
@@ -179,9 +184,7 @@ fn consumer_uses(vhost: &str, consumer: &Consumer) -> Vec<Use> {
             .map(|queue| queue_target("consumers", vhost, queue)),
     );
     if let Some(group) = &consumer.group {
-        all.push(of("consumers", Name::Group(group.id.clone()), Changes));
-        all.push(of("consumers", Name::Topic(group.inbox.clone()), Changes));
-        all.push(of("consumers", Name::Topic(group.from.clone()), Reads));
+        all.extend(group_uses(&group.id, &group.inbox, &group.from));
     }
     all
 }
@@ -227,7 +230,7 @@ impl Footprint for EventContract {
     }
 }
 
-fn acl_use(acl: &Acl) -> Option<Use> {
+pub(super) fn acl_use(acl: &Acl) -> Option<Use> {
     let name = acl
         .name
         .clone()
@@ -265,47 +268,10 @@ impl Footprint for User {
     }
 
     fn without(&self, refused: &[Use]) -> Option<Self> {
-        let mut copy = self.clone();
-        let spec = &mut copy.spec;
-        spec.acls.retain(|acl| {
-            !is_privileged(acl) && acl_use(acl).is_none_or(|one| !refused.contains(&one))
-        });
-        spec.permissions
-            .retain(|one| !refused.contains(&permission_use(&one.vhost)));
-        spec.topic_permissions
-            .retain(|one| !refused.contains(&permission_use(&one.vhost)));
-        spec.tags.retain(|tag| *tag == Tag::Management);
-        spec.drift_policy = Some(DriftPolicy::Correct);
-        copy.annotations_mut().remove(PAUSE);
-        Some(copy)
+        Some(super::user::without(self, refused))
     }
 
     fn bounded(&self, tenant: &Tenant) -> Option<Self> {
-        let (bounds, mut copy) = (tenant.quotas.as_ref()?, self.clone());
-        let mut quotas = copy.spec.quotas.take().unwrap_or_default();
-        for (own, bound) in [
-            (&mut quotas.producer_byte_rate, &bounds.producer_byte_rate),
-            (&mut quotas.consumer_byte_rate, &bounds.consumer_byte_rate),
-        ] {
-            *own = own
-                .take()
-                .into_iter()
-                .chain(bound.clone())
-                .min_by_key(crds::quantity::Bytes::get);
-        }
-        let mut limits = copy.spec.limits.take().unwrap_or_default();
-        limits.max_connections = limits
-            .max_connections
-            .into_iter()
-            .chain(bounds.max_connections)
-            .min();
-        // A spec within the bounds is no proof that the brokers have it.
-        let has_bound = bounds.producer_byte_rate.is_some()
-            || bounds.consumer_byte_rate.is_some()
-            || bounds.max_connections.is_some();
-        (copy.spec.quotas, copy.spec.limits) = (Some(quotas), Some(limits));
-        copy.spec.drift_policy = Some(DriftPolicy::Correct);
-        copy.annotations_mut().remove(PAUSE);
-        has_bound.then_some(copy)
+        super::user::bounded(self, tenant)
     }
 }

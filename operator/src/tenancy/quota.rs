@@ -1,7 +1,9 @@
 //! Whether a change fits the quotas of a tenant. Pure.
 
+use api::admin::Topic;
 use crds::broker_cluster::Tenant;
 
+use super::has_prefix;
 use crate::plan::Refusal;
 
 /// The objects or partitions that a resource adds to one quota of its tenant.
@@ -37,4 +39,32 @@ impl Demand {
             ),
         })
     }
+}
+
+/// `all` are the topics of the cluster. `added` are the new topics and the new partitions, each with the field that asks for them.
+pub(crate) fn of_topics(
+    tenant: &Tenant,
+    all: &[Topic],
+    added: [(&'static str, usize); 2],
+) -> Vec<Demand> {
+    let quotas = tenant.quotas.clone().unwrap_or_default();
+    let own = || {
+        all.iter()
+            .filter(|topic| has_prefix(&topic.name, &tenant.prefixes))
+    };
+    let partitions = own().map(|topic| topic.partitions.len()).sum();
+    let uses = [
+        ("topics", quotas.topics, own().count()),
+        ("partitions", quotas.partitions, partitions),
+    ];
+    let demands = uses.into_iter().zip(added);
+    demands
+        .map(|((quota, limit, used), (field, added))| Demand {
+            field,
+            quota,
+            limit,
+            used,
+            added,
+        })
+        .collect()
 }

@@ -1,15 +1,17 @@
-//! The rights and targets that a user or a contract loses when its namespace may no longer use a name. Pure.
+//! The rights and targets that a user, a group or a contract loses when its namespace may no longer use a name. Pure.
 //!
 //! The decision goes by the object in the brokers. The resource's author could otherwise keep it with a pause or a spec that is refused.
 
-use api::admin::{Acl, AclOperation, AclResource, ConsumerSpec, ContractSpec, Grants, UserChange};
+use api::admin::{
+    Acl, AclOperation, AclResource, ConsumerSpec, ContractSpec, FailurePolicy, Grants, UserChange,
+};
 use crds::broker_cluster::BrokerCluster;
 
-use super::Effect::{Changes, Reads, Writes};
-use super::footprint::{exchange_target, permission_use, queue_target, topic_target};
+use super::Effect::{Reads, Writes};
+use super::footprint::{exchange_target, group_uses, permission_use, queue_target, topic_target};
 use super::{Name, Use, check};
 
-/// The ACLs that a user of a tenant loses, and the change of its tags and permissions.
+/// The ACLs that a user of a tenant loses, and the change of its tags, permissions and bounds.
 pub(crate) fn of_user(
     cluster: &BrokerCluster,
     namespace: &str,
@@ -44,12 +46,57 @@ pub(crate) fn of_user(
     let vhosts = grants.permissions.keys();
     let vhosts = vhosts.filter(|vhost| is_refused(permission_use(vhost)));
     let tags = grants.tags.iter().filter(|tag| *tag != "management");
-    let change = UserChange {
+    let mut change = UserChange {
         remove_tags: tags.cloned().collect(),
         permissions: vhosts.map(|vhost| (vhost.clone(), None)).collect(),
         ..UserChange::default()
     };
+    if let Some(bounds) = cluster
+        .tenant(namespace)
+        .and_then(|own| own.quotas.as_ref())
+    {
+        for (key, bound) in [
+            ("producer_byte_rate", &bounds.producer_byte_rate),
+            ("consumer_byte_rate", &bounds.consumer_byte_rate),
+        ] {
+            let bound = bound.as_ref().map(|bytes| bytes.get() as f64);
+            let lower = bound.filter(|bound| grants.quotas.get(key).is_none_or(|own| own > bound));
+            change
+                .quotas
+                .extend(lower.map(|bound| (key.to_owned(), bound)));
+        }
+        let (key, bound) = ("max-connections", bounds.max_connections.map(i64::from));
+        // A negative limit is no limit.
+        let is_within = |bound: i64| {
+            grants
+                .limits
+                .get(key)
+                .is_some_and(|own| (0..=bound).contains(own))
+        };
+        let lower = bound.filter(|bound| !is_within(*bound));
+        change
+            .limits
+            .extend(lower.map(|bound| (key.to_owned(), bound)));
+    }
     (acls.cloned().collect(), change)
+}
+
+/// The policy without the topics that the namespace may not read, if it has any. The brokers would go on copying their records.
+pub(crate) fn of_group(
+    cluster: &BrokerCluster,
+    namespace: &str,
+    policy: &FailurePolicy,
+) -> Option<FailurePolicy> {
+    let mut rest = policy.clone();
+    rest.topics.retain(|topic| {
+        let read = Use {
+            field: "topics",
+            name: Name::Topic(topic.clone()),
+            effect: Reads,
+        };
+        check(cluster, namespace, &read).is_ok()
+    });
+    (rest != *policy).then_some(rest)
 }
 
 /// The uses by which a contract affects other objects.
@@ -74,7 +121,7 @@ pub(crate) fn targets(spec: &ContractSpec) -> Vec<Use> {
     all
 }
 
-/// A consumer goes with its receipts, so a wrong name alone does not remove it.
+/// Removing a consumer deletes its receipts. A consumer is therefore removed only for a refused target, and not for its own name.
 pub(crate) fn contract_without(mut spec: ContractSpec, refused: &[Use]) -> ContractSpec {
     let (vhost, stays) = (&spec.vhost, |one: Use| !refused.contains(&one));
     spec.topics.retain(|name| stays(topic_target(name)));
@@ -92,16 +139,7 @@ fn consumer_targets(vhost: &str, consumer: &ConsumerSpec) -> Vec<Use> {
     let queue = consumer.queue.iter();
     let mut all = Vec::from_iter(queue.map(|queue| queue_target(field, vhost, queue)));
     if let Some(group) = &consumer.group {
-        let names = [
-            (Name::Group(group.id.clone()), Changes),
-            (Name::Topic(group.inbox.clone()), Changes),
-            (Name::Topic(group.from.clone()), Reads),
-        ];
-        all.extend(names.map(|(name, effect)| Use {
-            field,
-            name,
-            effect,
-        }));
+        all.extend(group_uses(&group.id, &group.inbox, &group.from));
     }
     all
 }

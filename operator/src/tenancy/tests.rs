@@ -159,6 +159,18 @@ fn a_contract_loses_only_the_targets_and_consumers_outside_its_tenant() {
 }
 
 #[test]
+fn a_group_stops_copying_the_topics_outside_its_tenant() {
+    let rest = |topics: &[&str]| {
+        let group = resource("shop.g", json!({ "topics": topics, "deadLetter": {} }));
+        let policy = crate::plan::failure::policy(&group).unwrap();
+        revocation::of_group(&cluster(), "shop", &policy).map(|rest| rest.topics.join(" "))
+    };
+    assert_eq!(rest(&["shop.a", "hr.public.a"]), None);
+    assert_eq!(rest(&["shop.a", "hr.pay"]).unwrap(), "shop.a");
+    assert_eq!(rest(&["hr.pay"]).unwrap(), "");
+}
+
+#[test]
 fn a_user_keeps_only_the_rights_within_its_tenant() {
     let acl = |resource: &str, name: &str, operation: &str| json!({ "resource": resource, "name": name, "operations": [operation] });
     let kept = [
@@ -189,6 +201,18 @@ fn a_user_keeps_only_the_rights_within_its_tenant() {
     let (acls, change) = revocation::of_user(&cluster(), "shop", &stored);
     assert_eq!(acls.len(), lost.len());
     assert_eq!(change.remove_tags, ["administrator"]);
+    assert_eq!(change.quotas["producer_byte_rate"].to_string(), "1048576");
+    assert_eq!(change.limits["max-connections"], 5);
+    let (quotas, limits) = (change.quotas, change.limits);
+    let bounded = api::admin::Grants {
+        quotas,
+        limits,
+        ..Default::default()
+    };
+    assert_eq!(
+        revocation::of_user(&cluster(), "shop", &bounded).1,
+        api::admin::UserChange::default()
+    );
     assert_eq!(Vec::from_iter(change.permissions), [("/".to_owned(), None)]);
     let of_topics = json!({ "topicPermissions": [{ "vhost": "hr", "exchange": "x" }] });
     assert_eq!(fields::<User>("shop.app", of_topics)[0], "permissions");

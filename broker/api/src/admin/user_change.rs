@@ -16,5 +16,10 @@ pub struct UserChange {
     pub remove_tags: Vec<String>,
     /// By virtual host. `null` removes the permission.
     pub permissions: BTreeMap<String, Option<Permission>>,
+    /// As in [`Grants`](super::Grants).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub quotas: BTreeMap<String, f64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub limits: BTreeMap<String, i64>,
     pub dry_run: bool,
 }

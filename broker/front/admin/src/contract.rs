@@ -101,6 +101,10 @@ pub(super) fn command(contract: &Contract) -> Command {
 
 /// Answers `NotFound` for a subject, a version or a topic that may still come.
 pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
+    let known = image.contracts.by_name.get(&contract.name);
+    if known.is_some_and(|known| only_removes(known, contract)) {
+        return Ok(());
+    }
     if let Some(subject) = &contract.subject
         && !image
             .registry
@@ -131,6 +135,16 @@ pub(super) fn check(image: &Image, contract: &Contract) -> Result<(), Failure> {
             false => Failure::invalid("consumers", unknown.message),
         }
     })
+}
+
+/// The removal of targets or consumers must succeed also after the contract's subject was deleted.
+fn only_removes(known: &Contract, new: &Contract) -> bool {
+    let mut rest = known.clone();
+    rest.topics.retain(|name| new.topics.contains(name));
+    rest.exchanges.retain(|name| new.exchanges.contains(name));
+    rest.queues.retain(|name| new.queues.contains(name));
+    rest.consumers.retain(|one| new.consumers.contains(one));
+    rest == *new && known != new
 }
 
 pub(super) fn stored(name: &str, spec: ContractSpec) -> Result<Contract, Failure> {

@@ -141,6 +141,15 @@ impl DryRun {
         self.submit(contract::command(&stored)).and(checked)
     }
 
+    /// The fields that a consumer of a declared contract reads, and that an accepted version has dropped.
+    pub fn contract_warnings(&self, name: &str) -> Vec<String> {
+        let contract = self.image.contracts.by_name.get(name);
+        let dropped = |one: &std::sync::Arc<_>| {
+            broker_contract::Checks::default().dropped_fields(&self.image.registry, one)
+        };
+        contract.map(dropped).unwrap_or_default()
+    }
+
     /// Checks the policy only, because the cluster may have topics that the manifests lack.
     pub fn failure_policy(
         &mut self,

@@ -115,7 +115,7 @@ impl Policy {
     fn check_alone(&self) -> Result<(), String> {
         let rules = [
             (
-                (1..=TOPICS_MAX).contains(&self.sources.len()),
+                self.sources.len() <= TOPICS_MAX,
                 format!("a group reads 1 to {TOPICS_MAX} topics"),
             ),
             (
@@ -241,6 +241,12 @@ pub fn is_inbox(image: &Image, group: &str, topic: &str) -> bool {
 /// # Errors
 /// The reason why the group cannot have this policy.
 pub fn check(image: &Image, group: &str, policy: &Policy) -> Result<(), Refusal> {
+    // A group that has lost the right to its topics keeps its retries, its parked keys and its dead letters.
+    let may_be_idle = image.level >= GUARD_LEVEL && image.failure_policies.contains_key(group);
+    if policy.sources.is_empty() && !may_be_idle {
+        let message = format!("a group reads 1 to {TOPICS_MAX} topics");
+        return Err(Refusal::InvalidArgument(message));
+    }
     policy.check_alone().map_err(Refusal::InvalidArgument)?;
     match image.failure_policies.get(group) {
         Some(before) if (before.is_share, &before.prefix) != (policy.is_share, &policy.prefix) => {

@@ -23,6 +23,7 @@
 //! Level 9 also has the configs of [`super::group`], resets of offsets, and the policies of [`super::failure`].
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts. New patterns are PCRE.
+//! Level 10 also has `NO_REUSE`, the outcomes of retries in ledgers, retention that waits for dead letters, and failure policies without a topic.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 

@@ -15,7 +15,7 @@ use super::command::{Refusal, Reply};
 use super::credential::{Credentials, DelegationToken, Mechanism, Scram};
 use super::image::Image;
 use crate::access::acl::{ACLS_MAX, Acl, Acls};
-pub use account::{Account, principal_of};
+pub use account::{Account, principal_of, quota_entity};
 pub use session::{Session, Sessions};
 
 /// From this level on the requests may be logged.

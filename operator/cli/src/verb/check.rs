@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use operator::local::manifest::{self, Manifests};
 
-use crate::manifests::{Files, refused_by_brokers};
+use crate::manifests::{Files, dry_run};
 use crate::output;
 
 #[derive(clap::Args)]
@@ -18,12 +18,12 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<()> {
     let sources = args.files.sources();
     let clusters = manifest::read_clusters(&sources)?;
-    let mut problems = Vec::new();
+    let (mut problems, mut warnings) = (Vec::new(), Vec::new());
     for manifests in &clusters {
         if let Some(brokers) = manifests.brokers() {
             problems.extend(manifests.too_large_for(brokers));
         }
-        problems.extend(refused_by_brokers(manifests)?);
+        problems.extend(dry_run(manifests, &mut warnings)?);
     }
     manifest::refuse(problems)?;
     for manifests in &clusters {
@@ -33,6 +33,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         for problem in &manifests.doubtful {
             output::print(&format!("{problem}\n"))?;
         }
+    }
+    for warning in &warnings {
+        output::print(&format!("{warning}\n"))?;
     }
     let resources: usize = clusters.iter().map(Manifests::len).sum();
     // A wrong path in a pipeline is not to pass for right manifests.

@@ -14,11 +14,13 @@ use kube::ResourceExt;
 use super::document::Document;
 use super::resource::Resource;
 use super::{Located, Manifests, Place, Problem, Seen, access, brokers};
-use crate::tenancy;
+use crate::cluster::volumes;
+use crate::tenancy::{self, Effect, Use};
 
 /// The resources as those of one cluster. Adds to `problems` what is wrong with them together.
 pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Manifests {
     problems.extend(uninvited(&resources));
+    let foreign = foreign_changes(&resources);
     let mut set = Builder::default();
     for resource in resources {
         match resource {
@@ -36,6 +38,7 @@ pub(super) fn judge(resources: Vec<Resource>, problems: &mut Vec<Problem>) -> Ma
     set.check_users();
     set.doubt_destinations();
     set.doubt_contracts();
+    set.manifests.doubtful.extend(foreign);
     problems.append(&mut set.problems);
     set.manifests
 }
@@ -74,6 +77,45 @@ fn uninvited(resources: &[Resource]) -> Vec<Problem> {
     resources.iter().filter_map(problem).collect()
 }
 
+/// Resources that change an object which another namespace of the input declares. The operator stalls them. Local mode has no owners by namespace.
+fn foreign_changes(resources: &[Resource]) -> Vec<Problem> {
+    let Some(cluster) = resources.iter().find_map(|resource| match resource {
+        Resource::Cluster(located) => Some(&located.resource),
+        _ => None,
+    }) else {
+        return Vec::new();
+    };
+    let uses = |effect: Effect| {
+        let placed = resources
+            .iter()
+            .filter_map(|one| Some((one, one.document().metadata("namespace")?)));
+        placed.flat_map(move |(resource, namespace)| {
+            let uses = resource
+                .uses()
+                .into_iter()
+                .filter(move |one| one.effect == effect);
+            uses.map(move |one| (resource, namespace, one))
+        })
+    };
+    let declared: Vec<_> = uses(Effect::Declares).collect();
+    let problem = |(resource, own, one): (&Resource, &str, Use)| {
+        let object = one
+            .name
+            .owned()
+            .filter(|_| cluster.namespace().is_some() && !cluster.trusts_namespace(own));
+        let (_, owner, _) = declared.iter().find(|(_, owner, other)| {
+            object.is_some() && *owner != own && other.name.owned() == object
+        })?;
+        let refusal = tenancy::foreign(cluster, own, &one, owner);
+        Some(
+            resource
+                .document()
+                .problem(&format!("spec.{}", refusal.field), refusal.message),
+        )
+    };
+    uses(Effect::Changes).filter_map(problem).collect()
+}
+
 #[derive(Default)]
 struct Builder {
     manifests: Manifests,
@@ -93,6 +135,13 @@ impl Builder {
         let verdict = brokers::judge_cluster(&located);
         self.problems.extend(verdict.refused);
         self.manifests.doubtful = verdict.unread;
+        // The CRD admits such a size, because a cluster may start again on its retained volumes.
+        if let Some(fault) = volumes::too_small(&located.resource.spec.storage.size) {
+            let reason = format!("{fault}; the operator creates no new cluster of this size");
+            self.manifests
+                .doubtful
+                .push(located.document.problem("spec.storage.size", reason));
+        }
         self.manifests.cluster = Some(located);
     }
 

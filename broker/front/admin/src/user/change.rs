@@ -9,7 +9,7 @@ use axum::{Extension, Json};
 use broker_auth::password;
 use machine::metadata::command::Command;
 use machine::metadata::image::Image;
-use machine::metadata::security::{Account, Request};
+use machine::metadata::security::{Account, Request, quota_entity};
 use machine::metadata::user as stored;
 
 use super::{grants, shown};
@@ -84,6 +84,8 @@ fn plan(
                 .filter(|tag| !change.remove_tags.contains(tag))
                 .collect(),
             permissions: permissions.collect(),
+            quotas: change.quotas,
+            limits: change.limits,
             ..Grants::default()
         },
     };
@@ -91,6 +93,7 @@ fn plan(
 
     let (mut after, mut commands) = (before.clone(), Vec::new());
     after.user.tags = checked.user.tags;
+    after.user.limits.extend(checked.user.limits);
     if let Some(new) = &spec.password {
         after.credentials = Some(password::set(
             &mut after.user,
@@ -110,6 +113,16 @@ fn plan(
             password_hash: after.user.password_hash.clone(),
             scram: credentials.scram.clone(),
         }));
+    }
+    after.quotas.extend(checked.quotas.clone());
+    if after.quotas != before.quotas {
+        let changes = checked.quotas.iter();
+        commands.push(Command::AlterQuotas {
+            entity: quota_entity(name),
+            changes: changes
+                .map(|(key, bound)| (key.to_string(), Some(*bound)))
+                .collect(),
+        });
     }
     for vhost in change.permissions.into_keys() {
         if !image.vhosts.contains_key(&*vhost) {

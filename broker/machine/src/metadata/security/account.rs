@@ -41,7 +41,7 @@ pub fn principal_of(user: &str) -> String {
     format!("User:{user}")
 }
 
-fn quota_entity(user: &str) -> Entity {
+pub fn quota_entity(user: &str) -> Entity {
     Entity {
         user: Some(Name::Named(user.into())),
         ..Entity::default()

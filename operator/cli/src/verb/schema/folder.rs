@@ -13,13 +13,6 @@ pub(super) const DEPTH_MAX: usize = 32;
 pub(super) const FILES_MAX: usize = 1_000;
 /// Entries of the root folder that are searched for Avro names and for each `$id`.
 const ENTRIES_MAX: usize = 100_000;
-/// The registry has these.
-const BUILT_IN: [&str; 4] = [
-    "google/protobuf/",
-    "google/type/",
-    "confluent/meta.proto",
-    "confluent/type/",
-];
 
 pub(super) struct File {
     pub(super) path: PathBuf,
@@ -113,9 +106,7 @@ impl Reader<'_> {
     /// `None` for a name that needs no reference, or that the registry has to judge.
     fn find(&mut self, name: &str, holder: &Path) -> Result<Option<PathBuf>> {
         let candidate = match self.format {
-            Format::Protobuf if BUILT_IN.iter().any(|start| name.starts_with(start)) => {
-                return Ok(None);
-            }
+            Format::Protobuf if ::schema::is_builtin(name) => return Ok(None),
             Format::Protobuf => self.root.join(name),
             Format::Json if !name.contains(':') => holder.with_file_name(name),
             Format::Json | Format::Avro => return self.identified(name),

@@ -99,7 +99,9 @@ impl Input {
             .map(|(name, value)| name.len() + value.len());
         let repeated_bytes =
             headers.sum::<usize>() + self.layout.key.as_ref().map_or(0, String::len);
-        let records_max = (BUFFER_BYTES / repeated_bytes.max(1)).min(Produce::RECORDS_MAX);
+        let records_max = (BUFFER_BYTES / repeated_bytes.max(1))
+            .min(Produce::RECORDS_MAX)
+            .min(Produce::HEADERS_MAX / self.layout.headers.len().max(1));
         let mut batch = Batch::default();
         loop {
             if let Err(error) = self.read_line(&mut batch) {

@@ -95,6 +95,7 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
         remove_tags: args.remove_tags,
         permissions,
         dry_run: args.dry_run,
+        ..UserChange::default()
     };
     let put = admin.change_user(name, &change).await?;
     show(format, &put, |put| {
