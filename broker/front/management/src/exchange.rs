@@ -15,6 +15,7 @@ use super::declared::Declared;
 use super::listing::Listing;
 use super::merge::merge;
 use super::precondition::Preconditions;
+use super::publishes::Publishes;
 use super::scope::Scope;
 use super::{Api, Failure, Visitor};
 
@@ -72,11 +73,16 @@ pub(super) fn kind(kind: ExchangeKind) -> &'static str {
     }
 }
 
-async fn list(scope: Scope, Query(listing): Query<Listing>) -> Result<Json<Value>, Failure> {
+async fn list(
+    scope: Scope,
+    State(api): State<Api>,
+    Query(listing): Query<Listing>,
+) -> Result<Json<Value>, Failure> {
+    let publishes = &api.survey.publishes().await;
     let shown = scope.vhosts().flat_map(|(name, vhost)| {
         let policies = Matcher::new(vhost);
         let exchanges = vhost.exchanges.values();
-        exchanges.map(move |exchange| shown(name, exchange, &policies))
+        exchanges.map(move |exchange| shown(name, exchange, &policies, publishes))
     });
     listing.of(shown)
 }
@@ -89,7 +95,8 @@ async fn show(
 ) -> Result<Json<Value>, Failure> {
     let (_, found) = api.enter(&visitor, &vhost)?;
     let exchange = find(&found, named(&name))?;
-    let shown = shown(&vhost, exchange, &Matcher::new(&found));
+    let publishes = api.survey.publishes().await;
+    let shown = shown(&vhost, exchange, &Matcher::new(&found), &publishes);
     let rates = json!({ "incoming": [], "outgoing": [] });
     Ok(Json(listing.columns_of(merge(shown, rates))))
 }
@@ -99,10 +106,11 @@ fn find<'a>(vhost: &'a Vhost, name: &str) -> Result<&'a Exchange, Failure> {
     found.ok_or_else(Failure::not_found)
 }
 
-fn shown(vhost: &str, exchange: &Exchange, policies: &Matcher) -> Value {
+fn shown(vhost: &str, exchange: &Exchange, policies: &Matcher, publishes: &Publishes) -> Value {
     let held = policies.held_by(&exchange.name, Subject::Exchange);
     let policy = held.user.map(|policy| policy.name.clone());
-    merge(definition(vhost, exchange), json!({ "policy": policy }))
+    let shown = merge(definition(vhost, exchange), json!({ "policy": policy }));
+    merge(shown, publishes.of_exchange(vhost, &exchange.name))
 }
 
 /// What was declared.

@@ -45,6 +45,7 @@ mod policy;
 mod precondition;
 mod process;
 mod protection;
+mod publishes;
 mod queue;
 mod role;
 mod scope;

@@ -6,6 +6,7 @@ use axum::routing::get;
 use axum::{Json, Router};
 use serde_json::{Value, json};
 
+use super::publishes::Publishes;
 use super::scope::Scope;
 use super::totals::Totals;
 use super::{Api, Visitor, exchange, listener, node};
@@ -71,9 +72,13 @@ async fn cluster_name(_visitor: Visitor, State(api): State<Api>) -> Json<Value> 
 async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
     let image = &scope.image;
     let known = Vec::from_iter(scope.known_vhosts().map(|(_, vhost)| &**vhost));
-    let (hosted, nodes) = tokio::join!(super::queue::with_streams(&api, known), api.survey.nodes());
+    let (hosted, mut nodes) =
+        tokio::join!(super::queue::with_streams(&api, known), api.survey.nodes());
     let vhosts = || scope.known_vhosts().map(|(_, vhost)| vhost);
-    let totals: Totals = vhosts().map(|vhost| hosted.totals(vhost)).sum();
+    let publishes = Publishes::join(nodes.values_mut().map(|node| node.publishes.take()));
+    let totals = scope.known_vhosts();
+    let totals = totals.map(|(name, vhost)| publishes.correct(name, vhost, hosted.totals(vhost)));
+    let totals: Totals = totals.sum();
     let exchanges: usize = vhosts().map(|vhost| vhost.exchanges.len()).sum();
     let queues: usize = vhosts().map(|vhost| vhost.queues.len()).sum();
     let nodes = || nodes.values();

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::process;
+use super::publishes::{Meter, Publishes, Rows};
 use super::totals::Totals;
 
 /// Time for a broker to answer; one that does not is shown without what only it knows.
@@ -27,7 +28,7 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct Survey(Arc<Parts>);
+pub struct Survey(Arc<Parts>, Option<Arc<Meter>>);
 
 /// What a broker looks at to answer.
 pub struct Parts {
@@ -67,6 +68,7 @@ pub(super) struct NodeStats {
     pub(super) channels_opened: u64,
     /// To log in, by protocol.
     pub(super) attempts: BTreeMap<String, Outcomes>,
+    pub(super) publishes: Option<Rows>,
 }
 
 /// The queues of the cluster as their hosts see them.
@@ -117,7 +119,8 @@ impl Survey {
     /// Answers other brokers from now on.
     pub fn start(parts: Parts) -> Self {
         let mesh = parts.mesh.clone();
-        let survey = Self(Arc::new(parts));
+        let meter = Meter::start(parts.connections.publishes.clone());
+        let survey = Self(Arc::new(parts), meter);
         mesh.serve(Service::Survey, Arc::new(survey.clone()));
         survey
     }
@@ -152,6 +155,10 @@ impl Survey {
     /// Of the brokers that answer.
     pub(super) async fn nodes(&self) -> HashMap<BrokerId, NodeStats> {
         self.ask(&Question::Broker).await.into_iter().collect()
+    }
+
+    pub(super) async fn publishes(&self) -> Publishes {
+        Publishes::join(self.nodes().await.into_values().map(|node| node.publishes))
     }
 
     /// `None` when that broker does not answer.
@@ -234,6 +241,7 @@ impl Survey {
             channels: open(metrics.channels.get()),
             channels_opened: metrics.channels_opened.get(),
             attempts: metrics.attempts.by_protocol(),
+            publishes: self.1.as_ref().map(|meter| meter.rows()),
         }
     }
 }

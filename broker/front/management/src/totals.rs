@@ -42,7 +42,7 @@ impl Totals {
 }
 
 /// `NAME: count` and `NAME_details: {rate}` of each.
-fn object<const N: usize>(figures: [(&str, u64, f64); N]) -> Value {
+pub(super) fn object<const N: usize>(figures: [(&str, u64, f64); N]) -> Value {
     let mut object = Map::new();
     for (name, count, rate) in figures {
         object.insert(name.to_owned(), json!(count));

@@ -16,6 +16,7 @@ use super::declared::Declared;
 use super::grantee::Grantee;
 use super::listing::Listing;
 use super::merge::merge;
+use super::publishes::Publishes;
 use super::role::Administrator;
 use super::scope::Scope;
 use super::survey::Hosted;
@@ -33,9 +34,9 @@ async fn list(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let known = Vec::from_iter(scope.known_vhosts().map(|(_, vhost)| &**vhost));
-    let hosted = super::queue::with_streams(&api, known).await;
+    let counted = count(&api, known).await;
     let vhosts = scope.known_vhosts();
-    listing.of(vhosts.map(|(name, vhost)| shown(&api, &scope.image, name, vhost, &hosted)))
+    listing.of(vhosts.map(|(name, vhost)| shown(&api, &scope.image, name, vhost, &counted)))
 }
 
 async fn show(
@@ -45,13 +46,26 @@ async fn show(
     Query(listing): Query<Listing>,
 ) -> Result<Json<Value>, Failure> {
     let (image, vhost) = api.enter(&visitor, &name)?;
-    let hosted = super::queue::with_streams(&api, vec![&vhost]).await;
-    let shown = shown(&api, &image, &name, &vhost, &hosted);
+    let counted = count(&api, vec![&vhost]).await;
+    let shown = shown(&api, &image, &name, &vhost, &counted);
     Ok(Json(listing.columns_of(shown)))
 }
 
-fn shown(api: &Api, image: &Image, name: &str, vhost: &Vhost, hosted: &Hosted) -> Value {
-    let totals = hosted.totals(vhost);
+async fn count(api: &Api, vhosts: Vec<&Vhost>) -> (Hosted, Publishes) {
+    tokio::join!(
+        super::queue::with_streams(api, vhosts),
+        api.survey.publishes()
+    )
+}
+
+fn shown(
+    api: &Api,
+    image: &Image,
+    name: &str,
+    vhost: &Vhost,
+    (hosted, publishes): &(Hosted, Publishes),
+) -> Value {
+    let totals = publishes.correct(name, vhost, hosted.totals(vhost));
     let brokers = image.brokers.keys();
     let state = |id| {
         if node::is_up(api, id) {

@@ -60,6 +60,10 @@ impl PublishCounts {
         self.0.get_or_init(Arc::default);
     }
 
+    pub fn is_enabled(&self) -> bool {
+        self.0.get().is_some()
+    }
+
     pub fn tally(&self, vhost: &Arc<str>) -> PublishTally {
         PublishTally {
             table: self.0.get().cloned(),
