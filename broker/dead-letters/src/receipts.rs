@@ -27,12 +27,12 @@ use crate::transfer::STEP_BYTES_MAX;
 use crate::{DeadLetters, Error, partitions};
 
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
-/// No record of the retry inbox has this attempt. An ordered group's own deliveries do not pass that way.
+/// Stands for the attempt of an ordered group's delivery. No record of the retry inbox has this number.
 const ORDERED_ATTEMPT: u16 = u16::MAX;
 const RELAY_POLL: Duration = Duration::from_millis(20);
 
 impl DeadLetters {
-    /// Connects the ledgers of this broker with the commits of their groups, and with the ends of ordered records.
+    /// Connects the ledgers of this broker with the commits of their groups, and with the outcomes of ordered records.
     pub(crate) fn serve_ledgers(&self) {
         let (weak, queues) = (Arc::downgrade(&self.0), self.0.parts.queues.clone());
         queues.follow_groups(Box::new(move |group, topic| {
@@ -149,7 +149,7 @@ impl DeadLetters {
                 });
             }
         }
-        let end = place(prefix(source.topic), source.partition, end);
+        let end = place(short_id(source.topic), source.partition, end);
         Ok(Some(
             ledger.commit_retries(end, events).await?.cast_signed(),
         ))
@@ -167,14 +167,23 @@ impl DeadLetters {
         let (None, Some((partition, offset))) = (&event, at) else {
             return Ok(event);
         };
-        let source = named(&self.image(), ledger.inbox())
-            .and_then(|inbox| partitions(inbox).find(|of| of.partition == partition));
+        let original = self.record_at(ledger.inbox(), partition, offset).await?;
+        Ok(original.and_then(|record| ledger.event(record, at)))
+    }
+
+    async fn record_at(
+        &self,
+        topic: &str,
+        partition: i32,
+        offset: i64,
+    ) -> Result<Option<Record>, Error> {
+        let source = named(&self.image(), topic)
+            .and_then(|topic| partitions(topic).find(|of| of.partition == partition));
         let Some(source) = source else {
             return Ok(None);
         };
         let mut run = self.leaders().read(source, Offset(offset), 1).await?;
-        let original = run.find(|record| record.offset.0 == offset);
-        Ok(original.and_then(|record| ledger.event(record, at)))
+        Ok(run.find(|record| record.offset.0 == offset))
     }
 
     /// The records of the retry inbox whose outcome a ledger of the group still awaits. `None` while a broker does not answer.
@@ -213,7 +222,7 @@ impl DeadLetters {
 }
 
 async fn first_undecided(ledger: &Handle, source: TopicPartition) -> Result<i64, Error> {
-    let start = place(prefix(source.topic), source.partition, 0);
+    let start = place(short_id(source.topic), source.partition, 0);
     Ok(ledger
         .commit_retries(start, Vec::new())
         .await?
@@ -250,8 +259,8 @@ fn place(topic: [u8; 4], partition: i32, offset: i64) -> Place {
     }
 }
 
-/// Tells a retry inbox from one that was deleted.
-fn prefix(topic: model::TopicId) -> [u8; 4] {
+/// The first bytes of the topic's id. They differ after the topic is deleted and created again.
+fn short_id(topic: model::TopicId) -> [u8; 4] {
     topic.0.as_fields().0.to_be_bytes()
 }
 

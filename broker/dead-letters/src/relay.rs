@@ -68,12 +68,16 @@ impl DeadLetters {
             };
             let mut failures = Failures::new(ledgers, &image, policy);
             for record in records {
-                let report = failures.has_ledgers().then(|| Report::of(&record));
+                let report = failures
+                    .has_ledgers()
+                    .then(|| (Report::of(&record), Facts::of(&record)));
                 if let Some((destination, record)) =
                     forward(&image, group, policy, record, is_tier, &starts)?
                 {
-                    if let Some(report) = report {
-                        failures.add(self, report.source.as_ref(), &record).await?;
+                    if let Some((report, copied)) = report {
+                        failures
+                            .add(self, report.source.as_ref(), &copied, &record)
+                            .await?;
                     }
                     outgoing.add(destination, record);
                 }

@@ -143,7 +143,8 @@ impl Ledger {
                 Some(_) => Decision::Rejected("identity-conflict".to_owned()),
                 None if event
                     .content
-                    .is_some_and(|key| self.entry(store, &key).is_some()) =>
+                    .is_some_and(|key| self.entry(store, &key).is_some())
+                    && !Self::is_abandoned(store, event) =>
                 {
                     Decision::Rejected("replay-under-new-id".to_owned())
                 }

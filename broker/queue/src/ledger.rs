@@ -191,7 +191,20 @@ impl Handle {
             happened: resolve.happened,
             remark,
         };
-        Ok(self.ask(request, Vec::new()).await? == Answer::Done(true))
+        let is_resolved = self.ask(request, Vec::new()).await? == Answer::Done(true);
+        let may_abandon = !resolve.happened
+            && !self.inbox().is_empty()
+            && self.queues.links.image().level >= machine::ledger::OUTCOMES_LEVEL;
+        if is_resolved || !may_abandon {
+            return Ok(is_resolved);
+        }
+        let event = Event {
+            key,
+            source: resolve.source.clone(),
+            id: resolve.id.clone(),
+            ..Event::default()
+        };
+        Ok(self.ask(Request::Abandon(event), Vec::new()).await? == Answer::Done(true))
     }
 
     /// The idempotency key for the provider of an external effect.

@@ -70,6 +70,11 @@ async fn serve(shares: &Shares, hosted: &Arc<Hosted>) -> Result<(), Error> {
         };
         let start = match committed {
             Some(committed) => committed,
+            // The commit of a later start would give receipts to the events before it.
+            None if is_fed && machine::metadata::contract::is_inbox(hosted.partition.topic) => {
+                let ends = shares.0.leaders.ends(hosted.partition).await;
+                ends.map_err(|Gone| Error::NotLeader)?.start.0
+            }
             None => first_offset(shares, hosted, &settings)
                 .await
                 .map_err(|Gone| Error::NotLeader)?,

@@ -390,10 +390,12 @@ impl<'a> Feeder<'a> {
     fn note(&mut self, record: &Record, settings: &Settings) {
         let (name, inbox) = &self.inbox;
         let report = Report::of(record);
-        let Some(source) = report
-            .source
-            .filter(|source| *source.topic == **name && source.partition == inbox.partition)
-        else {
+        let delivery = match &report.source {
+            Some(source) => (*source.topic == **name && source.partition == inbox.partition)
+                .then_some(source.offset),
+            None => self.unnamed_delivery(record),
+        };
+        let Some(delivery) = delivery else {
             return;
         };
         self.are_marks_due = true;
@@ -401,7 +403,7 @@ impl<'a> Feeder<'a> {
             is_permanent: report.is_permanent,
             error: report.error,
         };
-        let is_late = self.feed.report(source.offset, failure.clone());
+        let is_late = self.feed.report(delivery, failure.clone());
         let facts = Facts::of(record);
         let is_own = |origin: &Origin| {
             *origin.topic == *self.source && origin.partition == self.hosted.partition.partition
@@ -410,7 +412,7 @@ impl<'a> Feeder<'a> {
         // This group gives up its first deliveries for retention, and the log keeps them while another group is not ready.
         let may_be_given_up = |origin: &Origin| {
             let replica = self.shares.0.roster.get(self.hosted.partition);
-            self.feed.is_undecided(source.offset)
+            self.feed.is_undecided(delivery)
                 && replica.is_some_and(|replica| replica.status().log_start.0 <= origin.offset)
         };
         if let Some(origin) = facts.origin.filter(|origin| {
@@ -434,6 +436,17 @@ impl<'a> Feeder<'a> {
                 tracing::warn!(group = ?self.hosted.group, offset = origin.offset, "a consumer reported a failure after its commit; later records of its key may have overtaken the record");
             }
         }
+    }
+
+    /// The delivery of a ledger's event whose report has copied the headers and names no source. It must not get a receipt.
+    fn unnamed_delivery(&self, report: &Record) -> Option<i64> {
+        let (facts, own) = (Facts::of(report), self.hosted.partition);
+        let is_own = machine::metadata::contract::is_inbox(own.topic)
+            && facts.ordered_in == Some(own.topic.to_string());
+        let origin = facts
+            .origin
+            .filter(|origin| is_own && origin.partition == own.partition)?;
+        self.feed.delivery_of(origin.offset)
     }
 
     /// Commits the first unfinished offset on the source, so that the group's lag shows it.

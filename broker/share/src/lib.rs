@@ -68,8 +68,10 @@ pub use self::settings::Settings;
 use self::state::State;
 pub use self::state::TOPIC;
 
-/// Share partitions that one broker has loaded.
-const LOADED_MAX: usize = 100_000;
+/// Share partitions that one broker has loaded. Each takes about 14 KiB.
+static LOADED_MAX: std::sync::LazyLock<usize> = std::sync::LazyLock::new(|| {
+    (broker_config::available::memory_bytes() / (64 << 10)).min(100_000)
+});
 
 /// The reason why a fetch or an acknowledgement failed for one partition.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -86,7 +88,7 @@ pub enum Error {
         "The group is declared as a consumer group that reads an inbox. Set spec.type to Share."
     )]
     FeedsInbox,
-    #[error("The broker has loaded its limit of {LOADED_MAX} share partitions.")]
+    #[error("The broker has loaded its limit of {} share partitions.", *LOADED_MAX)]
     TooManyLoaded,
     #[error("The acknowledgements were not written within share.coordinator.write.timeout.ms.")]
     WriteTimedOut,
@@ -192,7 +194,7 @@ impl Shares {
         let mut all = self.0.hosted.write();
         let hosted = match all.get(&key).cloned() {
             Some(hosted) if is_current(&hosted) => hosted,
-            None if all.len() >= LOADED_MAX => return Err(Error::TooManyLoaded),
+            None if all.len() >= *LOADED_MAX => return Err(Error::TooManyLoaded),
             earlier => {
                 if let Some(earlier) = earlier {
                     earlier.close(Error::NotLeader);

@@ -1,11 +1,12 @@
 //! Metrics of the share partitions that this broker leads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 
 use broker_coordinator_machine::GroupId;
 use broker_coordinator_machine::share::Tally;
 use broker_runtime::telemetry::Telemetry;
+use model::TopicPartition;
 use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -33,8 +34,8 @@ pub(crate) struct Metrics {
     pub(crate) write_failures: Counter,
     pub(crate) dead_letters: Counter,
     pub(crate) dead_letter_failures: Counter,
-    /// One entry for each partition whose retention waited in the last round.
-    pub(crate) retention_waits: Arc<Mutex<Vec<GroupId>>>,
+    /// The group for which the retention of a partition waits.
+    pub(crate) retention_waits: Arc<Mutex<HashMap<TopicPartition, GroupId>>>,
 }
 
 #[derive(Debug)]
@@ -134,7 +135,7 @@ impl Collector for Gauges {
         let policies = inner.metadata.image().failure_policies.clone();
         let waits = inner.metrics.retention_waits.lock().clone();
         // No round runs after the last policy is removed.
-        for group in waits.iter().filter(|group| policies.contains_key(*group)) {
+        for group in waits.values().filter(|group| policies.contains_key(*group)) {
             groups.entry(group).or_default()[2] += 1;
         }
         for hosted in &hosted {

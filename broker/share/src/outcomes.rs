@@ -1,6 +1,6 @@
-//! Tells a ledger the ends of the records that an ordered group reads from its inbox.
+//! Tells a ledger the outcomes of the records that an ordered group reads from its inbox.
 //!
-//! The ledger hears of each end before it is stored here, so a new leader tells it again.
+//! The ledger hears of each outcome before it is stored here, so a new leader tells it again.
 
 use std::sync::Arc;
 use std::time::Duration;

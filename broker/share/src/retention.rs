@@ -1,8 +1,9 @@
-//! Lets retention delete records of a guarded topic once no group has a failed record among them.
+//! Delays the retention of a topic until no group has a failed record among the records to delete.
 //!
 //! The partition keeps the records meanwhile ([`Handle::retention_due`]), so their dead letters are whole.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
+use std::pin::pin;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -35,12 +36,13 @@ pub(crate) async fn supervise(inner: Weak<Inner>) {
         let Some(shares) = inner.upgrade().map(Shares) else {
             return;
         };
-        let releases = futures::stream::iter(due(&shares)).map(|due| release(&shares, due));
-        let waiting: Vec<_> = releases
-            .buffer_unordered(PARTITIONS_AT_ONCE)
-            .collect()
+        let due = due(&shares);
+        let partitions: HashSet<_> = due.iter().map(|due| due.replica.partition()).collect();
+        let waits = &shares.0.metrics.retention_waits;
+        waits.lock().retain(|known, _| partitions.contains(known));
+        futures::stream::iter(due)
+            .for_each_concurrent(PARTITIONS_AT_ONCE, |due| release(&shares, due))
             .await;
-        *shares.0.metrics.retention_waits.lock() = waiting.into_iter().flatten().collect();
         drop(shares);
         sleep(INTERVAL).await;
     }
@@ -85,7 +87,6 @@ fn due(shares: &Shares) -> Vec<Due> {
     all
 }
 
-/// Returns the group for which retention still waits.
 async fn release(
     shares: &Shares,
     Due {
@@ -93,7 +94,9 @@ async fn release(
         below,
         groups,
     }: Due,
-) -> Option<GroupId> {
+) {
+    let (partition, waits) = (replica.partition(), &shares.0.metrics.retention_waits);
+    let note_wait = |group: &GroupId| waits.lock().insert(partition, group.clone()).is_none();
     // Every group goes on reading while one of them makes retention wait.
     let first = (groups.len() > 1).then_some(SharePartition::expire_failed as Step);
     for step in first
@@ -101,22 +104,30 @@ async fn release(
         .chain([SharePartition::prepare_deletion as Step])
     {
         for group in &groups {
-            match timeout(WAIT_MAX, prepare(shares, group, &replica, below.0, step)).await {
+            let mut preparing = pin!(prepare(shares, group, &replica, below.0, step));
+            let mut prepared = timeout(INTERVAL, &mut preparing).await;
+            if prepared.is_err() {
+                note_wait(group);
+                prepared = timeout(WAIT_MAX, preparing).await;
+            }
+            match prepared {
                 // A group without state in the partition has no failed record there.
                 Ok(Ok(()) | Err(Error::NoMembers)) => {}
                 Ok(Err(error)) => {
-                    tracing::debug!(?group, partition = %replica.partition(), %error, "retention waits for a group");
-                    return Some(group.clone());
+                    if note_wait(group) {
+                        tracing::warn!(?group, %partition, %error, "retention waits for a group");
+                    }
+                    return;
                 }
                 Err(_) => {
-                    tracing::warn!(?group, partition = %replica.partition(), "retention waits until the group's failed records are in its dead-letter topic");
-                    return Some(group.clone());
+                    tracing::warn!(?group, %partition, "retention waits until the group's failed records are in its dead-letter topic");
+                    return;
                 }
             }
         }
     }
     replica.release_retention(below);
-    None
+    waits.lock().remove(&partition);
 }
 
 /// Returns when `step` is complete below `end`, and the group's state is stored.
@@ -137,7 +148,7 @@ async fn prepare(
             (
                 is_ready,
                 partition.version(),
-                partition.names_needed(end, &rules),
+                partition.keys_needed(end, &rules),
             )
         });
         let (is_ready, version, needed) = prepared.ok_or(Error::Unloaded)?;

@@ -318,7 +318,7 @@ class Member:
     def send(self, *event_ids):
         produce(producer(), self.name, [record(one) | {"key": one} for one in event_ids])
 
-    def handle(self, count, failing="", reported=None):
+    def handle(self, count, failing="", reported=None, report_headers=None):
         """Handles that many deliveries, and returns their ids."""
         seen = ""
         for _ in range(count):
@@ -326,6 +326,7 @@ class Member:
             seen += json.loads(one.value())["id"]
             if seen[-1] in failing:
                 headers = [*(one.headers() or []), ("millrace-source", f"{one.topic()}:{one.partition()}:{one.offset()}")]
+                headers = report_headers(one, headers) if report_headers else headers
                 produce(producer(), f"{self.name}.failed", [{"key": one.key(), "value": reported or one.value(), "headers": headers}])
             self.consumer.commit(one, asynchronous=False)
         return "".join(sorted(seen))
@@ -378,6 +379,99 @@ class Retries(unittest.TestCase):
         cluster.until("the end of the report", lambda: admin("GET", "groups/twice/failures")["counts"]["reports"] == 0)
         member.send("a")
         self.assertEqual(member.outcomes(2), [("a", "duplicate-or-replay-suppressed"), ("a", "rejected")])
+
+    def test_a_report_that_names_no_source_gives_no_receipt(self):
+        def copied_only(_, headers):
+            return headers[:-1]
+
+        member = self.member("unnamed", ["unnamed"])
+        member.send("a")
+        member.handle(1, failing="a")
+        member.handle(1, failing="a", report_headers=copied_only)
+        member.consumer.subscribe(["unnamed.inbox", "unnamed.events"])
+        member.send("b")
+        member.handle(1, failing="b")
+        member.handle(1)
+        self.assertEqual(member.outcomes(2), [("a", "rejected"), ("b", RECORDED)])
+
+        for name, headers in ("nameless", copied_only), ("bare", lambda _, headers: headers[-1:]):
+            ordered = self.member(name, [f"{name}.events"], ordered=True)
+            ordered.send("a")
+            ordered.handle(1, failing="a", report_headers=headers)
+            read(f"{name}.dlq", 1)
+            self.assertEqual(ordered.handle(1), "a")
+            self.assertEqual(ordered.outcomes(1), [("a", RECORDED)])
+
+    def test_a_producer_cannot_name_the_source_of_a_report(self):
+        def of_connect(one, headers):
+            place = {"topic": one.topic(), "partition": one.partition(), "offset": one.offset()}
+            return headers[:-1] + [(f"__connect.errors.{name}", str(value)) for name, value in place.items()]
+
+        member = self.member("forged", ["forged"], max_attempts=1)
+        produce(producer(), "forged", [record("a") | {"headers": {"millrace-source": "upstream:0:7"}}])
+        member.handle(1, failing="a", report_headers=of_connect)
+        self.assertEqual(member.outcomes(1), [("a", "rejected")])
+
+    def test_no_reset_or_start_skips_a_pending_event(self):
+        member = self.member("skipping", ["skipping"])
+        member.consumer.unsubscribe()
+        member.send("a")
+        read("skipping.events", 1)
+        with self.assertRaisesRegex(Refused, "would skip records of 'skipping.events'"):
+            admin("POST", "groups/skipping/reset", {"request_id": "r", "to": "latest", "topics": ["skipping.events"], "fence": True})
+        admin("PATCH", "groups/skipping/settings", {"start_from": "latest"})
+        member.declare(["skipping.events"], ordered=True)
+        member.consumer.subscribe(["skipping.inbox"])
+        self.assertEqual(json.loads(read("skipping.inbox", 1)[0].value())["id"], "a")
+
+    def test_an_event_whose_retry_was_deleted_can_be_freed(self):
+        member = self.member("trimmed", ["trimmed"], tiers_ms=[3_600_000])
+        member.send("a")
+        member.handle(1, failing="a")
+        cluster.until("the retry", lambda: admin("GET", "groups/trimmed/failures")["counts"]["retries"] == 1)
+        admin("DELETE", "topics/trimmed.retry.1h")
+        admin("POST", "ledgers/trimmed@1/resolve", {"source": SOURCE, "id": "a", "happened": False})
+        member.send("a")
+        self.assertEqual(member.handle(1), "a")
+        await_ledger("trimmed@1", receipts=1, pending=0)
+
+    def test_a_report_that_is_sent_twice_leaves_a_later_copy_pending(self):
+        member = self.member("doubled", ["doubled"])
+        member.send("a")
+        member.handle(1, failing="a")
+        read("doubled.inbox", 1)
+        member.consumer.subscribe(["doubled.inbox"])
+        (report,) = read("doubled.failed", 1)
+        member.handle(1, failing="a")
+        read("doubled.dlq", 1)
+        member.send("a")
+        await_ledger("doubled@1", pending=1)
+        produce(producer(), "doubled.failed", [{"key": report.key(), "value": report.value(), "headers": report.headers()}])
+        member.handle(1, failing="a")
+        cluster.until("the end of the reports", lambda: admin("GET", "groups/doubled/failures")["counts"]["reports"] == 0)
+        member.send("a")
+        self.assertEqual(member.outcomes(2), [("a", SUPPRESSED), ("a", "rejected")])
+
+    def test_an_ordered_group_goes_on_where_it_lost_its_topic(self):
+        member = self.member("idle", ["idle.events"], ordered=True)
+        member.send("a")
+        member.handle(1)
+        await_ledger("idle@1", receipts=1)
+        cluster.until("the commit on the source", lambda: member.consumer.committed([TopicPartition("idle.events", 0)])[0].offset == 1)
+        member.declare([], ordered=True)
+        member.send("b")
+        read("idle.events", 2)
+        member.declare(["idle.events"], ordered=True)
+        self.assertEqual(member.handle(1), "b")
+
+    def test_a_contract_loses_a_target_after_its_subject_is_gone(self):
+        cluster.register("gone", "JSON", "{}")
+        admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.a", "gone.b"]})
+        for suffix in "", "?permanent=true":
+            self.assertEqual(cluster.http("DELETE", f"{cluster.REGISTRY}/subjects/gone{suffix}")[0], 200)
+        admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.a"]})
+        with self.assertRaisesRegex(Refused, "subject"):
+            admin("PUT", "contracts/gone", {"subject": "gone", "topics": ["gone.c"]})
 
     def test_a_group_is_not_deleted_while_its_ledger_awaits_a_retry(self):
         member = self.member("leaving", ["leaving"])

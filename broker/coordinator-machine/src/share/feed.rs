@@ -63,6 +63,12 @@ impl Feed {
         self.sent.contains_key(&inbox_offset)
     }
 
+    /// The inbox offset of the undecided delivery of a source record.
+    pub fn delivery_of(&self, source_offset: i64) -> Option<i64> {
+        let mut sent = self.sent.iter();
+        Some(*sent.find(|(_, (source, _))| *source == source_offset)?.0)
+    }
+
     /// Notes a report. Returns true if its delivery has already counted as a success, or was made by an earlier leader.
     pub fn report(&mut self, inbox_offset: i64, failure: Failure) -> bool {
         if let Some((_, noted)) = self.sent.get_mut(&inbox_offset) {

@@ -2,19 +2,20 @@
 
 use std::sync::Arc;
 
-use broker_coordinator_machine::letter::{Facts, Origin, is_replayed};
+use broker_coordinator_machine::letter::{Cause, Facts, Origin, is_replayed};
 use broker_queue::ledger::Handle;
 use machine::ledger::{Failure, Place};
 use machine::metadata::failure::{Policy, Role};
 use machine::metadata::image::{Image, Topic};
 use model::batch::Record;
 
-use super::{place, prefix};
+use super::{place, short_id};
 use crate::{DeadLetters, Error};
 
 pub(crate) struct Failures {
     ledgers: Vec<(Handle, Vec<Failure>)>,
     retry_inbox: Option<Arc<Topic>>,
+    is_ordered: bool,
 }
 
 impl Failures {
@@ -25,6 +26,7 @@ impl Failures {
                 .map(|ledger| (ledger, Vec::new()))
                 .collect(),
             retry_inbox: policy.topic(image, Role::Inbox).cloned(),
+            is_ordered: policy.feeds_inbox(),
         }
     }
 
@@ -32,15 +34,25 @@ impl Failures {
         !self.ledgers.is_empty()
     }
 
-    /// `source` is the delivery that the report names, and `moved` is its retry or its dead letter.
+    /// `source` is the delivery that the report names, `copied` are the facts that it has copied, and `moved` is its retry or its dead letter.
     pub(crate) async fn add(
         &mut self,
         letters: &DeadLetters,
         source: Option<&Origin>,
+        copied: &Facts,
         moved: &Record,
     ) -> Result<(), Error> {
         let facts = Facts::of(moved);
+        let is_unreadable = facts.cause == Some(Cause::Unreadable);
+        // An ordered group delivers the record again.
+        if is_unreadable && self.is_ordered && (source.is_some() || copied.ordered_in.is_some()) {
+            return Ok(());
+        }
         let origin = facts.origin.as_ref();
+        let attempt = match is_unreadable {
+            true => copied.attempts.unwrap_or(0),
+            false => facts.attempts.map_or(0, |failed| failed.max(1) - 1),
+        };
         // The first rejection has freed the key. A later copy of the event may hold it now.
         let holds_key = !origin.is_some_and(|origin| is_replayed(moved, origin));
         let cause = facts.cause.filter(|_| holds_key);
@@ -50,24 +62,28 @@ impl Failures {
             }
             let place = source.and_then(|source| {
                 let topic = match &self.retry_inbox {
-                    Some(retries) if *retries.name == *source.topic => prefix(retries.id),
+                    Some(retries) if *retries.name == *source.topic => short_id(retries.id),
                     // Kafka Connect names the first delivery in the reports of retries too.
                     _ if facts.attempts == Some(1) => Place::INBOX,
                     _ => return None,
                 };
                 Some(place(topic, source.partition, source.offset))
             });
-            let event = letters.event_of(ledger, moved.clone(), origin).await?;
-            failures.extend(event.map(|event| {
-                Failure {
-                    event,
-                    place,
-                    attempt: facts
-                        .attempts
-                        .map_or(0, |failed| failed.max(1) - 1)
-                        .unsigned_abs(),
-                    rejection: cause.map(|cause| cause.name().to_owned()),
-                }
+            let mut event = letters.event_of(ledger, moved.clone(), origin).await?;
+            // The commit of a retry takes the event from the delivered record, which outlives the origin.
+            if event.is_none()
+                && let Some(source) = source.filter(|_| place.is_some())
+                && let Some(delivered) = letters
+                    .record_at(&source.topic, source.partition, source.offset)
+                    .await?
+            {
+                event = letters.event_of(ledger, delivered, origin).await?;
+            }
+            failures.extend(event.map(|event| Failure {
+                event,
+                place,
+                attempt: attempt.unsigned_abs(),
+                rejection: cause.map(|cause| cause.name().to_owned()),
             }));
         }
         Ok(())

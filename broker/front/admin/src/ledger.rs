@@ -53,7 +53,7 @@ pub(super) async fn receipt(
     let receipt = in_time(find(&api, &consumer)?.receipt(&event.source, &event.id)).await?;
     let message = || {
         format!(
-            "the ledger of {consumer} has no receipt for the event '{}' of '{}'; a refused event is in the queue {consumer}.refused",
+            "the ledger of {consumer} has no receipt for the event '{}' of '{}'; a refused event is in the queue {consumer}.refused, and a failed one among the consumer's dead letters",
             event.id, event.source
         )
     };

@@ -1,10 +1,11 @@
 //! `/v1/groups/{id}/settings` and `/v1/groups/{id}/reset`.
 
-use api::admin::{ErrorCode, GroupReset, GroupSettings, ResetPlan};
+use api::admin::{ErrorCode, GroupReset, GroupSettings, ResetPhase, ResetPlan};
 use axum::Json;
 use axum::extract::{Path, State};
 use broker_coordinator::is_start_from;
 use machine::metadata::command::Command;
+use machine::metadata::failure::Role;
 use machine::metadata::group::{self, KEEPS_OFFSETS, PAUSED, START_FROM};
 use machine::metadata::image::{ConfigResource, Image};
 
@@ -89,9 +90,43 @@ pub(super) async fn reset(
             "the group reads its topics through an inbox; remove orderBy and park, reset it, and add them again",
         ));
     }
+    check_ledgers(&api, &id, &reset).await?;
     let plan = api.parts.coordinators.reset(&id, &reset).await;
     plan.map(Json)
         .map_err(|(code, message)| Failure::new(code, message))
+}
+
+/// A ledger takes every commit for a success, so a reset must not skip its pending events.
+async fn check_ledgers(api: &Api, id: &str, reset: &GroupReset) -> Result<(), Failure> {
+    let retries = api
+        .image()
+        .failure_policies
+        .get(id)
+        .map(|policy| policy.name(Role::Inbox));
+    for ledger in api.parts.queues.ledgers_of_group(id) {
+        let dry = GroupReset {
+            dry_run: true,
+            ..reset.clone()
+        };
+        let plan = api.parts.coordinators.reset(id, &dry).await;
+        let plan = plan.map_err(|(code, message)| Failure::new(code, message))?;
+        let skipping = plan.partitions.iter().find(|one| {
+            (one.topic == ledger.inbox() || Some(&one.topic) == retries.as_ref())
+                && one.to.unwrap_or(0) > one.from.unwrap_or(0)
+        });
+        let Some(skipping) = skipping.filter(|_| plan.phase != ResetPhase::AppliedBefore) else {
+            continue;
+        };
+        let status = super::ledger::in_time(ledger.status()).await?;
+        if status.pending > 0 {
+            let message = format!(
+                "the reset would skip records of '{}', and the ledger of {} would give receipts to up to {} events that were not handled; let the group handle or report them",
+                skipping.topic, status.consumer, status.pending
+            );
+            return Err(Failure::new(ErrorCode::Invalid, message));
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn check_level(api: &Api, feature: &str) -> Result<(), Failure> {

@@ -7,6 +7,8 @@ use super::{Decision, Entry, Event, Key, Ledger, Note, Outcome, Stamp, State, St
 
 pub const LEASE_MS_MAX: i64 = 3_600_000;
 const CLAIMS_MAX: usize = 100_000;
+/// Of the sources and ids of all claims and uncertain events, if each were as long as that of a new claim.
+const TEXT_BYTES_MAX: usize = 16 << 20;
 
 /// A hash of the caller's text. Never 0.
 pub type Token = u64;
@@ -60,6 +62,13 @@ impl Claims {
 }
 
 impl Ledger {
+    /// From level 10 on, a ledger holds fewer claims with a long source or id.
+    pub fn lacks_room_for_claim(&self, event: &Event) -> bool {
+        let held = self.claims.by_key.len() + self.uncertain.len();
+        held * (event.source.len() + event.id.len()) > TEXT_BYTES_MAX
+            && !self.claims.by_key.contains_key(&event.key)
+    }
+
     /// The same token renews the lease.
     pub fn claim(
         &mut self,

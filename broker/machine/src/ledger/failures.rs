@@ -12,6 +12,8 @@ const HAS_FAILURES: Key = *b"has had failures";
 /// The values of a failure entry.
 const RETRIED: u64 = 0;
 const REJECTED: u64 = 1;
+/// No delivery has this attempt.
+const ABANDONED: u16 = u16::MAX - 1;
 
 /// The place of one delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,12 +84,42 @@ impl Ledger {
             self.put_number(store, key, end);
             self.put_number(store, HAS_FAILURES, 0);
         }
-        if let Some((holder, reason)) = number(store, &event.key).zip(failure.rejection.as_deref())
-        {
-            self.free(store, event, holder);
-            let note = Note::new(Outcome::Rejected, event, now_ms);
-            self.journal.add(note.because(Some(reason)));
+        let Some(reason) = failure.rejection.as_deref() else {
+            return;
+        };
+        // A report that was sent twice ends in two dead letters. A later copy of the event may hold the key at the second one.
+        if !event.place.is_empty() {
+            let origin = origin_key(event);
+            if store.get(&origin).is_some() {
+                return;
+            }
+            self.put_number(store, origin, REJECTED);
         }
+        self.reject(store, event, reason, now_ms);
+    }
+
+    /// An administrator's answer for a pending event whose retry was deleted. False if the event is not pending.
+    pub fn abandon(&mut self, store: &mut impl Store, event: &Event, now_ms: i64) -> bool {
+        let is_freed = self.reject(store, event, "resolved-as-not-happened", now_ms);
+        if is_freed && self.terms.refuses_renamed {
+            self.put_number(store, attempt_key(event, ABANDONED), REJECTED);
+        }
+        is_freed
+    }
+
+    /// The administrator did not know the key of its content, so that key is still in the store.
+    pub(super) fn is_abandoned(store: &mut impl Store, event: &Event) -> bool {
+        store.get(&attempt_key(event, ABANDONED)).is_some()
+    }
+
+    fn reject(&mut self, store: &mut impl Store, event: &Event, reason: &str, now_ms: i64) -> bool {
+        let Some(holder) = number(store, &event.key) else {
+            return false;
+        };
+        self.free(store, event, holder);
+        let note = Note::new(Outcome::Rejected, event, now_ms);
+        self.journal.add(note.because(Some(reason)));
+        true
     }
 
     /// Gives receipts for the committed records of the ledger's inbox from `first` on, unless they have failed.
@@ -155,7 +187,7 @@ impl Ledger {
         known.unwrap_or(0)
     }
 
-    /// A pending entry never expires.
+    /// Stores a number in the `holder` of a pending entry, because a pending entry never expires.
     fn put_number(&mut self, store: &mut impl Store, key: Key, holder: u64) {
         let entry = Entry {
             identity: 0,
@@ -176,4 +208,12 @@ fn number(store: &mut impl Store, key: &Key) -> Option<u64> {
 /// The lowest byte tells it from the event's own key and from that of its result.
 fn attempt_key(event: &Event, attempt: u16) -> Key {
     (u128::from_le_bytes(event.key) ^ (u128::from(attempt) << 8 | 1)).to_le_bytes()
+}
+
+/// Differs for each copy of an event in the inbox.
+fn origin_key(event: &Event) -> Key {
+    let place = event.place.bytes().fold(0_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+    });
+    (u128::from_le_bytes(event.key) ^ (u128::from(place) << 64 | 4)).to_le_bytes()
 }

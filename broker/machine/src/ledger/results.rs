@@ -17,7 +17,7 @@ pub enum KeptResult {
 }
 
 impl Ledger {
-    /// The newest note of the journal has the result of the receipt for `key`.
+    /// The newest note of the journal has the result of the receipt for `key`. A second entry keeps its offset in `token`.
     pub fn keep_result(&mut self, store: &mut impl Store, key: &Key) {
         if let Some(mut entry) = store.get(key)
             && let State::Recorded { token, .. } = &mut entry.state

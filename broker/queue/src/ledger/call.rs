@@ -70,6 +70,8 @@ pub(crate) enum Request {
         events: Vec<Retry>,
     },
     Result(Key),
+    /// Frees the key of a pending event of a group.
+    Abandon(Event),
 }
 
 /// An empty reply says that the shard lacks the ledger.

@@ -14,7 +14,7 @@ pub const NAME_BYTES_MAX: usize = 512;
 
 impl SharePartition {
     /// The offsets below `end` whose keys [`Self::prepare_deletion`] needs.
-    pub fn names_needed(&self, end: i64, rules: &Rules) -> Vec<i64> {
+    pub fn keys_needed(&self, end: i64, rules: &Rules) -> Vec<i64> {
         let failed = self.held.below(end).filter(|(offset, entry)| {
             has_failed(entry) && self.held.would_stay_parked(*offset, entry, rules)
         });
@@ -44,7 +44,7 @@ impl SharePartition {
         names: &BTreeMap<i64, Vec<u8>>,
         rules: &Rules,
     ) -> bool {
-        let needed = self.names_needed(end, rules);
+        let needed = self.keys_needed(end, rules);
         if !needed.iter().all(|offset| names.contains_key(offset)) {
             return false;
         }

@@ -157,7 +157,7 @@ impl Group {
     }
 
     fn prepare_deletion(&mut self, end: i64) -> bool {
-        let needed = self.partition.names_needed(end, &self.rules).into_iter();
+        let needed = self.partition.keys_needed(end, &self.rules).into_iter();
         let names = needed.map(|offset| (offset, vec![self.log[offset as usize]]));
         let is_ready = self
             .partition

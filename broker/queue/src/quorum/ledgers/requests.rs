@@ -52,7 +52,11 @@ impl Shard {
             Request::Claim { token, lease_ms } => {
                 let message = Packed::from(messages.first()?);
                 let stamp = stamp_for(id, &message)?;
+                let bounds_text = self.state.level >= OUTCOMES_LEVEL.0;
                 let claimed = self.with_ledger(id, |ledger, store| {
+                    if bounds_text && ledger.lacks_room_for_claim(&stamp.event) {
+                        return Claimed::Declined(Decision::Full);
+                    }
                     ledger.claim(store, &stamp, token, lease_ms, now_ms)
                 })?;
                 if let Claimed::Declined(decision) = &claimed {
@@ -71,6 +75,9 @@ impl Shard {
                     Answer::Entry(receipt)
                 })
             }
+            Request::Abandon(event) => self.with_ledger(id, |ledger, store| {
+                Answer::Done(ledger.abandon(store, &event, now_ms))
+            }),
             Request::Result(key) => self.with_ledger(id, |ledger, store| {
                 Answer::Result(ledger.result(store, &key))
             }),

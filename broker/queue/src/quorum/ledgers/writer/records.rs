@@ -58,6 +58,9 @@ pub(super) fn push_gap(builder: &mut Builder) {
     );
 }
 
+/// A member copies an event's headers to its failure report, where these would pass for the member's own statements.
+const REPORT_HEADERS: [&[u8]; 3] = [b"millrace-source", b"millrace-error", b"millrace-permanent"];
+
 /// The record as its topic has it.
 pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
     let (_, body) = message.split();
@@ -72,7 +75,8 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
                 .headers
                 .iter()
                 .filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes())
-                .filter(|(name, _)| *name != model::batch::AMQP_ENVELOPE.as_bytes());
+                .filter(|(name, _)| *name != model::batch::AMQP_ENVELOPE.as_bytes())
+                .filter(|(name, _)| !REPORT_HEADERS.contains(name));
             let headers: Vec<_> = headers
                 .map(|(name, value)| (*name, Some(&**value)))
                 .chain(content_type)
@@ -89,7 +93,8 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
     let headers = record
         .headers
         .iter()
-        .filter(|(name, _)| name != model::batch::DELIVER_AT.as_bytes());
+        .filter(|(name, _)| name != model::batch::DELIVER_AT.as_bytes())
+        .filter(|(name, _)| !REPORT_HEADERS.contains(&&name[..]));
     let headers: Vec<_> = headers
         .map(|(name, value)| (&name[..], value.as_deref()))
         .collect();
