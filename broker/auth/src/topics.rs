@@ -1,4 +1,4 @@
-//! Whether a user may do something to a topic. AMQP, the management API and the console all ask here.
+//! Whether a user may do something to a topic or a group. AMQP, the management API and the console all ask here.
 //!
 //! With an authorizer the topic's ACLs decide. Without one, RabbitMQ's permissions for the topic's owner do.
 
@@ -40,7 +40,7 @@ impl<'a> Use<'a> {
                     .allowed(image, resource, name)
                     .contains(self.operation)
             };
-            // As in Kafka, these two on the cluster cover every topic.
+            // As in Kafka, `Create` and `Delete` on the cluster cover every topic.
             let is_wide = matches!(self.operation, Operation::Create | Operation::Delete);
             return allows(ResourceType::Topic, self.topic)
                 || (is_wide && allows(ResourceType::Cluster, CLUSTER));
@@ -49,28 +49,51 @@ impl<'a> Use<'a> {
         if self.topic.starts_with("__") && !login.has_tag(ADMINISTRATOR) {
             return false;
         }
-        let mut future_owners = self.future_owners(image);
-        if !future_owners.all(|(vhost, queue)| permits(vhost, Action::Read, queue)) {
+        let is_awaited =
+            self.operation == Operation::Read && !image.topic_names.contains_key(self.topic);
+        if is_awaited && !self.may_await(image, &mut permits) {
             return false;
         }
         let (vhost, name) = self.permission_name(image);
-        let mut permits = |action| permits(&vhost, action, &name);
-        match action(self.operation) {
-            Some(action) => permits(action),
-            None => [Action::Read, Action::Write, Action::Configure]
-                .into_iter()
-                .any(permits),
-        }
+        is_permitted(self.operation, |action| permits(&vhost, action, &name))
     }
 
-    /// The streams of other virtual hosts that would create this missing topic. A queue that waits for the topic would get
-    /// their messages, and could pass them on as dead letters.
+    /// Whether the user may declare a queue that this topic feeds. The queue outlives a topic that is deleted with its stream.
+    pub fn may_feed(
+        self,
+        image: &Image,
+        mut permits: impl FnMut(&str, Action, &str) -> bool,
+    ) -> bool {
+        let squats = |owner: Arc<Queue>| &*owner.vhost == DEFAULT_VHOST;
+        !owner(image, self.topic).is_some_and(squats) || self.may_await(image, &mut permits)
+    }
+
+    /// Whether the user may create this topic for a stream. The stream `QUEUE` of another virtual host needs the name `VHOST.QUEUE`.
+    pub fn may_take_name(
+        self,
+        image: &Image,
+        mut permits: impl FnMut(&str, Action, &str) -> bool,
+    ) -> bool {
+        let mut streams = self.future_owners(image).take(1);
+        self.topic.starts_with(&format!("{}.", self.vhost))
+            || streams.all(|(vhost, queue)| permits(vhost, Action::Configure, queue))
+    }
+
+    /// A queue that waits for the topic would get the messages of its future owner, and could pass them on as dead letters.
+    fn may_await(
+        self,
+        image: &Image,
+        permits: &mut impl FnMut(&str, Action, &str) -> bool,
+    ) -> bool {
+        self.future_owners(image)
+            .all(|(vhost, queue)| permits(vhost, Action::Read, queue))
+    }
+
+    /// The streams that would create a topic of this name.
     fn future_owners(self, image: &Image) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let is_awaited =
-            self.operation == Operation::Read && !image.topic_names.contains_key(self.topic);
-        let dots = self.topic.match_indices('.').filter(move |_| is_awaited);
+        let dots = self.topic.match_indices('.');
         dots.map(move |(dot, _)| (&self.topic[..dot], &self.topic[dot + 1..]))
-            .filter(move |(vhost, _)| *vhost != self.vhost && image.vhosts.contains_key(*vhost))
+            .filter(move |(vhost, _)| image.vhosts.contains_key(*vhost))
     }
 
     /// The virtual host and the name that permissions match.
@@ -82,6 +105,31 @@ impl<'a> Use<'a> {
         let is_own = rest.is_some_and(|rest| rest.starts_with('.'));
         let vhost = if is_own { self.vhost } else { DEFAULT_VHOST };
         (vhost.into(), self.topic.into())
+    }
+}
+
+/// Whether a user may do something to a group. Without an authorizer, `permits` decides for the group's name in [`DEFAULT_VHOST`].
+pub fn is_group_allowed(
+    image: &Image,
+    permissions: &Permissions,
+    operation: Operation,
+    group: &str,
+    mut permits: impl FnMut(&str, Action, &str) -> bool,
+) -> bool {
+    if permissions.origin.listener.checks_acls {
+        let allowed = permissions.allowed(image, ResourceType::Group, group);
+        return allowed.contains(operation);
+    }
+    is_permitted(operation, |action| permits(DEFAULT_VHOST, action, group))
+}
+
+/// Any permission allows an operation that only describes.
+fn is_permitted(operation: Operation, mut permits: impl FnMut(Action) -> bool) -> bool {
+    match action(operation) {
+        Some(action) => permits(action),
+        None => [Action::Read, Action::Write, Action::Configure]
+            .into_iter()
+            .any(permits),
     }
 }
 
@@ -104,10 +152,9 @@ pub fn behind<'a>(image: &'a Image, queue: &'a Queue) -> Option<&'a str> {
     }
 }
 
-/// The topic on which `operation` on a queue has the same effect, if the user needs a right to it beside that to the queue.
+/// The topic that `operation` on the queue also affects, if the user needs a separate right to it.
 ///
-/// Without an authorizer, the declaration of the queue has settled that for every topic but those of another virtual host's queues.
-/// Such a topic may be younger than the queue.
+/// Without an authorizer, only a topic of another virtual host needs one, because it may be created after the queue's declaration.
 pub fn reached<'a>(
     image: &'a Image,
     permissions: &Permissions,

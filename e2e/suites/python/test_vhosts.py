@@ -110,6 +110,20 @@ def test_a_queue_that_is_older_than_the_virtual_host_passes_on_nothing_of_its_st
     assert left == [None]
 
 
+def test_a_prefix_does_not_cover_a_future_stream_of_the_same_virtual_host(hr):
+    assert code(new_user(hr, rf"^{hr}\."), hr, declare(f"{hr}.spy", fed_by(f"{hr}.pay"))) == 403
+
+
+def test_a_stream_of_another_virtual_host_cannot_take_or_await_the_name_of_a_stream():
+    hr, outsider = f"hr{uuid.uuid4().hex[:8]}", new_user("/", ".*")
+    assert code(outsider, "/", declare(f"{hr}.old", STREAM)) == 200
+    put(f"vhosts/{hr}", {})
+    assert code(outsider, "/", declare(f"{hr}.old", STREAM)) == 200
+    assert code(outsider, "/", declare(f"{hr}-fed", fed_by(f"{hr}.old"))) == 403
+    assert code(outsider, "/", declare(f"{hr}.new", STREAM)) == 403
+    assert code(new_user(hr, ".*"), hr, declare("new", STREAM)) == 200
+
+
 def acknowledge_one(channel, queue):
     method, _, _ = next(channel.consume(queue, inactivity_timeout=60))
     channel.basic_ack(method.delivery_tag)

@@ -18,12 +18,13 @@ use crate::tracking::Which;
 
 /// An action that is refused, in RabbitMQ's words.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{action} access to {what} in vhost '{vhost}' refused for user '{user}'")]
+#[error("{action} access to {what} in vhost '{vhost}' refused for user '{user}'{advice}")]
 pub(super) struct Denied {
     action: Action,
     what: String,
     vhost: Arc<str>,
     user: String,
+    advice: String,
 }
 
 /// What somebody wants to use.
@@ -236,6 +237,7 @@ impl Client {
             what,
             vhost: self.vhost.clone(),
             user: self.user.clone(),
+            advice: String::new(),
         }
     }
 }

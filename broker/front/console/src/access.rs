@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub(crate) use broker_auth::topics::behind as topic_behind;
 use broker_auth::topics::{self, DEFAULT_VHOST, Use, action};
 use broker_auth::{Login, Permissions};
-use machine::access::acl::{Operation, ResourceType};
+use machine::access::acl::Operation;
 use machine::access::{Action, Rights};
 use machine::metadata::image::Image;
 use machine::metadata::registry::name::topic_of;
@@ -153,8 +153,8 @@ impl Access {
         if action(operation).is_none() && self.is(Role::Monitoring) && !self.has_acls() {
             return true;
         }
+        let permits = |vhost: &str, action, name: &str| self.allows(vhost, action, name);
         if object.kind == Kind::Topic {
-            let permits = |vhost: &str, action, name: &str| self.allows(vhost, action, name);
             return topic_use(operation, object).is_allowed(
                 &self.image,
                 &self.login,
@@ -162,19 +162,13 @@ impl Access {
                 permits,
             );
         }
-        if self.has_acls() {
-            let allowed = self
-                .permissions
-                .allowed(&self.image, ResourceType::Group, object.name);
-            return allowed.contains(operation);
-        }
-        let allows = |action| self.allows(DEFAULT_VHOST, action, object.name);
-        match action(operation) {
-            Some(action) => allows(action),
-            None => [Action::Read, Action::Write, Action::Configure]
-                .into_iter()
-                .any(allows),
-        }
+        topics::is_group_allowed(
+            &self.image,
+            &self.permissions,
+            operation,
+            object.name,
+            permits,
+        )
     }
 
     fn allows(&self, vhost: &str, action: Action, name: &str) -> bool {

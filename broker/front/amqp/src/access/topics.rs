@@ -47,21 +47,55 @@ impl Client {
         topic.map_or(Ok(()), |topic| self.may_topic(operation, topic))
     }
 
-    /// Without an authorizer, the permission to configure the stream covers its new topic.
+    /// Without an authorizer, the permission to configure the stream covers a new topic whose name no other virtual host needs.
     pub(crate) fn may_create_topic(&self, topic: &str) -> Result<(), Denied> {
-        match self.access.permissions.origin.listener.checks_acls {
-            true => self.may_topic(Operation::Create, topic),
-            false => Ok(()),
+        if self.access.permissions.origin.listener.checks_acls {
+            return self.may_topic(Operation::Create, topic);
         }
+        let image = self.front.metadata.image();
+        let permits = |vhost: &str, action, name: &str| self.permits(&image, vhost, action, name);
+        match self
+            .topic_use(Operation::Create, topic)
+            .may_take_name(&image, permits)
+        {
+            true => Ok(()),
+            false => Err(self.denied_by_name(Action::Configure, topic)),
+        }
+    }
+
+    pub(crate) fn may_feed_from(&self, topic: &str) -> Result<(), Denied> {
+        self.may_topic(Operation::Read, topic)?;
+        let image = self.front.metadata.image();
+        let permits = |vhost: &str, action, name: &str| self.permits(&image, vhost, action, name);
+        let checks_acls = self.access.permissions.origin.listener.checks_acls;
+        match checks_acls
+            || self
+                .topic_use(Operation::Read, topic)
+                .may_feed(&image, permits)
+        {
+            true => Ok(()),
+            false => Err(self.denied_by_name(Action::Read, topic)),
+        }
+    }
+
+    fn topic_use<'a>(&'a self, operation: Operation, topic: &'a str) -> Use<'a> {
+        Use {
+            operation,
+            topic,
+            vhost: &self.vhost,
+        }
+    }
+
+    fn denied_by_name(&self, action: Action, topic: &str) -> Denied {
+        let mut denied = self.denied(action, format!("topic '{topic}'"));
+        "; a topic VHOST.QUEUE needs the permission for QUEUE in VHOST"
+            .clone_into(&mut denied.advice);
+        denied
     }
 
     pub(crate) fn may_topic(&self, operation: Operation, topic: &str) -> Result<(), Denied> {
         let (access, image) = (&self.access, self.front.metadata.image());
-        let asked = Use {
-            operation,
-            topic,
-            vhost: &self.vhost,
-        };
+        let asked = self.topic_use(operation, topic);
         let permits = |vhost: &str, action, name: &str| self.permits(&image, vhost, action, name);
         if asked.is_allowed(&image, &access.login, &access.permissions, permits) {
             return Ok(());
@@ -69,7 +103,15 @@ impl Client {
         let action = topics::action(operation).unwrap_or(Action::Read);
         let what = format!("topic '{topic}'");
         if !access.permissions.origin.listener.checks_acls {
-            return Err(self.denied(action, what));
+            let (vhost, name) = asked.permission_name(&image);
+            if self.permits(&image, &vhost, action, &name) && !topic.starts_with("__") {
+                return Err(self.denied_by_name(Action::Read, topic));
+            }
+            let mut denied = self.denied(action, what);
+            if (&vhost, &*name) != (&self.vhost, topic) {
+                denied.advice = format!("; the permission for '{name}' in vhost '{vhost}' decides");
+            }
+            return Err(denied);
         }
         let resource = format!("{:?}:{topic}", ResourceType::Topic);
         access

@@ -301,7 +301,7 @@ fn check_topics(client: &Client, arguments: &Table) -> Result<(), Error> {
         client.may_topic(Operation::Write, shown)?;
     }
     if let Some(Value::String(source)) = arguments.get(SOURCE_TOPIC) {
-        client.may_topic(Operation::Read, source)?;
+        client.may_feed_from(source)?;
     }
     Ok(())
 }
