@@ -31,6 +31,7 @@ use serving::Serving;
 pub use sockets::Sockets;
 
 mod advertising;
+mod capacity;
 mod directory;
 mod identity;
 mod life;

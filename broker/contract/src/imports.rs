@@ -110,6 +110,10 @@ impl<'a> Imports<'a> {
         parsed.map_err(Refused::invalid_schema)
     }
 
+    pub(crate) fn parsed_bytes(&self, text: &str) -> usize {
+        self.source(text, Rules::Accepted).parsed_bytes()
+    }
+
     fn source<'b>(&'b self, text: &'b str, rules: Rules) -> Source<'b> {
         Source {
             format: self.format,

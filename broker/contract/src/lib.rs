@@ -12,8 +12,10 @@
 )]
 
 mod blocking;
+mod budget;
 mod decode;
 mod dropped;
+mod enforced;
 mod envelope;
 mod fault;
 mod frame;

@@ -5,30 +5,27 @@ use std::sync::Arc;
 
 use machine::metadata::registry::{Registry, Schema, Stored, name};
 use model::schema::Format;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 
+use crate::budget;
 use crate::fault::{Fault, INVALID_PAYLOAD, UNKNOWN_ID, WRONG_SUBJECT};
 use crate::frame::{Frame, SchemaId};
+use crate::imports::Imports;
 
-/// Bytes of schema text that are kept in parsed form. Beyond that the cache starts empty.
-const TEXT_BYTES_MAX: usize = 8 << 20;
-/// The same for their compiled patterns.
-const PATTERN_BYTES_MAX: usize = 64 << 20;
+/// Memory of the parsed schemas and their compiled patterns. Beyond it the cache starts empty.
+const CACHE_BYTES_MAX: usize = 96 << 20;
 const ENTRY_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
 pub(crate) struct Schemas {
     cache: RwLock<Cache>,
-    /// Held while a schema is parsed, so that many connections need the memory for that only once.
-    parsing: Mutex<()>,
 }
 
 #[derive(Default)]
 struct Cache {
     /// By the address of the registry's schema, which the entry keeps alive. Equal texts may refer to different versions.
     parsed: HashMap<usize, (Arc<Schema>, Arc<Parsed>)>,
-    text_bytes: usize,
-    pattern_bytes: usize,
+    bytes: usize,
 }
 
 pub(crate) struct Parsed {
@@ -41,8 +38,7 @@ impl Schemas {
         if let Some(parsed) = self.cached(stored) {
             return Ok(parsed);
         }
-        crate::run_blocking(|| {
-            let _parsing = self.parsing.lock();
+        budget::parsing(|| {
             self.cached(stored)
                 .map_or_else(|| self.parse(registry, stored), Ok)
         })
@@ -66,16 +62,21 @@ impl Schemas {
             format: stored.schema.format,
             schema,
         });
-        let pattern_bytes = parsed.schema.compile_patterns();
+        let Schema {
+            format,
+            references,
+            text,
+            ..
+        } = &*stored.schema;
+        let bytes = ENTRY_BYTES
+            + parsed.schema.compile_patterns()
+            + Imports::of(registry, subject, *format, references)
+                .map_or(0, |imports| imports.parsed_bytes(text));
         let mut cache = self.cache.write();
-        if cache.text_bytes > TEXT_BYTES_MAX
-            || cache.pattern_bytes + pattern_bytes > PATTERN_BYTES_MAX
-        {
+        if cache.bytes + bytes > CACHE_BYTES_MAX {
             *cache = Cache::default();
         }
-        cache.pattern_bytes += pattern_bytes;
-        cache.text_bytes +=
-            ENTRY_BYTES * (1 + stored.schema.references.len()) + stored.schema.text.len();
+        cache.bytes += bytes;
         cache
             .parsed
             .insert(key, (stored.schema.clone(), parsed.clone()));
@@ -85,9 +86,12 @@ impl Schemas {
 
 impl Parsed {
     pub(crate) fn check(&self, payload: &[u8], path: &[usize]) -> Result<(), Fault> {
-        self.schema
-            .check(payload, path)
-            .map_err(|found| Fault::new(INVALID_PAYLOAD, found.to_string()))
+        let check = || self.schema.check(payload, path);
+        let checked = match self.format {
+            Format::Json => budget::checking_json(payload, check),
+            Format::Avro | Format::Protobuf => check(),
+        };
+        checked.map_err(|found| Fault::new(INVALID_PAYLOAD, found.to_string()))
     }
 
     /// The message indexes and the payload of a frame.

@@ -6,7 +6,7 @@ use machine::metadata::registry::Request;
 use model::schema::Format;
 
 use crate::uncheckable::refuse_uncheckable;
-use crate::{parse_stored, run_blocking};
+use crate::{budget, parse_stored};
 
 /// An older broker cannot parse a Protobuf schema with undefined options.
 const UNDEFINED_OPTIONS_LEVEL: i16 = 10;
@@ -17,7 +17,7 @@ pub fn validate(image: &Image, command: &Command) -> Result<(), Refusal> {
     if let Command::Registry(Request::Register(new)) = command
         && new.schema.format == Format::Protobuf
         && image.level.0 < UNDEFINED_OPTIONS_LEVEL
-        && run_blocking(|| parse_stored(&image.registry, &new.subject, &new.schema))
+        && budget::parsing(|| parse_stored(&image.registry, &new.subject, &new.schema))
             .is_ok_and(|schema| schema.has_undefined_options())
     {
         return Err(Refusal::LevelTooLow {

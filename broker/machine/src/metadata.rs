@@ -49,7 +49,9 @@ pub mod user;
 #[cfg(test)]
 mod tests;
 
-pub use topic::{NEW_PARTITIONS_MAX, check_name as check_topic_name};
+pub use topic::{
+    NEW_PARTITIONS_MAX, check_name as check_topic_name, is_internal as is_internal_topic,
+};
 
 use command::{Command, Refusal, Reply};
 use image::{Image, Origin};

@@ -19,7 +19,9 @@ use crate::metadata::policy::{ApplyTo, Policies, Policy};
 use crate::value::Table;
 
 pub use definition::{InvalidDefinition, check};
-pub use pattern::{PCRE_LEVEL, Pattern, Source, TooManySteps, looks_around, needs_pcre};
+pub use pattern::{
+    PCRE_LEVEL, Pattern, Source, TooManySteps, large_classes, looks_around, needs_pcre,
+};
 
 /// Argument of a queue that the broker made for messages with no place to go: the name of the queue that gave them up.
 /// Users' policies do not hold for it, since one for all queues would have them die there too. Operators' do.

@@ -128,6 +128,7 @@ pub struct Replica {
     high_watermark: Offset,
     leading: Option<Leading>,
     producers: Producers,
+    evicted_producers: u64,
     missed: Missed,
     /// The log takes nothing more.
     failing: Option<Failing>,
@@ -187,6 +188,7 @@ impl Replica {
             high_watermark: high_watermark.clamp(ends.start, ends.end),
             leading: None,
             producers,
+            evicted_producers: 0,
             missed: Missed::default(),
             failing: None,
             unheard: Arc::default(),
@@ -231,6 +233,11 @@ impl Replica {
         self.leading
             .as_ref()
             .is_none_or(|l| self.high_watermark >= l.epoch_start)
+    }
+
+    /// The producers that this replica has forgotten as a leader, to make room for new ones.
+    pub fn evicted_producers(&self) -> u64 {
+        self.evicted_producers
     }
 
     pub fn producers(&self) -> &Producers {

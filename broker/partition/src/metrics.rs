@@ -27,6 +27,7 @@ pub(super) struct Metrics(Arc<Inner>);
 struct Inner {
     isr_shrinks: Counter,
     isr_expands: Counter,
+    producers_evicted: Counter,
     records: Family<TopicLabel, Counter>,
     scrubbed_bytes: Counter,
     damaged: Counter,
@@ -86,6 +87,11 @@ impl Metrics {
                 "In-sync sets of partitions led here that gained a replica",
                 self.0.isr_expands.clone(),
             );
+            registry.register(
+                "producers_evicted",
+                "Idempotent producers that partitions led here forgot early, to make room for new ones",
+                self.0.producers_evicted.clone(),
+            );
             registry.register_collector(Box::new(Counted {
                 roster: roster.clone(),
                 metadata: metadata.clone(),
@@ -124,6 +130,10 @@ impl Metrics {
             topic: topic.to_owned(),
         };
         self.0.records.get_or_create(&label).clone()
+    }
+
+    pub(super) fn producers_evicted(&self, count: u64) {
+        self.0.producers_evicted.inc_by(count);
     }
 
     pub(super) fn scrubbed(&self, bytes: usize) {

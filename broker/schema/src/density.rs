@@ -1,4 +1,4 @@
-//! Bounds the memory of an Avro or JSON schema before it is parsed. A text of tiny objects takes 400 times its size.
+//! Bounds and estimates the memory of a schema before it is parsed. A text of tiny objects takes 400 times its size.
 
 use model::schema::Format;
 
@@ -6,8 +6,22 @@ use crate::{Invalid, Source};
 
 /// Of a text of up to 1 MiB. One unit takes up to 1 KiB during a registration.
 const WEIGHT_MAX: usize = 120_000;
+/// Bytes that a parsed schema keeps for one unit, and for one Protobuf definition.
+const UNIT_BYTES: usize = 384;
+const DEFINITION_BYTES: usize = 2 << 10;
 
 impl Source<'_> {
+    /// An estimate of the memory that the parsed schema keeps, without its compiled patterns.
+    pub fn parsed_bytes(&self) -> usize {
+        let structure = |text: &str| match self.format {
+            Format::Protobuf => text.matches([';', '{', ',']).count() * DEFINITION_BYTES,
+            Format::Avro | Format::Json => weight(text) * UNIT_BYTES,
+        };
+        let texts = self.imports.iter().map(|import| import.text);
+        let texts = texts.chain([self.text]);
+        texts.map(|text| 2 * text.len() + structure(text)).sum()
+    }
+
     /// For a client's text. A stored schema must open without this bound.
     ///
     /// # Errors

@@ -22,6 +22,7 @@ use model::schema::{Compatibility, Format, Policy};
 
 pub use comparison::{Difference, Direction, Incompatibility};
 pub use payload::{JSON_BYTES_MAX, Mismatch};
+pub use protobuf::is_builtin;
 
 /// Bytes of the full name of an Avro or Protobuf type. Every use of a type repeats its name in the canonical text.
 const NAME_BYTES_MAX: usize = 512;

@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+pub use builtin::is_builtin;
 use protox::Compiler;
 use protox::file::{File, FileResolver};
 use protox::prost::Message as _;

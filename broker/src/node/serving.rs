@@ -72,7 +72,7 @@ impl Serving {
             metadata.clone(),
         )?;
         security.register(&telemetry);
-        metadata.validate_commands(broker_contract::validate);
+        metadata.validate_commands(super::capacity::validate);
         let base = Arc::new(config.base.clone());
         let stream_defaults = config.stream_defaults();
         let partitions = partition::start(partition::Parts {

@@ -67,3 +67,13 @@ groups:
           description: |
             Transactional ids use more than 80 % of their memory in cluster {{ $labels.namespace }}/{{ $labels.cluster }}, or ids have expired early.
             A job cannot restore a checkpoint whose id has expired. Raise millrace.transaction.bytes.
+      - alert: MillraceProducersEvicted
+        expr: sum by (namespace, cluster) (increase(millrace_partitions_producers_evicted_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/producers-evicted.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: A partition of {{ $labels.cluster }} has forgotten producers early
+          description: |
+            More than 16,384 idempotent producers wrote to one partition of cluster {{ $labels.namespace }}/{{ $labels.cluster }}.
+            A retried batch of a forgotten producer is stored twice. The leader's log names the partition.

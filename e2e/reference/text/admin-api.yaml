@@ -87,7 +87,7 @@ descriptions:
     group with members reads it. A record that is written during the check is deleted too.
   GET /v1/topics/{name}/offsets: The start and end offsets of each partition.
   POST /v1/topics/{name}/records: >-
-    Produces records. A repeated request writes them again. With `?partial`, the records before an invalid one are
+    Produces up to 10,000 records with 320,000 headers in all. A repeated request writes them again. With `?partial`, the records before an invalid one are
     written, and the answer names the failure.
   PUT /v1/topics/{name}/replication-factor: Sets the replication factor. The controller then adds or removes replicas.
   POST /v1/topics/{name}/search: Reads one page of the records that match a filter. It changes nothing.
@@ -175,7 +175,7 @@ descriptions:
   GET /v1/users/{name}: One user.
   PUT /v1/users/{name}: Creates or replaces a user, with its password and all its grants. A body without a password removes the password.
   PATCH /v1/users/{name}: >-
-    Changes the password, tags or permissions of a user, and keeps the rest. It creates a missing user. The body can ask for a dry run.
+    Changes the password, tags, permissions, quotas or limits of a user, and keeps the rest. It creates a missing user. The body can ask for a dry run.
   DELETE /v1/users/{name}: Deletes a user with its ACLs, permissions, quotas and delegation tokens.
 
   GET /v1/applied: The manifest that the owner of an object last applied. `?kind`, `?vhost` and `?name` select the object. Answers 404 without an owner.

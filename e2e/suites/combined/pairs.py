@@ -46,5 +46,6 @@ def table(scene: Callable[[str, dict[str, Any]], Any], features: dict[str, Featu
         return None
 
     pairs = [pair for pair in itertools.permutations(features, 2) if os.environ.get("FEATURE", pair[0]) in pair]
+    assert pairs, "FEATURE names no feature of this table"
     with ThreadPoolExecutor(4) as pool:
         return [found for found in pool.map(problem, pairs) if found]

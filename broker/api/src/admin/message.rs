@@ -132,6 +132,8 @@ pub struct Produce {
 
 impl Produce {
     pub const RECORDS_MAX: usize = 10_000;
+    /// Of all records together.
+    pub const HEADERS_MAX: usize = 320_000;
     /// Of the request as JSON.
     pub const BYTES_MAX: usize = 16 << 20;
 }
@@ -143,14 +145,20 @@ fn bounded_records<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<New
         type Value = Vec<NewRecord>;
 
         fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-            write!(f, "a list of at most {} records", Produce::RECORDS_MAX)
+            write!(
+                f,
+                "a list of at most {} records with {} headers in all",
+                Produce::RECORDS_MAX,
+                Produce::HEADERS_MAX
+            )
         }
 
         fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
-            let mut records = Vec::new();
-            while let Some(record) = list.next_element()? {
+            let (mut records, mut headers) = (Vec::new(), 0);
+            while let Some(record) = list.next_element::<NewRecord>()? {
+                headers += record.headers.len();
                 records.push(record);
-                if records.len() > Produce::RECORDS_MAX {
+                if records.len() > Produce::RECORDS_MAX || headers > Produce::HEADERS_MAX {
                     return Err(de::Error::invalid_length(records.len(), &self));
                 }
             }

@@ -112,14 +112,20 @@ fn standing(declared: &Declared, registry: &Registry) -> SchemaSubject {
     }
 }
 
-/// Parses beside the runtime's threads.
+/// Parses beside the runtime's threads, for one request at a time. One schema may take a quarter of a small broker's memory.
 async fn compute<T: Send + 'static>(
     api: &Api,
     declared: &Arc<Declared>,
     work: impl FnOnce(&Declared, &Registry) -> T + Send + 'static,
 ) -> Result<T, Failure> {
+    static PARSER: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let turn = PARSER.lock().await;
     let (declared, image) = (declared.clone(), api.image());
-    let done = tokio::task::spawn_blocking(move || work(&declared, &image.registry)).await;
+    let done = tokio::task::spawn_blocking(move || {
+        let _turn = turn;
+        work(&declared, &image.registry)
+    });
+    let done = done.await;
     done.map_err(|_| Failure::invalid("versions", "the parser has failed on this schema"))
 }
 

@@ -101,13 +101,6 @@ pub(super) async fn put(
     Ok(Json(Put { outcome, object }))
 }
 
-const INTERNAL_TOPICS: [&str; 4] = [
-    "__consumer_offsets",
-    "__transaction_state",
-    "__share_group_state",
-    machine::metadata::failure::STATE_TOPIC,
-];
-
 /// Partitions and replication factor of a new topic.
 fn shape(api: &Api, image: &Image, spec: &TopicSpec) -> (i32, i16) {
     let config = &api.parts.config;
@@ -124,7 +117,7 @@ fn shape(api: &Api, image: &Image, spec: &TopicSpec) -> (i32, i16) {
 }
 
 async fn create(api: &Api, image: &Image, name: &str, spec: TopicSpec) -> Result<Outcome, Failure> {
-    if INTERNAL_TOPICS.contains(&name) {
+    if machine::metadata::is_internal_topic(name) {
         let message = format!("the brokers create {name} at its first use, by their own configs");
         return Err(Failure::invalid("name", message));
     }

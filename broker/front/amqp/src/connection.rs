@@ -277,7 +277,7 @@ impl Connection {
                 self.sent_bytes += sent as u64;
                 self.unread.moved(sent, tokio::time::Instant::now());
             }
-            self.count_contents();
+            self.count_contents()?;
             if self.has_backlog() {
                 // All output went out at once: there is room for more, and nothing else to wait for.
                 tokio::task::yield_now().await;

@@ -59,6 +59,8 @@ pub struct Front {
     pub tracking: Tracking,
     /// For what clients have begun to send.
     pub contents: Arc<Room>,
+    /// Memory of the publishes in open transactions.
+    pub uncommitted_bytes: Arc<std::sync::atomic::AtomicUsize>,
     /// `cluster_name` of the server properties.
     pub cluster_name: String,
 }
@@ -78,6 +80,7 @@ impl Front {
         metrics.register(registry);
         Self {
             contents: Room::new(config.contents_bytes_max),
+            uncommitted_bytes: Arc::default(),
             config,
             metadata,
             queues,

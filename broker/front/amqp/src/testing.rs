@@ -61,6 +61,7 @@ impl Fixture {
         let metrics = Metrics::default();
         let front = Arc::new(Front {
             contents: broker_net::Room::new(config.contents_bytes_max),
+            uncommitted_bytes: Arc::default(),
             config,
             security: broker_auth::testing::open(metadata.clone()),
             metadata,

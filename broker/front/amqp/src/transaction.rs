@@ -1,9 +1,12 @@
 //! A channel in tx mode: what is to happen at commit.
 
 use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use broker_queue::{Outcome, Receipt};
 
+use super::Front;
 use super::publish::Routed;
 
 /// Why a transaction cannot go on.
@@ -21,6 +24,21 @@ pub(super) enum Error {
     Partial,
     #[error("a transaction of {bytes} bytes is larger than the limit of {max}")]
     TooLarge { bytes: usize, max: usize },
+    #[error("the open transactions of this broker hold more than {max} bytes; commit smaller ones")]
+    BrokerFull { max: usize },
+}
+
+/// The memory of one transaction, as a part of [`Front::uncommitted_bytes`].
+#[derive(Debug)]
+struct Share {
+    total: Arc<AtomicUsize>,
+    bytes: usize,
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
 }
 
 #[derive(Debug, Default)]
@@ -29,6 +47,7 @@ pub(super) struct Transaction {
     pub(super) publishes: Vec<Routed>,
     pub(super) settles: Vec<(Vec<(u64, Receipt)>, Outcome)>,
     bytes: usize,
+    share: Option<Share>,
     /// Sequence numbers given to publishes so far; they go on over commits.
     last_seq: u64,
     /// Publishes of the commit under way that no queue has answered for yet.
@@ -50,11 +69,22 @@ impl Transaction {
         self.committing
     }
 
-    /// Adds a publish unless the transaction would hold more than `max` bytes.
-    pub(super) fn publish(&mut self, publish: Routed, max: usize) -> Result<(), Error> {
+    /// Adds a publish unless the transaction would be too large, alone or with the broker's others.
+    pub(super) fn publish(&mut self, publish: Routed, front: &Front) -> Result<(), Error> {
+        let max = front.config.transaction_bytes_max;
         let bytes = self.bytes + publish.message.size();
         if bytes > max {
             return Err(Error::TooLarge { bytes, max });
+        }
+        let share = self.share.get_or_insert_with(|| Share {
+            total: front.uncommitted_bytes.clone(),
+            bytes: 0,
+        });
+        let memory = size_of::<Routed>() + publish.message.memory_bytes();
+        share.bytes += memory;
+        let max = (max + max / 2).max(front.queues.memory_bytes_max() / 2);
+        if share.total.fetch_add(memory, Ordering::Relaxed) + memory > max {
+            return Err(Error::BrokerFull { max });
         }
         self.bytes = bytes;
         self.publishes.push(publish);
@@ -63,7 +93,7 @@ impl Transaction {
 
     /// Takes the publishes out for a commit.
     pub(super) fn begin_commit(&mut self) -> Vec<Routed> {
-        self.bytes = 0;
+        (self.bytes, self.share) = (0, None);
         self.committing = true;
         self.refused = false;
         std::mem::take(&mut self.publishes)
@@ -99,7 +129,7 @@ impl Transaction {
     /// Forgets everything; the settlements go back to the channel.
     pub(super) fn roll_back(&mut self) -> Vec<(u64, Receipt)> {
         self.publishes.clear();
-        self.bytes = 0;
+        (self.bytes, self.share) = (0, None);
         let settles = std::mem::take(&mut self.settles);
         settles.into_iter().flat_map(|(taken, _)| taken).collect()
     }

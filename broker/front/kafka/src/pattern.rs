@@ -6,9 +6,14 @@ use regex::bytes::{Regex, RegexBuilder};
 
 /// Memory of one compiled pattern.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
+/// That limit applies only after the parser has expanded each class to kilobytes.
+const UNICODE_CLASSES_MAX: usize = 256;
 
 /// `is_unicode` is for names that may have other characters than ASCII.
 pub(crate) fn compile(pattern: &str, is_unicode: bool) -> Result<Regex, regex::Error> {
+    if machine::policy::large_classes(pattern) > UNICODE_CLASSES_MAX {
+        return Err(regex::Error::CompiledTooBig(COMPILED_BYTES_MAX));
+    }
     let build = |text: &str| {
         let mut builder = RegexBuilder::new(text);
         builder.size_limit(COMPILED_BYTES_MAX);

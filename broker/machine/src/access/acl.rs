@@ -33,6 +33,7 @@ pub struct Acls {
     /// By resource type and whether the names are prefixes.
     patterns: OrdMap<(ResourceType, bool), ByName>,
     len: usize,
+    bytes: usize,
 }
 
 /// The client that a decision is for.
@@ -50,6 +51,11 @@ pub struct Subject<'a> {
 impl Acls {
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    /// An estimate.
+    pub fn memory_bytes(&self) -> usize {
+        self.bytes
     }
 
     pub fn is_empty(&self) -> bool {
@@ -78,6 +84,7 @@ impl Acls {
             .or_default();
         let rules = by_name.entry(acl.name.clone()).or_default();
         if let Err(at) = rules.binary_search_by(|known| (**known).cmp(&acl)) {
+            self.bytes += acl.memory_bytes();
             Arc::make_mut(rules).insert(at, Arc::new(acl));
             self.len += 1;
         }
@@ -94,6 +101,7 @@ impl Acls {
         if let Ok(at) = rules.binary_search_by(|known| (**known).cmp(acl)) {
             Arc::make_mut(rules).remove(at);
             self.len -= 1;
+            self.bytes -= acl.memory_bytes();
         }
         if rules.is_empty() {
             by_name.remove(&acl.name);

@@ -92,7 +92,7 @@ pub(super) fn create(
 }
 
 /// Whether a topic of that name is the cluster's own, there or not.
-pub(super) fn is_internal(name: &str) -> bool {
+pub fn is_internal(name: &str) -> bool {
     matches!(
         name,
         "__consumer_offsets"

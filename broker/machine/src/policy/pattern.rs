@@ -20,6 +20,10 @@ pub use source::{PCRE_LEVEL, Source};
 /// Bytes that a compiled pattern may take: patterns come from clients.
 const COMPILED_BYTES_MAX: usize = 1 << 20;
 
+/// The `regex` crate applies its size limit only after it has parsed a text, and a parsed Unicode class takes kilobytes.
+const TEXT_BYTES_MAX: usize = 256 << 10;
+const UNICODE_CLASSES_MAX: usize = 1_024;
+
 /// Bytes of the text of a pattern with look-around.
 const LOOK_AROUND_BYTES_MAX: usize = 4_096;
 
@@ -59,6 +63,10 @@ impl Pattern {
     }
 
     fn before_pcre(text: &str) -> Result<Self, String> {
+        let words = text.matches(r"\w").count() + text.matches(r"\W").count();
+        if text.len() > TEXT_BYTES_MAX || words + large_classes(text) > UNICODE_CLASSES_MAX {
+            return Err("the pattern is too large; use a shorter one".to_owned());
+        }
         let linear = regex::RegexBuilder::new(text)
             .size_limit(COMPILED_BYTES_MAX)
             .dfa_size_limit(COMPILED_BYTES_MAX)
@@ -95,6 +103,20 @@ pub fn looks_around(text: &str) -> bool {
 /// Whether `text` is a valid pattern in PCRE only. Builds before level 10 match no name with such a pattern.
 pub fn needs_pcre(text: &str) -> bool {
     Pattern::before_pcre(text).is_err() && pcre::Regex::new(text).is_ok()
+}
+
+/// An upper bound on the classes that the `regex` crate expands to kilobytes: Unicode properties, and all classes that ignore case.
+pub fn large_classes(text: &str) -> usize {
+    let ignores_case = text.split("(?").skip(1).any(|rest| {
+        let mut flags = rest.chars().take_while(char::is_ascii_alphabetic);
+        flags.any(|flag| flag == 'i')
+    });
+    let folded = if ignores_case {
+        text.matches('[').count()
+    } else {
+        0
+    };
+    text.matches(r"\p").count() + text.matches(r"\P").count() + folded
 }
 
 /// Also true where the characters are escaped or in a class.

@@ -142,11 +142,15 @@ impl Replica {
                     base_offset,
                     ..*header
                 };
+                let known = self.producers.len();
                 match writer {
                     Writer::Marker(marker) | Writer::OwnMarker(marker) => {
                         self.producers.observe_marker(&placed, marker)
                     }
                     _ => self.producers.observe(&placed),
+                }
+                if self.producers.len() < known {
+                    self.evicted_producers += (known + 1 - self.producers.len()) as u64;
                 }
                 leading.staged = placed.next_offset();
                 leading.waiting.add(ack, leading.staged, deadline_ms, token);

@@ -28,6 +28,8 @@ pub(super) struct Hosted {
     pub(super) topic: Arc<str>,
     /// Counts what is appended.
     pub(super) records: prometheus_client::metrics::counter::Counter,
+    /// The evicted producers that the metric has counted.
+    pub(super) evicted_producers: u64,
     pub(super) local: Local,
     pub(super) shared: Arc<Shared>,
     pub(super) waiting: HashMap<Token, Waiter>,
@@ -302,6 +304,13 @@ impl Hosted {
                 ),
                 Effect::Grown { records } => {
                     self.records.inc_by(records);
+                    let evicted = self.local.machine().evicted_producers();
+                    let counted = std::mem::replace(&mut self.evicted_producers, evicted);
+                    if evicted > counted {
+                        let metrics = &self.context.metrics;
+                        metrics.producers_evicted(evicted - counted);
+                        tracing::warn!(topic = %self.topic, partition = %self.partition, "the partition has forgotten its oldest producers; a retried batch of theirs is stored twice");
+                    }
                     self.news.records_changed = true;
                 }
                 Effect::Sync(task) => {

@@ -101,6 +101,7 @@ impl Hosted {
             partition,
             topic: topic.clone(),
             records: context.metrics.records(topic),
+            evicted_producers: 0,
             local,
             shared,
             waiting: HashMap::new(),

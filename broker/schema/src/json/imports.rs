@@ -36,8 +36,8 @@ pub(super) struct Imports {
 
 struct Document {
     name: String,
-    value: Value,
-    text_bytes: usize,
+    /// Parsed for each retrieval, because the resolver keeps a copy of its own.
+    text: String,
     references: Vec<usize>,
 }
 
@@ -45,13 +45,11 @@ impl Imports {
     pub(super) fn parse(imports: &[Import<'_>], root: &Value) -> Result<Self, Invalid> {
         let mut documents = Vec::new();
         for import in imports {
-            let mut value = parse_json(import.text).map_err(|invalid| invalid.within(import))?;
+            let value = parse_json(import.text).map_err(|invalid| invalid.within(import))?;
             check_uris(&value, 0).map_err(|invalid| invalid.within(import))?;
-            escape_fragments(&mut value);
             documents.push(Document {
                 name: import.name.to_owned(),
-                value,
-                text_bytes: import.text.len(),
+                text: import.text.to_owned(),
                 references: import.references.clone(),
             });
         }
@@ -141,13 +139,15 @@ impl Retrieve for Imports {
             .ok_or("add a reference with that name")?;
         let before = self
             .retrieved_bytes
-            .fetch_add(RETRIEVAL_BYTES.max(document.text_bytes), Ordering::Relaxed);
+            .fetch_add(RETRIEVAL_BYTES.max(document.text.len()), Ordering::Relaxed);
         if before > RETRIEVED_BYTES_MAX || uri.as_str().len() > 2 * URI_BYTES_MAX {
             return Err("the schema reaches its references by too many or too long URIs".into());
         }
         let references = document.references.iter().copied();
-        self.expect(uri.as_str(), &document.value, references);
-        Ok(document.value.clone())
+        let mut value = parse_json(&document.text)?;
+        escape_fragments(&mut value);
+        self.expect(uri.as_str(), &value, references);
+        Ok(value)
     }
 }
 

@@ -30,6 +30,14 @@ pub(super) fn check(document: &Value, draft: Draft) -> Result<(), Invalid> {
         Some("record" | "enum" | "fixed") => Invalid::new(
             "the text looks like an Avro schema; register it with the schemaType AVRO, or with --type avro",
         ),
+        _ if error.instance_path().as_str().ends_with("/type") => Invalid::new(format!(
+            "at '{}': {error}; a type is object, array, string, number, integer, boolean or null",
+            error.instance_path()
+        )),
+        _ if error.instance_path().as_str().ends_with("/pattern") => Invalid::new(format!(
+            "at '{}': {error}; a pattern has the syntax of JavaScript, without flags",
+            error.instance_path()
+        )),
         _ => Invalid::new(format!("at '{}': {error}", error.instance_path())),
     })
 }

@@ -48,6 +48,8 @@ pub(super) enum Unchecked {
     Syntax,
     #[error("it is too large; use smaller counts, or minLength and maxLength")]
     TooLarge,
+    #[error(r"it has more than 64 of \b, \c and \0, or more than 256 of \p; split it")]
+    TooManyEscapes,
     #[error("the schema's patterns need more than {} MiB; use fewer or smaller ones", COMPILED_BYTES_MAX >> 20)]
     OverBudget,
     #[error(

@@ -4,6 +4,11 @@ use protox::file::{File, FileResolver as _, GoogleFileResolver};
 
 const TABLE: &str = include_str!("builtin.tsv");
 
+/// Whether a Protobuf schema can import this path without a reference.
+pub fn is_builtin(path: &str) -> bool {
+    file(path).is_some()
+}
+
 pub(super) fn file(path: &str) -> Option<File> {
     if let Ok(file) = GoogleFileResolver::new().open_file(path) {
         return Some(file);

@@ -113,3 +113,20 @@ MillraceTransactionMemoryFull:
     millrace_transaction_memory_bytes{$main}: 90x3 | 90x3
     millrace_transaction_memory_limit_bytes{$main}: 100x3 | 100x3
     firing: [0, 9]
+
+MillraceProducersEvicted:
+  labels: $main
+  fires:
+    millrace_partitions_producers_evicted_total{$main}: 0x2 4096x3
+    firing: [3, 6]
+  quiet:
+    millrace_partitions_producers_evicted_total{$main}: 4096x6
+  recovers:
+    millrace_partitions_producers_evicted_total{$main}: 0x2 4096x15
+    firing: [3, 11]
+  leader moves:
+    millrace_partitions_producers_evicted_total{$main}: 0x6
+    millrace_partitions_producers_evicted_total{$main,pod="main-1",instance="b"}: 0x2 4096x3
+    firing: [3, 6]
+  pod replaced:
+    millrace_partitions_producers_evicted_total{$main}: 4096x3 | 0x3

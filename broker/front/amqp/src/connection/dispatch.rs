@@ -314,8 +314,7 @@ impl Connection {
             Mode::Plain => None,
             Mode::Confirm(confirms) => Some(confirms.number()),
             Mode::Transaction(transaction) => {
-                let max = self.client.front.config.transaction_bytes_max;
-                return Ok(transaction.publish(routed, max)?);
+                return Ok(transaction.publish(routed, &self.client.front)?);
             }
         };
         routed.count(&mut self.tally);

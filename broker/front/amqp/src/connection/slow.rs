@@ -11,6 +11,9 @@ use tokio::time::Instant;
 
 use super::Connection;
 
+/// Twice this many bytes of unfinished messages never close a connection.
+const UNFINISHED_BYTES_MIN: usize = 16 << 20;
+
 /// Bytes that are claimed ahead of what has come.
 const STEP_BYTES: usize = 256 << 10;
 
@@ -64,8 +67,8 @@ impl Contents {
 }
 
 impl Connection {
-    /// Counts what has come in part.
-    pub(super) fn count_contents(&mut self) {
+    /// Counts what has come in part. Fails if the connection has begun too many large messages at once.
+    pub(super) fn count_contents(&mut self) -> io::Result<()> {
         self.socket.trim_input();
         // One small read, or one that met the beginning of the shortage. Blocked publishers must not use up the room that consumers need to end the shortage.
         let input = if self.publish_held {
@@ -75,6 +78,18 @@ impl Connection {
         };
         let bytes = self.wire.unfinished_bytes() + input;
         self.contents.set(bytes);
+        let front = &self.client.front;
+        // One connection at a time is read past the bound of all contents.
+        let largest = usize::try_from(front.config.message_bytes_max).unwrap_or(usize::MAX);
+        let bound = largest
+            .max(front.config.contents_bytes_max)
+            .max(UNFINISHED_BYTES_MIN);
+        if bytes / 2 > bound && bytes > front.queues.memory_bytes_max() / 2 {
+            let cause =
+                format!("the client has {bytes} bytes of unfinished messages on its channels");
+            return Err(io::Error::new(io::ErrorKind::OutOfMemory, cause));
+        }
+        Ok(())
     }
 
     /// When to look whether the client has become too slow.

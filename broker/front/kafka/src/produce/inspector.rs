@@ -1,4 +1,4 @@
-//! Runs the schema checks and contracts of a topic on the records of one batch, and removes a forged `user_id`.
+//! Runs the schema checks and contracts of a topic on the records of one batch, and removes a forged `user_id` and death history.
 
 use std::sync::Arc;
 

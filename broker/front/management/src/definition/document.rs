@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::io::{self, Read};
+use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
@@ -29,7 +30,8 @@ const CLUSTER_KINDS: [&str; 3] = ["users", "vhosts", "global_parameters"];
 const FILE_BYTES_MAX: usize = 2 * LARGE_BYTES_MAX;
 
 /// Bytes that a parsed document may take in memory. Only administrators send one.
-const WEIGHT_MAX: usize = 512 << 20;
+static WEIGHT_MAX: LazyLock<usize> =
+    LazyLock::new(|| (broker_config::available::memory_bytes() / 2).min(512 << 20));
 
 /// Parsed definitions.
 #[derive(Debug)]
@@ -47,7 +49,7 @@ pub enum InvalidDocument {
     TooLarge,
     #[error(
         "the definitions are too large: they would take more than {} MiB of memory; import them in parts",
-        WEIGHT_MAX >> 20
+        *WEIGHT_MAX >> 20
     )]
     TooManyValues,
     #[error("line {0} is not valid UTF-8 or UTF-16; save the file as UTF-8")]
@@ -125,7 +127,7 @@ impl<'a> Text<'a> {
             _ => Cow::Borrowed(utf8(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes))?),
         };
         let weight = weight::of(json.as_bytes());
-        if weight > WEIGHT_MAX {
+        if weight > *WEIGHT_MAX {
             return Err(InvalidDocument::TooManyValues);
         }
         Ok(Self { json, weight })

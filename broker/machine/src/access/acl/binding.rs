@@ -81,6 +81,11 @@ pub enum NameFilter {
 }
 
 impl Acl {
+    /// An estimate, with its place in the index.
+    pub fn memory_bytes(&self) -> usize {
+        448 + self.name.len() + self.principal.len() + self.host.len()
+    }
+
     /// For the audit log.
     pub fn audit_text(&self) -> String {
         let Self {

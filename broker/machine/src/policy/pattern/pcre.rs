@@ -8,7 +8,7 @@ const STARTS_MAX: usize = 256;
 /// PCRE2 counts only the points to which it may backtrack, and may run through all operators between two of them.
 const OPERATORS_PER_STEP: usize = 16;
 /// Options, verbs and recursions that have another meaning inside a larger pattern.
-const ABOUT_THE_WHOLE: [&str; 5] = ["(*", "(?R", "(?0", r"\g<0", r"\g'0"];
+const UNWRAPPABLE_FORMS: [&str; 5] = ["(*", "(?R", "(?0", r"\g<0", r"\g'0"];
 
 #[derive(Debug)]
 pub(super) struct Regex(Box<pcre2::bytes::Regex>);
@@ -22,7 +22,7 @@ impl Regex {
         }
         let steps = STEPS_MAX / (1 + operators(text) / OPERATORS_PER_STEP);
         // PCRE2 counts the steps anew at each start position. With the search inside the pattern, there is one count.
-        let bounded = match ABOUT_THE_WHOLE.iter().any(|part| text.contains(part)) {
+        let bounded = match UNWRAPPABLE_FORMS.iter().any(|part| text.contains(part)) {
             true => format!("(*LIMIT_MATCH={}){text}", steps / STARTS_MAX),
             // The end closes an open `\Q`, and a comment of the extended syntax.
             false => format!("(*LIMIT_MATCH={steps})\\A(?s:.*?)(?:{text}\\E(?x)\n)"),
@@ -38,7 +38,7 @@ impl Regex {
     }
 }
 
-/// At least the parts of `text` that can match without taking a byte of the name. The name bounds the cost of all others.
+/// An upper bound on the operators that can match without consuming a byte. The name bounds the cost of all others.
 fn operators(text: &str) -> usize {
     let bytes = text.as_bytes();
     let plain = bytes.iter().filter(|byte| b"?*{^$)".contains(byte));

@@ -12,7 +12,7 @@ use crate::metadata::feature::Level;
 /// A pattern that is stored from this level on is PCRE.
 pub const PCRE_LEVEL: Level = Level(10);
 
-/// Commands carry the first form. Only the metadata machine makes the second.
+/// Commands carry `Plain`. Only the metadata machine makes `Pcre`.
 #[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Source {

@@ -47,11 +47,13 @@ impl Matcher {
     /// Takes its memory from `bytes_left`. A failed compilation counts too, which bounds the time for a schema.
     pub(super) fn new(pattern: &str, bytes_left: &mut usize) -> Result<Self, Unchecked> {
         let count = |escape| pattern.matches(escape).count();
-        if pattern.len() > TEXT_BYTES_MAX
-            || count(r"\p") + count(r"\P") > UNICODE_CLASSES_MAX
+        if pattern.len() > TEXT_BYTES_MAX {
+            return Err(Unchecked::TooLarge);
+        }
+        if count(r"\p") + count(r"\P") > UNICODE_CLASSES_MAX
             || count(r"\c") + count(r"\0") + count(r"\b") > CONTROL_ESCAPES_MAX
         {
-            return Err(Unchecked::TooLarge);
+            return Err(Unchecked::TooManyEscapes);
         }
         spend(bytes_left, pattern.len())?;
         let strict = dialect::strict(pattern);

@@ -56,6 +56,10 @@ fn a_pattern_that_gives_no_answer_names_the_cause() {
     assert_eq!(cause("^a(b{100}){100}c$", "a"), Unchecked::TooLarge);
     assert_eq!(cause(r"^a\p{L}{2000}c$", "a"), Unchecked::TooLarge);
     assert_eq!(
+        cause(r"\ba".repeat(65).leak(), "a"),
+        Unchecked::TooManyEscapes
+    );
+    assert_eq!(
         cause(r"^(a|a)*\1b(?=c)", &"a".repeat(40)),
         Unchecked::Backtracks
     );
