@@ -114,6 +114,7 @@ class Input(CommandLine):
         door = ("--admin", f"127.0.0.1:{broker.ports['ADMIN']}") if words[0] == "topic" else management(broker)
         return self.millrace(*words, *door, given=given)
 
+    @slow
     def test_4_mib_and_2000_keys_of_a_configuration(self):
         broker = self.start()
         required = broker.config.read_text()
