@@ -1,5 +1,7 @@
 """One standalone broker with settings of the test's choice, and its clients."""
 
+import contextlib
+import itertools
 import json
 import os
 import socket
@@ -26,6 +28,7 @@ PROMPT = {
     "group.share.min.heartbeat.interval.ms": 100,
     "group.share.heartbeat.interval.ms": 100,
 }
+_ports = itertools.cycle(range(3000 + os.getpid() % 10 * 100, 3100 + os.getpid() % 10 * 100))
 
 
 class Refused(Exception):
@@ -40,6 +43,13 @@ def until(what: str, holds: Callable[[], Any]) -> Any:
     return found
 
 
+def free_port() -> int:
+    """Below the range from which the kernel gives ports to clients, so no client takes it before the broker binds it."""
+    while True:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port := next(_ports))):
+            return port
+
+
 def event(event_id: object) -> bytes:
     """Valid under every contract and schema of this suite."""
     fields = {"contractVersion": 1, "id": str(event_id), "source": "shop", "type": "paid", "subject": "order"}
@@ -49,10 +59,7 @@ def event(event_id: object) -> bytes:
 class Broker:
     def __init__(self, settings: dict[str, Any] | None = None, cgroup: Path | None = None) -> None:
         self.folder, self.cgroup = tempfile.TemporaryDirectory(), cgroup
-        sockets = [socket.create_server(("127.0.0.1", 0)) for _ in LISTENERS]
-        self.ports = {name: one.getsockname()[1] for name, one in zip(LISTENERS, sockets, strict=True)}
-        for one in sockets:
-            one.close()
+        self.ports = {name: free_port() for name in LISTENERS}
         fixed = {
             "node.id": 0,
             "cluster.id": "combined",

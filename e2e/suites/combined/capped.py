@@ -62,7 +62,8 @@ def peak(broker: Broker) -> int:
 class Capped(unittest.TestCase):
     def setUp(self) -> None:
         own = re.findall(r"^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$", Path("/proc/self/cgroup").read_text(), re.MULTILINE)
-        self.assertTrue(own, "this test needs the memory controller of cgroup v1")
+        if not own or os.geteuid() != 0:
+            self.skipTest("needs root and the memory controller of cgroup v1")
         self.cgroup = Path(f"/sys/fs/cgroup/memory{own[0]}/millrace-limits-{os.getpid()}")
         self.cgroup.mkdir()
         self.addCleanup(self.cgroup.rmdir)

@@ -19,15 +19,18 @@ class AdminApi(Capped):
             with self.refused("length limit|too large"):
                 broker.http(listener, "PUT", path, body.ljust(MIB + 1), login)
 
-    def test_10000_records_and_16_mib_of_a_request_that_produces(self):
+    def test_10000_records_320000_headers_and_16_mib_of_a_request_that_produces(self):
         broker = self.start()
         broker.topic("orders")
-        body = compact({"records": [{"headers": [["", None]] * 166}] * 10_000}).encode()
+        body = compact({"records": [{"headers": [["", None]] * 32}] * 10_000}).encode()
         self.assertEqual(len(broker.admin("POST", "topics/orders/records", body.ljust(16 * MIB))["records"]), 10_000)
         with self.refused("length limit"):
             broker.admin("POST", "topics/orders/records", body.ljust(16 * MIB + 1))
         with self.refused("at most 10000 records"):
             broker.admin("POST", "topics/orders/records", {"records": [{}] * 10_001})
+        for headers in 320_001, 1_600_000:
+            with self.refused("320000 headers"):
+                broker.admin("POST", "topics/orders/records", compact({"records": [{"headers": [["", None]] * headers}]}).encode())
 
     def test_1000_messages_and_4_mib_of_a_page_and_64_mib_of_a_search(self):
         broker = self.start()

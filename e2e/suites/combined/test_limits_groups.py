@@ -1,7 +1,6 @@
 """The limits of consumer groups and share groups, under the memory cap."""
 
 import struct
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from broker import until
@@ -83,7 +82,6 @@ class Groups(Capped):
     def test_8_of_the_longest_subscriptions_at_once(self):
         self.refuse_8_of_the_longest(r"\PL", "(a{1000}){1000}")
 
-    @unittest.skip("known fault: the broker expands each case-folded class before it applies its limit")
     def test_8_subscriptions_of_case_folded_classes_at_once(self):
         self.refuse_8_of_the_longest("[A-\uffff]")
 

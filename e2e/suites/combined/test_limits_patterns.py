@@ -2,7 +2,6 @@
 
 import itertools
 import json
-import unittest
 import urllib.parse
 
 from broker import Refused
@@ -82,6 +81,5 @@ class RabbitPatterns(Capped):
     def test_long_patterns_are_refused_within_the_cap(self):
         self.refuse_long(r"\w", r"\pL", r"\d")
 
-    @unittest.skip("known fault: the broker expands each case-folded class before it applies its limit")
     def test_long_patterns_of_case_folded_classes(self):
         self.refuse_long("[A-\uffff]")

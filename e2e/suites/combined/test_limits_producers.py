@@ -7,6 +7,7 @@ import time
 
 from broker import DEADLINE_S, send
 from capped import MIB, Capped, fresh
+from cases import metric
 from raw import Kafka, array, batch, code, compact_array, compact_string, string, varint
 
 INVALID_REQUEST, POLICY_VIOLATION, INVALID_TRANSACTION_TIMEOUT, KAFKA_STORAGE_ERROR = 42, 44, 50, 56
@@ -31,7 +32,9 @@ class Producers(Capped):
             return sum(offset != n for n, (_, offset) in zip(ids, answers, strict=True))
 
         self.assertEqual([stored_anew(range(16_384)) for _ in range(2)], [0, 0])
+        self.assertEqual(metric(broker, "millrace_partitions_producers_evicted_total"), 0)
         self.assertEqual(stored_anew([16_384]), 0)
+        self.assertEqual(metric(broker, "millrace_partitions_producers_evicted_total"), 4096)
         self.assertEqual(stored_anew(range(16_385 - 12_288, 16_385)), 0)
         self.assertEqual(stored_anew([0]), 1)
 
