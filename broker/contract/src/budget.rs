@@ -1,11 +1,16 @@
 //! Bounds the memory of the schema work that the connections of one broker do at once.
 
+use broker_runtime::trim::trim;
 use parking_lot::{Condvar, Mutex};
 
 use crate::run_blocking;
 
 /// A smaller JSON payload is checked without a wait. The number of threads bounds the memory of those.
 const SMALL_BYTES: usize = 16 << 10;
+/// The allocator keeps freed memory for the thread that used it, so large work on many threads adds up.
+const TRIMMED_BYTES: usize = 8 << 20;
+/// Of a parsed JSON object with members.
+const OBJECT_BYTES: usize = 700;
 
 static PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
 static PARSING: Mutex<()> = Mutex::new(());
@@ -22,7 +27,19 @@ pub(crate) fn parsing<T>(parse: impl FnOnce() -> T) -> T {
 pub(crate) fn checking_json<T>(payload: &[u8], check: impl FnOnce() -> T) -> T {
     let is_bounded = (SMALL_BYTES..=schema::JSON_BYTES_MAX).contains(&payload.len());
     let _share = is_bounded.then(|| PAYLOADS.take(payload.len()));
-    check()
+    let checked = check();
+    if is_bounded {
+        let objects = payload.iter().filter(|byte| **byte == b'{').count();
+        return_freed_memory(objects * OBJECT_BYTES);
+    }
+    checked
+}
+
+/// Gives the memory that earlier work has freed back to the system, if one piece of work takes `bytes` and that is much.
+pub(crate) fn return_freed_memory(bytes: usize) {
+    if bytes > TRIMMED_BYTES {
+        trim();
+    }
 }
 
 struct Budget {

@@ -6,6 +6,7 @@ use machine::metadata::registry::{Place, Reference, Refusal, Registry, Schema};
 use model::schema::Format;
 use schema::{Import, Rules, Source};
 
+use crate::budget::return_freed_memory;
 use crate::registration::Refused;
 
 /// References in a row.
@@ -98,16 +99,15 @@ impl<'a> Imports<'a> {
     }
 
     pub(crate) fn parse(&self, text: &str, rules: Rules) -> Result<schema::Schema, Refused> {
+        return_freed_memory(self.parsed_bytes(text));
         schema::Schema::parse(self.source(text, rules)).map_err(Refused::invalid_schema)
     }
 
     /// For a text that a client has sent.
     pub(crate) fn parse_given(&self, text: &str) -> Result<schema::Schema, Refused> {
         let source = self.source(text, Rules::Accepted);
-        let parsed = source
-            .check_density()
-            .and_then(|()| schema::Schema::parse(source));
-        parsed.map_err(Refused::invalid_schema)
+        source.check_density().map_err(Refused::invalid_schema)?;
+        self.parse(text, Rules::Accepted)
     }
 
     pub(crate) fn parsed_bytes(&self, text: &str) -> usize {

@@ -43,14 +43,14 @@ pub async fn when_quiet(used_bytes: impl Fn() -> Option<usize>) {
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[allow(unsafe_code)]
-fn trim() {
+pub fn trim() {
     // SAFETY: may be called at any time from any thread; it touches no memory that is in use.
     unsafe { libc::malloc_trim(0) };
 }
 
 /// Others keep less to themselves.
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
-fn trim() {}
+pub fn trim() {}
 
 #[cfg(test)]
 mod tests {

@@ -102,9 +102,9 @@ class Registry(Capped):
         with self.refused("INVALID_RECORD"):
             checked(broker, schema, nulls(20_000 + 4 * 64 - 1), "AVRO")
 
-    def test_checks_against_16_dense_schemas(self):
+    def test_checks_against_32_dense_schemas(self):
         broker = self.start()
-        for _ in range(16):
+        for _ in range(32):
             checked(broker, compact({"title": fresh(), "anyOf": [{"type": "null"}] * 29_998}), b"null")
 
     def test_8_dense_json_payloads_at_once(self):

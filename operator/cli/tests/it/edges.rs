@@ -304,7 +304,10 @@ const ARROWS: [(&str, &[&str]); 43] = [
         ],
     ),
     ("schema", &["model"]),
-    ("broker-contract", &["api", "machine", "model", "schema"]),
+    (
+        "broker-contract",
+        &["api", "broker-runtime", "machine", "model", "schema"],
+    ),
     (
         "broker-registry",
         &[
