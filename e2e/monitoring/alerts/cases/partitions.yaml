@@ -123,7 +123,7 @@ MillraceProducersEvicted:
     millrace_partitions_producers_evicted_total{$main}: 4096x6
   recovers:
     millrace_partitions_producers_evicted_total{$main}: 0x2 4096x15
-    firing: [3, 11]
+    firing: [3, 12]
   leader moves:
     millrace_partitions_producers_evicted_total{$main}: 0x6
     millrace_partitions_producers_evicted_total{$main,pod="main-1",instance="b"}: 0x2 4096x3
