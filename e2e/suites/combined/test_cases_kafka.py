@@ -1,14 +1,17 @@
 """Transactions beside compaction, share groups and a bound on memory; dead-letter topics; the brokers' own topics."""
 
 import itertools
+import os
 import socket
 import struct
+import time
+import unittest
 
 from broker import DEADLINE_S, Refused, send, until
 from cases import Case, SharedBroker, metric
 from confluent_kafka import ShareConsumer
 
-FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID = 1, 10, 22
+FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_PARTITIONS_TO_TXN, END_TXN = 1, 10, 22, 24, 26
 
 
 def text(value):
@@ -109,6 +112,33 @@ class OwnBroker(Case):
         send(idle, "orders", b"kept")
         idle.commit_transaction(DEADLINE_S)
         self.assertEqual(metric(broker, "millrace_transaction_ids_evicted_total"), 0)
+
+    @unittest.skipUnless(os.environ.get("SLOW"), "waits for 15 minutes; set SLOW=1")
+    def test_an_id_that_is_idle_for_15_minutes_outlasts_a_day_of_the_ids_of_another_job(self):
+        broker, take = self.coordinator()
+        broker.topic("orders")
+        idle = broker.producer({"transactional.id": "idle"})
+        idle.init_transactions(DEADLINE_S)
+        # Flink's checkpoint holds the id, the producer id and the epoch. A restored job repeats its last commit with them.
+        checkpoint = text("stopped") + call(broker, INIT_PRODUCER_ID, 0, text("stopped") + struct.pack(">i", 60_000))[6:16]
+
+        def commit():
+            return struct.unpack_from(">h", call(broker, END_TXN, 0, checkpoint + b"\1"), 4)[0]
+
+        added = call(broker, ADD_PARTITIONS_TO_TXN, 0, checkpoint + struct.pack(">i", 1) + text("orders") + struct.pack(">ii", 1, 0))
+        self.assertEqual((added[-2:], commit()), (b"\0\0", 0))
+        until("a repeated commit", lambda: commit() == 0)
+        # The age is the input: a full coordinator may expire an id that has been idle for 15 minutes.
+        time.sleep(15 * 60 + 10)
+        codes = {take(f"orders-sink-{subtask}-{number}") for number, subtask in itertools.product(range(0, 8640, 50), range(8))}
+        with self.subTest("the restored job"):
+            self.assertEqual(commit(), 0)
+        with self.subTest("the idle producer"):
+            idle.begin_transaction()
+            send(idle, "orders", b"kept")
+            idle.commit_transaction(DEADLINE_S)
+        with self.subTest("the other job"):
+            self.assertEqual(codes, {0})
 
     def test_a_full_memory_of_ids_shows_in_metrics_and_does_not_flood_the_log(self):
         broker, take = self.coordinator()

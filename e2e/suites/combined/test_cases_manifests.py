@@ -18,12 +18,12 @@ def resource(kind, name, spec, **metadata):
     return {"apiVersion": "millrace.dev/v1alpha1", "kind": kind, "metadata": {"name": name} | metadata, "spec": reference | spec}
 
 
-def ledger_and_retries(topic):
+def ledger_and_retries(topic, policy=None, **terms):
     consumer = {"name": "billing", "resultVersion": 1, "accepts": [1], "group": {"id": "billing", "from": "orders", "inbox": "orders.billing"}}
     return (
         resource("Topic", "orders", {"partitions": 1}),
-        resource("EventContract", "orders", {"appliesTo": {"topics": ["orders"]}, "optional": ["subject", "occurredAt"], "consumers": [consumer]}),
-        resource("ConsumerGroup", "billing", {"topics": [topic], "startFrom": {"position": "Earliest"}, "deadLetter": {}}),
+        resource("EventContract", "orders", {"appliesTo": {"topics": ["orders"]}, "optional": ["subject", "occurredAt"], "consumers": [consumer | terms]}),
+        resource("ConsumerGroup", "billing", {"topics": [topic], "startFrom": {"position": "Earliest"}, "deadLetter": {}} | (policy or {})),
     )
 
 
@@ -88,6 +88,33 @@ class Manifests(Case):
         member, _ = self.fail_an_event("orders")
         self.ask("ledger", "replay", "billing@1", "--from", "first", "--yes")
         self.assertEqual(json.loads(self.take(member).value()), EVENT)
+
+    def test_resolve_frees_a_pending_event_of_a_ledger_that_refuses_renamed_copies(self):
+        def ledger():
+            return json.loads(self.ask("ledger", "show", "billing@1", "-o", "json"))
+
+        def publish(**changes):
+            send(self.producer, "orders", json.dumps(EVENT | changes).encode())
+
+        self.serve(*ledger_and_retries("orders", {"retries": {"tiers": [{"delay": "1h"}]}}, refuseRenamed=True))
+        member = self.member("billing", "orders.billing")
+        publish()
+        record = self.take(member)
+        send(self.producer, "billing.failed", record.value(), headers={"millrace-source": "orders.billing:0:0", "millrace-error": "down"})
+        member.commit(record, asynchronous=False)
+        # The receipt of a later event shows that the ledger has read the report and the commit.
+        publish(id="later", subject="later")
+        member.commit(self.take(member), asynchronous=False)
+        until("the later receipt", lambda: ledger()["receipts"] == 1)
+        self.assertEqual(ledger()["pending"], 1)
+
+        self.ask("ledger", "resolve", "billing@1", "--source", "shop", "--id", "evt-1", "--not-happened", "--note", "the retry was deleted")
+        self.assertEqual(ledger()["pending"], 0)
+        # The event is admitted once more. Its duplicate and its renamed copy are not.
+        for changes in {}, {}, {"id": "renamed"}, {"id": "last", "subject": "last"}:
+            publish(**changes)
+        self.assertEqual(json.loads(self.take(member).value()), EVENT)
+        self.assertEqual(json.loads(self.take(member).value())["id"], "last")
 
     def test_a_json_body_with_specversion_is_a_cloud_event(self):
         self.serve(*ledger_and_retries("orders"))

@@ -3,13 +3,20 @@
 import contextlib
 import itertools
 import json
+import os
+import random
 import re
 import resource
+import select
+import struct
+import unittest
 from pathlib import Path
+from unittest import mock
 
 import pika
 from broker import Refused
 from cases import Case, SharedBroker
+from raw import Amqp, frame, method, open_channel, qos, short
 
 MIB = 1 << 20
 _numbers = itertools.count()
@@ -197,3 +204,61 @@ class Memory(Case):
         for count in 100, 2000, 6000:
             with self.subTest(count):
                 self.check_patterns(count)
+
+
+class LongChecks(Case):
+    """Each worker thread of the broker gets a message that takes long to check. A new connection is served before any of them ends."""
+
+    WORKERS = 2
+
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.dict(os.environ, TOKIO_WORKER_THREADS=str(self.WORKERS)))
+
+    def connect(self, broker):
+        connection = self.enterContext(Amqp(broker)).log_in()
+        connection.call(open_channel(1))
+        return connection
+
+    def with_queues(self, schemas):
+        """Binds one checked queue for each schema to amq.fanout."""
+        broker = self.start()
+        channel = broker.channel()
+        for number, schema in enumerate(schemas):
+            broker.schema(f"q{number}-value", json.dumps(schema))
+            channel.queue_declare(f"q{number}", durable=True, arguments={"x-schema-check": "payload"})
+            channel.queue_bind(f"q{number}", "amq.fanout")
+        return broker
+
+    def overtake(self, broker, value):
+        body = json.dumps(value).encode()
+        publish = method(1, 60, 40, b"\0\0" + short("amq.fanout") + short("") + b"\0") + frame(2, 1, struct.pack(">HHQH", 60, 0, len(body), 0)) + frame(3, 1, body)
+        publishers = [self.connect(broker) for _ in range(self.WORKERS)]
+        for publisher in publishers:
+            publisher.call(method(1, 85, 10, b"\0"))
+        for publisher in publishers:
+            publisher.write(publish + qos())
+        # The first connection could be served before the broker has read the messages.
+        for _ in range(3):
+            self.connect(broker)
+            answered, _, _ = select.select([publisher.socket for publisher in publishers], [], [], 0)
+            self.assertEqual(len(answered), 0, "a check has ended before a new connection was served")
+        for publisher in publishers:
+            self.assertIn(struct.pack(">HH", 60, 80), [publisher.answer()[:4] for _ in range(2)], "no basic.ack")
+
+    def test_connections_open_while_patterns_are_compiled(self):
+        patterns = range(200)
+        broker = self.with_queues({"properties": {str(n): {"pattern": f"^.{{1,99}}$|{schema}-{n}"} for n in patterns}} for schema in range(5))
+        # After a restart no pattern is compiled.
+        broker.restart(is_killed=False)
+        self.overtake(broker, dict.fromkeys(patterns, "a"))
+
+    # A message of up to 64 KiB is matched on its worker thread, however long that takes.
+    @unittest.expectedFailure
+    def test_connections_open_while_patterns_are_matched(self):
+        broker = self.with_queues([{"allOf": [{"pattern": f"a[ab]{{{count}}}c"} for count in (1000, 1001)]}])
+        end = "a" * 1100 + "c"
+        # The first check parses the schema, and leaves its worker thread for that.
+        broker.channel().basic_publish("amq.fanout", "", json.dumps(end))
+        # Almost every byte leads the automaton into a new state.
+        self.overtake(broker, "".join(random.Random(1).choices("ab", k=60_000)) + end)
