@@ -1,4 +1,4 @@
-# Stands for cert-manager's definition in the scenario `secured`. It has only the fields that the operator writes.
+# Stands for cert-manager's definition in the scenarios `secured` and `issued`. It has only the fields that the operator writes.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: certificates.cert-manager.io}
@@ -19,6 +19,7 @@ spec:
               required: [issuerRef, secretName]
               properties:
                 secretName: {type: string}
+                commonName: {type: string}
                 dnsNames: {type: array, items: {type: string}}
                 ipAddresses: {type: array, items: {type: string}}
                 usages: {type: array, items: {type: string}}
