@@ -1,9 +1,9 @@
 //! Jobs that replay or drop dead letters. Those of one topic or queue run one after the other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
-use api::admin::{LetterJob, LetterJobSpec, LetterJobState, LetterStore};
+use api::admin::{LetterAction, LetterJob, LetterJobSpec, LetterJobState, LetterStore};
 use broker_coordinator::Unavailable;
 use broker_partition::leaders::{Refused, Run};
 use broker_runtime::clock::wall_ms;
@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::destination::{Destination, Router};
 use crate::duplicates::Duplicates;
+use crate::key_order::{self, NewLetters, waiting_key};
 use crate::search::check_filter;
 use crate::settled::Settled;
 use crate::state::{Change, Command, Job, Reply, Session, store_key};
@@ -33,6 +34,8 @@ const STEP_SECONDS: f64 = 0.1;
 #[derive(Default)]
 struct Selected {
     letters: Vec<Record>,
+    /// The offsets of those that follow an earlier letter of their key, which has failed again.
+    followers: HashSet<i64>,
     examined: u64,
     end: i64,
 }
@@ -213,7 +216,7 @@ impl DeadLetters {
         let step_max = spec.rate.map_or(STEP_RECORDS_MAX, |rate| {
             ((rate * STEP_SECONDS) as usize).clamp(1, STEP_RECORDS_MAX)
         });
-        let mut due = Instant::now();
+        let (mut due, mut new_letters) = (Instant::now(), NewLetters::default());
         while let Some(((number, offsets), topic)) = job.left.last().cloned().zip(job.topic) {
             let allowed = spec
                 .limit
@@ -235,7 +238,7 @@ impl DeadLetters {
                 continue;
             }
             let letters_max = step_max.min(usize::try_from(allowed).unwrap_or(usize::MAX));
-            let selected = select(
+            let mut selected = select(
                 run,
                 number,
                 &settled,
@@ -245,6 +248,21 @@ impl DeadLetters {
             );
             if self.is_cancelled_by(session, &job.shown.id, due).await? {
                 break;
+            }
+            let keys: HashSet<_> = selected.letters.iter().filter_map(waiting_key).collect();
+            let is_ordered = spec.action == LetterAction::Replay && !keys.is_empty();
+            if let Some(group) = self.ordered_group(&job.store.name).filter(|_| is_ordered) {
+                if self.is_replaying(&group, &keys).await? {
+                    due = due.max(Instant::now() + key_order::POLL_INTERVAL);
+                    continue;
+                }
+                self.read_new_letters(&mut new_letters, partition, offsets.end)
+                    .await?;
+                let follows = |letter: &&Record| {
+                    waiting_key(letter).is_some() && new_letters.has_earlier(letter)
+                };
+                let followers = selected.letters.iter().filter(follows);
+                selected.followers = followers.map(|letter| letter.offset.0).collect();
             }
             due = due.max(Instant::now())
                 + spec.rate.map_or(Duration::ZERO, |rate| {
@@ -266,6 +284,10 @@ impl DeadLetters {
         let (mut outgoing, mut in_place) = (Outgoing::default(), BTreeMap::<_, Vec<i64>>::new());
         let mut refusals: BTreeMap<i64, String> = BTreeMap::new();
         for letter in &selected.letters {
+            if selected.followers.contains(&letter.offset.0) {
+                outgoing.add(partition, letter.clone());
+                continue;
+            }
             match router.destination(partition.partition, letter).await? {
                 Destination::Nowhere => {}
                 Destination::Topic(_, destination, record) => outgoing.add(destination, record),
@@ -313,11 +335,14 @@ impl DeadLetters {
         job.transfer.finish(selected.end);
         let shown = &mut job.shown;
         shown.examined += selected.examined;
-        shown.done += done.len() as u64;
-        shown.refused += refusals.len() as u64;
+        let followed = done.iter().filter(|at| selected.followers.contains(at));
+        let followed = followed.count() as u64;
+        shown.done += done.len() as u64 - followed;
+        shown.refused += refusals.len() as u64 + followed;
         shown.message = refusals
             .into_values()
             .next_back()
+            .or_else(|| (followed > 0).then(|| key_order::FOLLOWED.to_owned()))
             .or_else(|| shown.message.take());
         Ok(session
             .change(vec![
@@ -364,6 +389,7 @@ fn select(
         },
         0,
     );
+    let mut keys = HashSet::new();
     for record in run
         .take_while(|record| record.offset.0 < end)
         .filter(|record| !settled.contains(record.offset.0))
@@ -373,7 +399,11 @@ fn select(
             .selects(&view::of_record(partition, &record, detail))
         {
             bytes += size_bytes(&record);
+            let is_next_of_key = spec.action == LetterAction::Replay
+                && !keys.insert(record.key.clone())
+                && waiting_key(&record).is_some();
             if selected.letters.len() == letters_max
+                || is_next_of_key
                 || (bytes > STEP_BYTES_MAX && !selected.letters.is_empty())
             {
                 selected.end = record.offset.0;

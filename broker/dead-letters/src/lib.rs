@@ -15,6 +15,7 @@ mod counts;
 mod destination;
 mod duplicates;
 mod job;
+mod key_order;
 mod metrics;
 mod parked;
 mod queue;

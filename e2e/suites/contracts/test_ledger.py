@@ -402,6 +402,18 @@ class Retries(unittest.TestCase):
             self.assertEqual(ordered.handle(1), "a")
             self.assertEqual(ordered.outcomes(1), [("a", RECORDED)])
 
+    def test_a_bare_report_of_a_replayed_letter_gives_no_receipt_in_an_ordered_group(self):
+        member = self.member("stripped", ["stripped.events"], ordered=True, max_attempts=1)
+        member.send("a", "b")
+        member.handle(2, failing="ab")
+        read("stripped.dlq", 2)
+        # Without its source, the group gets a replayed letter through its inbox, as it does after retention.
+        member.declare([], ordered=True, max_attempts=1)
+        for key in "ab":
+            self.assertEqual(millrace("dlq", "replay", "stripped.dlq", "--key", key).returncode, 0)
+            self.assertEqual(member.handle(1, failing="a", report_headers=lambda _, headers: headers[-1:]), key)
+        self.assertEqual(member.outcomes(3), [("a", "rejected"), ("b", RECORDED), ("b", "rejected")])
+
     def test_a_producer_cannot_name_the_source_of_a_report(self):
         def of_connect(one, headers):
             place = {"topic": one.topic(), "partition": one.partition(), "offset": one.offset()}

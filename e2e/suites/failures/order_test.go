@@ -82,6 +82,22 @@ func (s *scene) reasons() (reasons []string) {
 	return reasons
 }
 
+// expireBelow lets retention delete all records of the source, which ends at `end`.
+func (s *scene) expireBelow(end int) {
+	admin := kadm.NewClient(s.producer)
+	retain := func(ms string) {
+		altered, err := admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, s.name)
+		s.must(err)
+		s.must(altered[0].Err)
+	}
+	retain("1")
+	s.await("the start of the log", func() any {
+		starts, _ := admin.ListStartOffsets(s.ctx, s.name)
+		return starts[s.name][0].Offset
+	}, end)
+	retain("-1")
+}
+
 func TestParkedKeysAreReleasedSkippedAndDiscarded(t *testing.T) {
 	forBothTypes(t, "park", func(s *scene) {
 		h, isBroken := s.failFirst(3)
@@ -114,18 +130,7 @@ func TestParkedRecordsBecomeDeadLettersBeforeRetentionAndTheirKeyStaysParked(t *
 		done := func() any { return h.numbers(succeeded) }
 		s.produce(0, 2, func(int) string { return "order" })
 		s.awaitCounts(counts{Held: 2, ParkedKeys: 1})
-		admin := kadm.NewClient(s.producer)
-		retain := func(ms string) {
-			altered, err := admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, s.name)
-			s.must(err)
-			s.must(altered[0].Err)
-		}
-		retain("1")
-		s.await("the start of the log", func() any {
-			starts, _ := admin.ListStartOffsets(s.ctx, s.name)
-			return starts[s.name][0].Offset
-		}, 2)
-		retain("-1")
+		s.expireBelow(2)
 		s.same("letters", s.reasons(), []string{"0 rejected", "1 expired"})
 		for n, letter := range s.read(s.dlq()) {
 			s.same("the letter", []any{string(letter.Key), number(letter)}, []any{"order", n})
@@ -138,6 +143,34 @@ func TestParkedRecordsBecomeDeadLettersBeforeRetentionAndTheirKeyStaysParked(t *
 		s.await("records done", done, []int{3, 2})
 		s.awaitCounts(onlyLetters(2))
 	})
+}
+
+func TestExpiredLettersAreReplayedInOrderAndFollowOneThatFailsAgain(t *testing.T) {
+	t.Parallel()
+	s := newScene(t, "reordered-consumer")
+	h, failing := new(history), new(atomic.Int32)
+	var deliveries atomic.Int32
+	s.work(1, h.recorded(func(record *kgo.Record) error {
+		switch n := number(record); {
+		case n == int(failing.Load()):
+			return errPermanent
+		case n == 0 && deliveries.Add(1) == 1:
+			return errTransient
+		}
+		return nil
+	}))
+	done := func() any { return h.numbers(succeeded) }
+	s.produce(0, 4, func(int) string { return "order" })
+	s.awaitCounts(counts{Held: 4, ParkedKeys: 1})
+	s.expireBelow(4)
+
+	failing.Store(1)
+	s.refused("has failed again", "dlq", "replay", s.dlq())
+	s.same("records done", done(), []int{0})
+	s.same("letters", s.reasons(), []string{"1 rejected", "2 expired", "3 expired"})
+	failing.Store(-1)
+	s.millrace(new(job), "dlq", "replay", s.dlq())
+	s.await("records done", done, []int{0, 1, 2, 3})
 }
 
 func TestANewShareGroupStartsAtTheEndDespiteAnOpenTransaction(t *testing.T) {

@@ -44,11 +44,27 @@ impl Failures {
     ) -> Result<(), Error> {
         let facts = Facts::of(moved);
         let is_unreadable = facts.cause == Some(Cause::Unreadable);
+        let of_retry = source.filter(|source| {
+            (self.retry_inbox.as_ref()).is_some_and(|retries| *retries.name == *source.topic)
+        });
+        // A report without the record's headers still names its delivery, and the delivered record has them.
+        let delivered = match of_retry.filter(|_| is_unreadable) {
+            Some(at) => {
+                letters
+                    .record_at(&at.topic, at.partition, at.offset)
+                    .await?
+            }
+            None => None,
+        };
+        let of_delivered = delivered.as_ref().map(Facts::of);
+        let copied = of_delivered.as_ref().unwrap_or(copied);
         // An ordered group delivers the record again.
-        if is_unreadable && self.is_ordered && (source.is_some() || copied.ordered_in.is_some()) {
+        let is_unknown = source.is_some() && delivered.is_none();
+        if is_unreadable && self.is_ordered && (is_unknown || copied.ordered_in.is_some()) {
             return Ok(());
         }
-        let origin = facts.origin.as_ref();
+        let origin = of_delivered.as_ref().unwrap_or(&facts).origin.as_ref();
+        let moved = delivered.as_ref().unwrap_or(moved);
         let attempt = match is_unreadable {
             true => copied.attempts.unwrap_or(0),
             false => facts.attempts.map_or(0, |failed| failed.max(1) - 1),

@@ -90,10 +90,21 @@ impl Ledger {
         // A report that was sent twice ends in two dead letters. A later copy of the event may hold the key at the second one.
         if !event.place.is_empty() {
             let origin = origin_key(event);
-            if store.get(&origin).is_some() {
+            if self.entry(store, &origin).is_some() {
                 return;
             }
-            self.put_number(store, origin, REJECTED);
+            // The entry expires with the next receipt that the ledger gives.
+            let state = State::Recorded {
+                number: self.horizon.first + self.horizon.receipts(),
+                at_ms: now_ms,
+                token: 0,
+            };
+            let entry = Entry {
+                identity: 0,
+                version: 0,
+                state,
+            };
+            self.put(store, origin, Some(entry));
         }
         self.reject(store, event, reason, now_ms);
     }

@@ -311,3 +311,20 @@ fn a_repeated_rejection_leaves_a_later_copy_pending() {
     ledger.fail(&mut store, &rejected, 0);
     assert_eq!(totals(&ledger), [0, 3, 1]);
 }
+
+#[test]
+fn a_dead_letter_leaves_no_entry_that_outlives_the_receipts() {
+    let (mut ledger, mut store, events) = inbox_ledger();
+    let kept = |ledger: &Ledger, store: &Memory| {
+        let entries = store.values();
+        entries
+            .filter(|entry| !entry.is_below(ledger.horizon.first))
+            .count()
+    };
+    let rejected = failure(&events[0], Some(place(Place::INBOX, 0)), Some("rejected"));
+    ledger.fail(&mut store, &rejected, 0);
+    ledger.commit(&mut store, (0, 0, events.len() as u64), &events, 0);
+    ledger.advance(&mut store, 1_000_000);
+    // The mark that the ledger has had failures stays.
+    assert_eq!(kept(&ledger, &store), 1);
+}
