@@ -18,7 +18,7 @@ use crate::error::{Doing, Error, found};
 use crate::plan::Facts;
 use crate::plan::queue::{alteration, declaration, effective};
 use crate::tenancy::quota::Demand;
-use crate::tenancy::{Effect, Footprint, Name};
+use crate::tenancy::{Effect, Footprint, Name, Use, revocation};
 
 pub(crate) mod alter;
 mod health;
@@ -34,6 +34,7 @@ impl Declared for Queue {
     type Seen = Option<admin::Queue>;
     const OWNED: OwnedKind = OwnedKind::Queue;
     const NOUN: &'static str = "queue";
+    const AFFECTS_OTHERS: bool = true;
 
     // A lower limit or TTL would drop messages of a queue that the resource did not create.
     managed_by_its_fields!(default adoption: AdoptIfIdentical);
@@ -45,6 +46,26 @@ impl Declared for Queue {
     async fn look(&self, brokers: &Admin) -> Result<Self::Seen, Error> {
         let queue = brokers.queue(&self.spec.vhost, self.broker_name()).await;
         found(queue).doing("describe the queue")
+    }
+
+    fn seen_uses(seen: &Self::Seen) -> Vec<Use> {
+        seen.iter().filter_map(revocation::source_of).collect()
+    }
+
+    async fn revoke(&self, namespace: &str, around: Surroundings<'_>) -> Result<(), Error> {
+        let cluster = around.cluster.valid();
+        let Some(cluster) = cluster.filter(|cluster| cluster.tenant(namespace).is_some()) else {
+            return Ok(());
+        };
+        let have = self.look(around.brokers).await?;
+        if let Some(arguments) =
+            have.and_then(|have| revocation::of_queue(cluster, namespace, &have))
+        {
+            let ((vhost, name), overrides) = (self.identity(), admin::QueueOverrides { arguments });
+            let put = around.brokers.override_queue(vhost, name, &overrides).await;
+            put.doing("stop the dead letters of a foreign topic")?;
+        }
+        Ok(())
     }
 
     async fn demands(

@@ -1,11 +1,13 @@
-//! The rights and targets that a user, a group or a contract loses when its namespace may no longer use a name. Pure.
+//! The rights and targets that a user, a group, a queue or a contract loses when its namespace may no longer use a name. Pure.
 //!
 //! The decision goes by the object in the brokers. The resource's author could otherwise keep it with a pause or a spec that is refused.
 
 use api::admin::{
-    Acl, AclOperation, AclResource, ConsumerSpec, ContractSpec, FailurePolicy, Grants, UserChange,
+    Acl, AclOperation, AclResource, Arguments, ConsumerSpec, ContractSpec, FailurePolicy, Grants,
+    Queue, UserChange,
 };
 use crds::broker_cluster::BrokerCluster;
+use serde_json::Value;
 
 use super::Effect::{Reads, Writes};
 use super::footprint::{exchange_target, group_uses, permission_use, queue_target, topic_target};
@@ -97,6 +99,44 @@ pub(crate) fn of_group(
         check(cluster, namespace, &read).is_ok()
     });
     (rest != *policy).then_some(rest)
+}
+
+/// The use of the topic that feeds a queue.
+pub(crate) fn source_of(queue: &Queue) -> Option<Use> {
+    Some(Use {
+        field: "arguments",
+        name: Name::Topic(queue.arguments.get("x-source-topic")?.as_str()?.to_owned()),
+        effect: Reads,
+    })
+}
+
+/// The overrides of a queue that is fed from a topic which the namespace may not read, if it lacks them.
+///
+/// The queue would pass that topic's records on as dead letters. It keeps its messages instead of dropping them.
+pub(crate) fn of_queue(
+    cluster: &BrokerCluster,
+    namespace: &str,
+    queue: &Queue,
+) -> Option<Arguments> {
+    let read = source_of(queue)?;
+    let in_effect = crate::plan::queue::effective(queue);
+    if check(cluster, namespace, &read).is_ok() || !in_effect.contains_key("x-dead-letter-exchange")
+    {
+        return None;
+    }
+    let mut overrides = queue.overrides.clone();
+    let removed = [
+        "x-dead-letter-exchange",
+        "x-dead-letter-routing-key",
+        "x-dead-letter-strategy",
+        "x-message-ttl",
+    ];
+    let removed = removed
+        .into_iter()
+        .filter(|name| in_effect.contains_key(*name));
+    overrides.extend(removed.map(|name| (name.to_owned(), Value::Null)));
+    overrides.insert("x-overflow".to_owned(), "reject-publish".into());
+    Some(overrides)
 }
 
 /// The uses by which a contract affects other objects.

@@ -171,6 +171,24 @@ fn a_group_stops_copying_the_topics_outside_its_tenant() {
 }
 
 #[test]
+fn a_queue_passes_on_no_record_of_a_topic_outside_its_tenant() {
+    let overrides = |topic: &str, overrides: Value| {
+        let arguments =
+            json!({ "x-source-topic": topic, "x-dead-letter-exchange": "out", "x-message-ttl": 1 });
+        let queue = json!({
+            "vhost": "shop", "name": "q", "kind": "quorum", "durable": true, "auto_delete": false, "exclusive": false,
+            "arguments": arguments, "overrides": overrides, "members": [],
+        });
+        let queue = serde_json::from_value(queue).unwrap();
+        revocation::of_queue(&cluster(), "shop", &queue).map(|overrides| json!(overrides))
+    };
+    let stopped = json!({ "x-dead-letter-exchange": null, "x-message-ttl": null, "x-overflow": "reject-publish" });
+    assert_eq!(overrides("hr.public.a", json!({})), None);
+    assert_eq!(overrides("hr.pay", json!({})), Some(stopped.clone()));
+    assert_eq!(overrides("hr.pay", stopped), None);
+}
+
+#[test]
 fn a_user_keeps_only_the_rights_within_its_tenant() {
     let acl = |resource: &str, name: &str, operation: &str| json!({ "resource": resource, "name": name, "operations": [operation] });
     let kept = [

@@ -24,7 +24,8 @@ pub(crate) fn check(
     }
     let tag = user.spec.tags.iter().find(|tag| **tag != Tag::Management);
     let acl = user.spec.acls.iter().find(|acl| is_privileged(acl));
-    let (field, what) = if !name.starts_with(&format!("{namespace}.")) {
+    let has_prefix = name.starts_with(&format!("{namespace}."));
+    let (field, what) = if !has_prefix {
         (
             "name",
             format!("a name that does not start with '{namespace}.'"),
@@ -47,10 +48,17 @@ pub(crate) fn check(
         Some(_) => format!("is not open to {namespace}, which is in spec.tenants"),
         None => format!("needs {namespace} in spec.trustedNamespaces"),
     };
+    let fix = match has_prefix {
+        true => String::new(),
+        false => format!("; set spec.name to '{namespace}.{name}'"),
+    };
     Err(Refusal {
         field,
         reason: "NamespaceNotTrusted",
-        message: format!("{what} {remedy} of BrokerCluster {}", cluster.name_any()),
+        message: format!(
+            "{what} {remedy} of BrokerCluster {}{fix}",
+            cluster.name_any()
+        ),
     })
 }
 
