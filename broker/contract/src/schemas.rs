@@ -31,6 +31,7 @@ struct Cache {
 pub(crate) struct Parsed {
     pub(crate) format: Format,
     pub(crate) schema: schema::Schema,
+    pattern_weight: usize,
 }
 
 impl Schemas {
@@ -60,6 +61,7 @@ impl Schemas {
         })?;
         let parsed = Arc::new(Parsed {
             format: stored.schema.format,
+            pattern_weight: schema.pattern_weight(),
             schema,
         });
         let Schema {
@@ -88,7 +90,7 @@ impl Parsed {
     pub(crate) fn check(&self, payload: &[u8], path: &[usize]) -> Result<(), Fault> {
         let check = || self.schema.check(payload, path);
         let checked = match self.format {
-            Format::Json => budget::checking_json(payload, check),
+            Format::Json => budget::checking_json(payload, self.pattern_weight, check),
             Format::Avro | Format::Protobuf => check(),
         };
         checked.map_err(|found| Fault::new(INVALID_PAYLOAD, found.to_string()))

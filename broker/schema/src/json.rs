@@ -85,6 +85,10 @@ impl Schema {
         self.patterns.compiled_bytes()
     }
 
+    pub(crate) fn pattern_weight(&self) -> usize {
+        self.patterns.weight()
+    }
+
     pub(crate) fn uncheckable(&self) -> Option<String> {
         self.patterns.uncheckable()
     }

@@ -22,7 +22,7 @@ use model::schema::{Compatibility, Format, Policy};
 
 pub use comparison::{Difference, Direction, Incompatibility};
 pub use payload::{JSON_BYTES_MAX, Mismatch};
-pub use protobuf::is_builtin;
+pub use protobuf::{is_builtin, proto_imports};
 
 /// Bytes of the full name of an Avro or Protobuf type. Every use of a type repeats its name in the canonical text.
 const NAME_BYTES_MAX: usize = 512;
@@ -169,6 +169,14 @@ impl Schema {
     pub fn compile_patterns(&self) -> usize {
         match &self.0 {
             Parsed::Json(schema) => schema.compile_patterns(),
+            _ => 0,
+        }
+    }
+
+    /// The most states that the patterns together may visit for each byte of a payload.
+    pub fn pattern_weight(&self) -> usize {
+        match &self.0 {
+            Parsed::Json(schema) => schema.pattern_weight(),
             _ => 0,
         }
     }

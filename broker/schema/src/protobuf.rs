@@ -193,6 +193,13 @@ impl FileResolver for Files {
     }
 }
 
+/// The paths that a source text imports. None if the text cannot be parsed.
+pub fn proto_imports(text: &str) -> Vec<String> {
+    let file = read(ROOT, text.trim_start_matches('\u{feff}'));
+    file.map(|file| FileDescriptorProto::from(file).dependency)
+        .unwrap_or_default()
+}
+
 fn read(path: &str, text: &str) -> Result<File, Invalid> {
     bounds::check_text(text)?;
     let file = File::from_source(path, text).map_err(|error| {

@@ -83,6 +83,11 @@ impl Set {
         self.compiled().bytes
     }
 
+    pub(super) fn weight(&self) -> usize {
+        let matchers = self.compiled().matchers.iter().flatten();
+        matchers.map(Matcher::weight).sum()
+    }
+
     /// The first pattern that gives no answer for any string, with the reason.
     pub(super) fn uncheckable(&self) -> Option<String> {
         let mut all = self.texts.get()?.iter().zip(&self.compiled().matchers);

@@ -222,13 +222,20 @@ fn details(ledger: &Ledger) -> Table<2> {
     table
 }
 
-fn receipt(receipt: &Receipt) -> Table<4> {
-    let mut table = Table::new(["KEY", "STATE", "INPUT SCHEMA VERSION", "RESULT VERSION"]);
+fn receipt(receipt: &Receipt) -> Table<5> {
+    let mut table = Table::new([
+        "KEY",
+        "STATE",
+        "INPUT SCHEMA VERSION",
+        "RESULT VERSION",
+        "RESULT",
+    ]);
     table.row([
         receipt.key.clone(),
         receipt.state.clone(),
         receipt.input_schema_version.to_string(),
         receipt.result_version.to_string(),
+        (receipt.result.as_ref()).map_or_else(|| "-".to_owned(), ToString::to_string),
     ]);
     table
 }

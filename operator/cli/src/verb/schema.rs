@@ -129,7 +129,8 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 let all = tree::register(&registry, &files, source.language()?).await?;
                 return show(format, &all, |all| table(all));
             }
-            let found = registry.register(&source.subject, &source.body()?).await?;
+            let found = registry.register(&source.subject, &source.body()?).await;
+            let found = found.map_err(with_flags)?;
             show(format, &found, |found| table(std::slice::from_ref(found)))
         }
         Verb::Check(source) => check(&registry, format, &source).await,
@@ -158,6 +159,16 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
 }
 
+/// The registry's advice does not know this command's flags.
+fn with_flags(error: anyhow::Error) -> anyhow::Error {
+    match format!("{error:#}") {
+        text if text.contains("add a reference") => {
+            anyhow::anyhow!("{text} (give --root FOLDER to follow the imports, or --reference)")
+        }
+        _ => error,
+    }
+}
+
 async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Version>> {
     let Some(subject) = subject else {
         return registry.schemas("subjectPrefix=:*:&latestOnly=true").await;
@@ -179,7 +190,7 @@ async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Versio
 async fn check(registry: &Registry, format: Format, source: &Source) -> Result<()> {
     match source.files()? {
         Some(files) => tree::check(registry, &files, source.language()?).await?,
-        None => check_one(registry, source).await?,
+        None => check_one(registry, source).await.map_err(with_flags)?,
     }
     let (file, subject) = (source.file.display(), &source.subject);
     done(

@@ -119,6 +119,15 @@ impl Matcher {
         }
     }
 
+    /// The most states that a match may visit for each byte.
+    pub(super) fn weight(&self) -> usize {
+        match self {
+            Self::Counted(_) => 1,
+            Self::Linear(linear) => linear.0.get_nfa().states().len().min(POSITIONS_MAX),
+            Self::Backtracking(_) => POSITIONS_MAX,
+        }
+    }
+
     pub(super) fn matches(&self, text: &str) -> Result<bool, Unchecked> {
         match self {
             Self::Counted(class) => Ok(class.is_match(text)),

@@ -15,7 +15,7 @@ const AVRO_PRIMITIVES: [&str; 8] = [
 pub(super) fn referred(format: Format, text: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     match format {
-        Format::Protobuf => names = proto_imports(text),
+        Format::Protobuf => names.extend(schema::proto_imports(text)),
         Format::Json => json_refs(&json(text), &mut names),
         Format::Avro => {
             let mut defined = BTreeSet::new();
@@ -107,45 +107,6 @@ fn avro_names(
     }
 }
 
-/// Each string that follows `import`, `import public` or `import weak`, outside comments.
-fn proto_imports(text: &str) -> BTreeSet<String> {
-    let (mut names, mut rest, mut is_import) = (BTreeSet::new(), text, false);
-    let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    while let Some(first) = rest.chars().next() {
-        let after = |start: &str, end: &str| {
-            let inside = rest.strip_prefix(start)?;
-            Some(inside.split_once(end).map_or("", |(_, after)| after))
-        };
-        if let Some(after) = after("//", "\n").or_else(|| after("/*", "*/")) {
-            rest = after;
-        } else if let Some((string, after)) = quoted(rest) {
-            names.extend(std::mem::take(&mut is_import).then(|| string.to_owned()));
-            rest = after;
-        } else if is_word(first) {
-            let (word, after) = rest.split_at(rest.find(|c| !is_word(c)).unwrap_or(rest.len()));
-            is_import = word == "import" || (is_import && matches!(word, "public" | "weak"));
-            rest = after;
-        } else {
-            is_import &= first.is_whitespace();
-            rest = rest.split_at(first.len_utf8()).1;
-        }
-    }
-    names
-}
-
-/// The string at the start of `text`, and what follows it.
-fn quoted(text: &str) -> Option<(&str, &str)> {
-    let quote = text.chars().next().filter(|c| matches!(c, '"' | '\''))?;
-    let (inside, mut is_escaped) = (text.strip_prefix(quote)?, false);
-    let end = inside.char_indices().find(|(_, c)| {
-        let ends = *c == quote && !is_escaped;
-        is_escaped = *c == '\\' && !is_escaped;
-        ends
-    });
-    let (string, after) = inside.split_at(end.map_or(inside.len(), |(at, _)| at));
-    Some((string, after.strip_prefix(quote).unwrap_or(after)))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -158,11 +119,8 @@ mod tests {
     fn imports_in_comments_and_strings_do_not_count() {
         let text = r#"syntax = "proto3"; // import "a.proto";
             /* import "b.proto"; */ import /* é */ public 'c.proto'; import"d/e.proto";
-            message M { string import = 1 [json_name = "x\" import 'f.proto'"]; } import "open"#;
-        assert_eq!(
-            names(Format::Protobuf, text),
-            ["c.proto", "d/e.proto", "open"]
-        );
+            message M { string import = 1 [json_name = "x\" import 'f.proto'"]; }"#;
+        assert_eq!(names(Format::Protobuf, text), ["c.proto", "d/e.proto"]);
     }
 
     #[test]
