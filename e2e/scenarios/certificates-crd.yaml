@@ -20,6 +20,7 @@ spec:
               properties:
                 secretName: {type: string}
                 commonName: {type: string}
+                subject: {type: object, properties: {organizations: {type: array, items: {type: string}}}}
                 dnsNames: {type: array, items: {type: string}}
                 ipAddresses: {type: array, items: {type: string}}
                 usages: {type: array, items: {type: string}}

@@ -87,9 +87,10 @@ async fn get(api: &Api<DynamicObject>, name: &str) -> Result<Option<DynamicObjec
 fn spec(secret: &str, server: &Server, issuer: &IssuerRef) -> Value {
     let is_address = |host: &&String| host.parse::<IpAddr>().is_ok();
     let (addresses, names): (Vec<_>, Vec<_>) = server.hosts.iter().partition(is_address);
-    // Vault and Venafi refuse a request without a subject. ACME asks that the common name is one of the DNS names.
+    // Vault and Venafi refuse a request without a subject. ACME asks that the common name is one of the other names.
     let common_name = names
         .iter()
+        .chain(&addresses)
         .find(|name| name.len() <= COMMON_NAME_BYTES_MAX);
     let mut spec = json!({
         "secretName": secret,
@@ -103,8 +104,9 @@ fn spec(secret: &str, server: &Server, issuer: &IssuerRef) -> Value {
             "group": issuer.group.as_deref().unwrap_or(GROUP),
         },
     });
-    if let Some(name) = common_name {
-        spec["commonName"] = json!(name);
+    match common_name {
+        Some(name) => spec["commonName"] = json!(name),
+        None => spec["subject"] = json!({ "organizations": ["Millrace"] }),
     }
     spec
 }
