@@ -89,6 +89,8 @@ pub const CERTIFICATE_EXPIRY_TIMESTAMP: &str = "millrace_certificate_expiry_time
 pub const CERTIFICATE_UNUSABLE: &str = "millrace_certificate_unusable";
 /// Counter by `listener`.
 pub const LOGINS_FAILED: &str = "millrace_logins_failed";
+/// Counter by `stage`: `pending` or `console`.
+pub const LOGINS_EVICTED: &str = "millrace_logins_evicted";
 /// Counter.
 pub const ACCESS_DENIED: &str = "millrace_access_denied";
 /// Counter.

@@ -1,12 +1,13 @@
 //! Metrics of certificates, logins and denials.
 
 use api::metric;
+use broker_net::PendingLogins;
 use broker_net::tls::Status;
 use broker_runtime::telemetry::Telemetry;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;
 
@@ -17,6 +18,12 @@ pub(crate) struct Metrics {
     pub(crate) logins_failed: Family<[(&'static str, String); 1], Counter>,
     pub(crate) denied: Counter,
     pub(crate) audit_dropped: Counter,
+    pub(crate) sessions_evicted: Counter,
+}
+
+#[derive(Debug)]
+struct Evictions {
+    sessions: Counter,
 }
 
 #[derive(Debug)]
@@ -41,7 +48,24 @@ impl Metrics {
                 self.audit_dropped.clone(),
             );
             registry.register_collector(Box::new(Certificates(listeners.clone())));
+            let sessions = self.sessions_evicted.clone();
+            registry.register_collector(Box::new(Evictions { sessions }));
         });
+    }
+}
+
+impl Collector for Evictions {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> std::fmt::Result {
+        let help = "Pending logins and console sessions that were ended to make room for new ones";
+        let mut family =
+            encoder.encode_descriptor(metric::LOGINS_EVICTED, help, None, MetricType::Counter)?;
+        for (stage, count) in [
+            ("pending", PendingLogins::evicted()),
+            ("console", self.sessions.get()),
+        ] {
+            ConstCounter::new(count).encode(family.encode_family(&[("stage", stage)])?)?;
+        }
+        Ok(())
     }
 }
 

@@ -12,6 +12,8 @@ use super::{Committed, Error, GroupId, OffsetKey};
 
 /// Producers whose last marker is remembered in one partition. The older half is forgotten beyond that.
 const PRODUCERS_MAX: usize = 1 << 14;
+/// Kafka remembers an idle producer for this long by default (`producer.id.expiration.ms`).
+const KAFKA_EXPIRATION_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// The transaction of an offset commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +53,8 @@ pub(super) struct Pending {
     /// The epoch and the keys of each open transaction, by producer id.
     open: BTreeMap<i64, (i16, BTreeSet<OffsetKey>)>,
     fences: BTreeMap<i64, Fence>,
+    /// The producers that were forgotten earlier than Kafka forgets them.
+    pub(super) evicted: u64,
 }
 
 impl Pending {
@@ -147,7 +151,8 @@ impl Pending {
             let age = |(id, fence): (&i64, &Fence)| (fence.last.timestamp, *id);
             let mut ages: Vec<_> = self.fences.iter().map(age).collect();
             let (older, ..) = ages.select_nth_unstable(PRODUCERS_MAX / 2);
-            for (_, id) in older {
+            for (last_ms, id) in older {
+                self.evicted += u64::from(timestamp.saturating_sub(*last_ms) < KAFKA_EXPIRATION_MS);
                 self.fences.remove(id);
             }
         }

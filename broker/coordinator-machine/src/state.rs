@@ -207,6 +207,11 @@ impl State {
         }
     }
 
+    /// The producers whose last marker was forgotten early, to make room for others.
+    pub fn evicted_producers(&self) -> u64 {
+        self.pending.evicted
+    }
+
     pub fn last_marker(&self, producer_id: i64) -> LastMarker {
         self.pending.last_marker(producer_id)
     }

@@ -7,6 +7,7 @@ use broker_coordinator_machine::{Command, Context, GroupId, Record, Reply, State
 use machine::metadata::image::Image;
 use model::TopicId;
 use model::batch::txn::{Marker, Producer};
+use prometheus_client::metrics::counter::Counter;
 
 use super::cluster::{Timeouts, View};
 use super::runtime::{Gone, Machine, Step, Unreadable};
@@ -17,6 +18,7 @@ pub const TOPIC: &str = "__consumer_offsets";
 pub(crate) struct Groups {
     pub(crate) state: State,
     timeouts: Timeouts,
+    evicted_producers: Counter,
 }
 
 pub(crate) enum Input {
@@ -28,14 +30,16 @@ pub(crate) enum Input {
 impl Machine for Groups {
     const TOPIC: &'static str = TOPIC;
 
-    type Settings = Config;
+    /// The counter is that of evicted producers.
+    type Settings = (Config, Counter);
     type Command = Input;
     type Reply = Reply;
 
-    fn new(config: &Config) -> Self {
+    fn new((config, evicted_producers): &Self::Settings) -> Self {
         Self {
             state: State::new(config.group.clone()),
             timeouts: config.timeouts.clone(),
+            evicted_producers: evicted_producers.clone(),
         }
     }
 
@@ -90,7 +94,10 @@ impl Machine for Groups {
             Input::Marker(marker) => {
                 let result = self.state.check_marker(marker);
                 if result.is_ok() {
+                    let before = self.state.evicted_producers();
                     self.state.apply_marker(marker, step.now_ms());
+                    let evicted = self.state.evicted_producers() - before;
+                    self.evicted_producers.inc_by(evicted);
                     step.write_marker(marker);
                 }
                 step.reply(ticket, Reply::Marker(result));

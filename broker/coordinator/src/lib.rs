@@ -102,7 +102,7 @@ impl Coordinators {
         telemetry: &Telemetry,
     ) -> Self {
         let groups = Runtime::start(
-            config.clone(),
+            (config.clone(), metrics::evicted_producers(telemetry)),
             config.options(),
             metadata.clone(),
             roster.clone(),

@@ -16,7 +16,7 @@ use model::TopicPartition;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use super::{Coordinators, Inner, Report};
@@ -44,6 +44,15 @@ pub(super) fn register(telemetry: &Telemetry, coordinators: &Coordinators) {
     telemetry.register("dead_letter", |registry| {
         registry.register_collector(Box::new(dead_letters));
     });
+}
+
+pub(super) fn evicted_producers(telemetry: &Telemetry) -> Counter {
+    let counter = Counter::default();
+    let help = "Transactional producers that group coordinators forgot early";
+    telemetry.register("coordinator", |registry| {
+        registry.register("producers_evicted", help, counter.clone());
+    });
+    counter
 }
 
 #[derive(Debug)]

@@ -24,7 +24,12 @@ pub async fn coordinators(metadata: metadata::Handle) -> Coordinators {
         },
         ..Config::default()
     };
-    let groups = Runtime::in_memory(config.clone(), config.options(), metadata.clone()).await;
+    let groups = Runtime::in_memory(
+        (config.clone(), Default::default()),
+        config.options(),
+        metadata.clone(),
+    )
+    .await;
     let this = metadata.this_broker();
     Coordinators(Arc::new(Inner {
         config,

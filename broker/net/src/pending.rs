@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
@@ -16,6 +17,8 @@ use super::{Bounds, Connections};
 
 /// An honest host opens this many connections at once. A lower limit for its address refuses connections instead.
 const PER_ADDRESS_MIN: usize = 32;
+
+static EVICTED: AtomicU64 = AtomicU64::new(0);
 
 /// The pending logins of one front. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -65,6 +68,11 @@ impl PendingLogins {
             by_address: HashMap::new(),
             closing: HashMap::new(),
         })))
+    }
+
+    /// The connections that all fronts of this process have evicted.
+    pub fn evicted() -> u64 {
+        EVICTED.load(Ordering::Relaxed)
     }
 
     pub fn enter(&self, address: IpAddr) -> PendingLogin {
@@ -118,6 +126,7 @@ impl Waiting {
             && let Some(evicted) = self.remove(address, since)
         {
             self.closing.insert(since, self.connections.may_free_room());
+            EVICTED.fetch_add(1, Ordering::Relaxed);
             evicted.cancel();
         }
     }

@@ -41,3 +41,13 @@ groups:
           description: |
             The last good one stays in use until it expires. The condition CertificatesHealthy in kubectl -n {{ $labels.namespace }}
             describe brokercluster {{ $labels.cluster }} names the certificate and the cause.
+      - alert: MillraceLoginsEvicted
+        expr: sum by (namespace, cluster, stage) (increase(millrace_logins_evicted_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/runbooks/logins-evicted.md
+          dashboard: /d/millrace-cluster?var-namespace={{ $labels.namespace }}&var-cluster={{ $labels.cluster }}
+          summary: A broker of {{ $labels.cluster }} has ended {{ $labels.stage }} logins to make room for new ones
+          description: |
+            Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is at a bound of pending logins or console sessions.
+            Clients may fail to connect, or users lose their session early.

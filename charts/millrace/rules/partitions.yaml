@@ -68,7 +68,9 @@ groups:
             Transactional ids use more than 80 % of their memory in cluster {{ $labels.namespace }}/{{ $labels.cluster }}, or ids have expired early.
             A job cannot restore a checkpoint whose id has expired. Raise millrace.transaction.bytes.
       - alert: MillraceProducersEvicted
-        expr: sum by (namespace, cluster) (increase(millrace_partitions_producers_evicted_total[10m])) > 0
+        expr: |
+          sum by (namespace, cluster) (increase(millrace_partitions_producers_evicted_total[10m])) > 0
+          or sum by (namespace, cluster) (increase(millrace_coordinator_producers_evicted_total[10m])) > 0
         labels: { severity: warning }
         annotations:
           runbook: docs/runbooks/producers-evicted.md
@@ -76,4 +78,4 @@ groups:
           summary: A partition of {{ $labels.cluster }} has forgotten producers early
           description: |
             More than 16,384 idempotent producers wrote to one partition of cluster {{ $labels.namespace }}/{{ $labels.cluster }}.
-            A retried batch of a forgotten producer is stored twice. The leader's log names the partition.
+            A retried batch of a forgotten producer is stored twice. The runbook shows how to find the partition.

@@ -71,6 +71,8 @@ descriptions:
   millrace_share_records_total: Records of share groups, by the event in their delivery.
   millrace_share_sessions: Open share sessions.
   millrace_share_state_write_failures_total: Failed attempts to write to `__share_group_state`.
+  millrace_coordinator_producers_evicted_total: Transactional producers that group coordinators here forgot within a day of their last transaction, to make room for new ones.
+  millrace_logins_evicted_total: Pending logins and console sessions that were ended to make room for new ones.
   millrace_partitions_producers_evicted_total: Idempotent producers that partitions led here forgot early, to make room for new ones.
   millrace_share_state_writes_total: Writes to `__share_group_state`.
   millrace_share_retention_waiting_partitions: Partitions whose retention waits for the dead letters of a group.
@@ -184,6 +186,7 @@ descriptions:
   MillraceGroupKeysParked: A group has parked keys.
   MillraceGroupStuck: A group with members has lag and no commit on a partition for 10 minutes, or `slo.maxStallTime`.
   MillraceGroupEmpty: A group with an `slo` and without members has lag and no commit for `slo.maxStallTime`.
+  MillraceLoginsEvicted: A broker has ended a pending login or a console session early in the last 10 minutes.
   MillraceProducersEvicted: A partition has forgotten idempotent producers early in the last 10 minutes.
   MillraceTransactionMemoryFull: Transactional ids use more than 80 % of their memory on a broker, or one has expired early in the last 10 minutes.
   MillraceUncleanElection: A replica that was not in sync became a leader in the last hour.

@@ -6,6 +6,7 @@ import urllib.parse
 
 from broker import DEADLINE_S, Refused, send, until
 from capped import KIB, MIB, Capped
+from cases import metric
 from raw import CLOSED, Amqp, open_channel, publish, qos
 
 
@@ -36,6 +37,7 @@ class Console(Capped):
         self.assertEqual(statuses(), [200] * 20)
         cookies.append(self.log_in(broker))
         self.assertEqual(statuses(), [303] + [200] * 20)
+        self.assertEqual(metric(broker, 'millrace_logins_evicted_total{stage="console"}'), 1)
 
     def test_4_mib_of_a_form(self):
         broker = self.start()

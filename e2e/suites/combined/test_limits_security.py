@@ -10,6 +10,7 @@ from pathlib import Path
 
 from broker import DEADLINE_S, Refused
 from capped import KIB, MIB, Capped, slow
+from cases import metric
 from raw import CLOSED, Amqp, Kafka, array, code, compact_string, frame, string
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
@@ -153,3 +154,4 @@ class Security(Capped):
             self.assertEqual(ended.poll(0), [])
             connect()
             self.assertEqual(len(ended.poll(DEADLINE_S * 1000)), 1)
+        self.assertEqual(metric(broker, 'millrace_logins_evicted_total{stage="pending"}'), 2)

@@ -136,3 +136,23 @@ fn a_group_with_a_pending_offset_does_not_expire() {
     partition.run(Command::ExpireOffsets);
     assert_eq!(partition.0.groups().count(), 0);
 }
+
+#[test]
+fn only_producers_that_kafka_would_remember_count_as_evicted() {
+    for (last_ms, evicted) in [(1, 8_192), (super::KAFKA_EXPIRATION_MS, 0)] {
+        let mut partition = Partition::new();
+        (0..16_384).for_each(|id| partition.end(id, 1, true));
+        assert_eq!(partition.0.evicted_producers(), 0);
+        let marker = Marker {
+            producer: Producer {
+                id: 16_384,
+                epoch: 1,
+            },
+            is_commit: true,
+            coordinator_epoch: 3,
+            raises_epoch: false,
+        };
+        partition.0.apply_marker(marker, last_ms);
+        assert_eq!(partition.0.evicted_producers(), evicted);
+    }
+}

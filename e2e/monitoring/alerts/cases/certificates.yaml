@@ -57,3 +57,21 @@ MillraceCertificateUnusable:
   pod replaced:
     millrace_certificate_unusable{$main,listener="PEER"}: 1x4 | 1x7
     firing: [10, 14]
+
+MillraceLoginsEvicted:
+  labels: $main,stage="pending"
+  fires:
+    millrace_logins_evicted_total{$main,stage="pending"}: 0x2 40x3
+    millrace_logins_evicted_total{$main,stage="console"}: 0x6
+    firing: [3, 6]
+  quiet:
+    millrace_logins_evicted_total{$main,stage="pending"}: 40x6
+  recovers:
+    millrace_logins_evicted_total{$main,stage="pending"}: 0x2 40x15
+    firing: [3, 12]
+  leader moves:
+    millrace_logins_evicted_total{$main,stage="pending"}: 0x6
+    millrace_logins_evicted_total{$main,stage="pending",pod="main-1",instance="b"}: 0x2 40x3
+    firing: [3, 6]
+  pod replaced:
+    millrace_logins_evicted_total{$main,stage="pending"}: 40x3 | 0x3

@@ -119,6 +119,10 @@ MillraceProducersEvicted:
   fires:
     millrace_partitions_producers_evicted_total{$main}: 0x2 4096x3
     firing: [3, 6]
+  fires for a group coordinator:
+    millrace_partitions_producers_evicted_total{$main}: 0x6
+    millrace_coordinator_producers_evicted_total{$main}: 0x2 8192x3
+    firing: [3, 6]
   quiet:
     millrace_partitions_producers_evicted_total{$main}: 4096x6
   recovers:

@@ -20,13 +20,16 @@ impl Running {
         let setup = Setup {
             epoch: Epoch(1),
             images: watch::channel(Arc::new(image)).1,
-            settings: crate::Config {
-                group: group::Config {
-                    initial_rebalance_delay_ms: 1,
-                    ..group::Config::default()
+            settings: (
+                crate::Config {
+                    group: group::Config {
+                        initial_rebalance_delay_ms: 1,
+                        ..group::Config::default()
+                    },
+                    ..crate::Config::default()
                 },
-                ..crate::Config::default()
-            },
+                Default::default(),
+            ),
             sweep_every: Duration::from_secs(600),
         };
         let task = tokio::spawn(run(Arc::clone(journal), setup, mailbox, Arc::default()));

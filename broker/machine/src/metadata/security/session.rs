@@ -31,6 +31,13 @@ impl Sessions {
             .filter(|session| session.expiry_ms > now_ms)
     }
 
+    /// Whether a new session of this user would end another one.
+    pub fn is_full_for(&self, user: &str, now_ms: i64) -> bool {
+        let open = || self.0.values().filter(|known| known.expiry_ms > now_ms);
+        open().count() >= TOTAL_MAX
+            || open().filter(|known| *known.user == *user).count() >= PER_USER_MAX
+    }
+
     /// At a limit, the session that expires first makes room.
     pub fn open(&mut self, digest: Arc<str>, session: Session, now_ms: i64) {
         self.close_all(|known| known.expiry_ms <= now_ms);
