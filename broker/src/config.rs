@@ -1,7 +1,8 @@
 //! The whole configuration of a broker: the keys that every component may read, and the typed bounds of the mesh, of
 //! Raft and of the queues.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use broker_config::{Settings, file};
@@ -23,6 +24,25 @@ pub struct Config {
     pub security: broker_auth::Settings,
     /// Writes manifests for the console. The binary sets it, because the broker does not know the resources.
     pub manifests: Option<Arc<dyn api::manifest::Manifests>>,
+    /// Set for a broker that is configured by the variables of a container.
+    pub container: Option<Container>,
+}
+
+/// What a broker imports before it accepts clients.
+#[derive(Clone, Debug)]
+pub struct Container {
+    /// Definitions as JSON, for the first start of a cluster.
+    pub first_users: Option<api::secret::Secret>,
+    /// Files of definitions, for each start.
+    pub definitions: Vec<PathBuf>,
+}
+
+/// The keys of a file in Java's properties format.
+pub fn read_properties(path: &Path) -> Result<BTreeMap<String, String>, Invalid> {
+    let (settings, mut problems) = file::parse_java(&file::read(path)?);
+    problems
+        .pop()
+        .map_or(Ok(settings), |problem| Err(problem.into()))
 }
 
 impl Config {
@@ -30,6 +50,13 @@ impl Config {
     /// memory limit and the volume of this process.
     pub fn load(path: &Path, overrides: &[String]) -> Result<Self, Invalid> {
         let config = Self::parse(&file::read(path)?, overrides)?;
+        let resources = sizing::Resources::measure(&config.log_dir);
+        config.fitted(&resources)
+    }
+
+    /// As [`Config::load`], from keys.
+    pub fn from_settings(settings: BTreeMap<String, String>) -> Result<Self, Invalid> {
+        let config = broker_config::Config::from_settings(settings, Vec::new(), Self::extend)?;
         let resources = sizing::Resources::measure(&config.log_dir);
         config.fitted(&resources)
     }
@@ -111,6 +138,7 @@ impl Config {
                 )?,
             },
             manifests: None,
+            container: None,
             base,
         };
         config.check(problems);

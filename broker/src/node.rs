@@ -31,6 +31,7 @@ use serving::Serving;
 pub use sockets::Sockets;
 
 mod advertising;
+mod bootstrap;
 mod capacity;
 mod directory;
 mod identity;
@@ -47,6 +48,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// A cluster that stops as a whole need not wait for itself.
 const QUORUM_LOST_AFTER: Duration = Duration::from_millis(500);
+
+/// Below this limit, freed memory matters more than the page faults of getting it back.
+const SMALL_MEMORY_BYTES: usize = 2 << 30;
 
 /// One running broker.
 pub struct Node {
@@ -78,6 +82,9 @@ pub fn run(config: Config) -> BoxFuture<'static, anyhow::Result<()>> {
         let mut terminate = signal(SignalKind::terminate())?;
         let mut interrupt = signal(SignalKind::interrupt())?;
         config.log_warnings();
+        if broker_config::available::memory_bytes() < SMALL_MEMORY_BYTES {
+            broker_runtime::trim::map_large_blocks();
+        }
         let sockets = Sockets::bind(&config).await?;
         let mut node = tokio::select! {
             node = Node::start(config, sockets) => node?,
@@ -225,14 +232,16 @@ impl Node {
                     epoch: registration.epoch(),
                 };
                 advertising.begin().await;
-                match Serving::start(parts, sockets) {
-                    Ok(started) => *serving.lock().await = Some(started),
+                let (started, bootstrap) = match Serving::start(parts, sockets) {
+                    Ok(started) => started,
                     Err(error) => return error,
-                }
+                };
+                *serving.lock().await = Some(started);
                 joined.send_replace(Some(registration.clone()));
                 tokio::select! {
                     superseded = registration.keep() => superseded.into(),
                     never = advertising.follow() => never,
+                    failure = bootstrap.run() => failure,
                 }
             })
         };

@@ -11,6 +11,7 @@
 
 mod attempts;
 pub mod audit;
+mod decision;
 pub mod delegation;
 mod jwks;
 pub mod jwt;

@@ -9,6 +9,7 @@ use machine::metadata::security::principal_of;
 use parking_lot::Mutex;
 
 use super::audit::{Event, PendingChange};
+use super::decision::{self, Request};
 use super::{Login, Origin, Security};
 
 /// Denials of one connection that are remembered, so that a client that retries fills no audit log.
@@ -53,7 +54,24 @@ impl Permissions {
         self.is_restricted
     }
 
-    /// For filtering a list: a denial is not reported.
+    /// For a client of Kafka or the registry. Without ACLs it may do everything, as in Kafka. A denial is not reported.
+    #[inline]
+    pub fn has(
+        &self,
+        image: &Image,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> bool {
+        let request = Request {
+            operation,
+            resource,
+            name,
+        };
+        decision::is_allowed(image, self, request, || true)
+    }
+
+    /// The operations that the ACLs allow.
     pub fn allowed(&self, image: &Image, resource: ResourceType, name: &str) -> Operations {
         if !self.is_restricted {
             return Operations::ALL;
@@ -78,8 +96,7 @@ impl Permissions {
         resource: ResourceType,
         name: &str,
     ) -> bool {
-        let is_allowed =
-            !self.is_restricted || self.allowed(image, resource, name).contains(operation);
+        let is_allowed = self.has(image, operation, resource, name);
         if !is_allowed {
             self.report_denial(&format!("{operation:?}"), &format!("{resource:?}:{name}"));
         }

@@ -1,6 +1,7 @@
 //! Authenticates the clients of every front, and signals changes of access.
 
 mod changes;
+mod default_login;
 mod handshake;
 mod header;
 mod password;
@@ -41,6 +42,10 @@ struct Inner {
     metadata: metadata::Handle,
     listeners: Listeners,
     logins: Logins,
+    /// `millrace.amqp.guest.remote`.
+    is_guest_remote: bool,
+    /// A listener for clients is bound to more than loopback.
+    is_exposed: bool,
     acls: Option<AclSettings>,
     limits: Limits,
     token_key: Option<TokenKey>,
@@ -89,6 +94,8 @@ impl Security {
             metadata,
             listeners,
             logins: Logins::open(config)?,
+            is_guest_remote: config.is_set("millrace.amqp.guest.remote"),
+            is_exposed: default_login::is_exposed(config),
             acls: settings.acls.clone(),
             limits: settings.limits,
             token_key: settings.token_secret.as_ref().map(token_key).transpose()?,

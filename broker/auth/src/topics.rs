@@ -10,6 +10,7 @@ use machine::metadata::image::{Image, Queue, QueueKind};
 use machine::metadata::topology::{SOURCE_TOPIC, retention};
 use machine::value::Value;
 
+use super::decision::{self, Request};
 use super::login::ADMINISTRATOR;
 use super::{Login, Permissions};
 
@@ -34,17 +35,29 @@ impl<'a> Use<'a> {
         permissions: &Permissions,
         mut permits: impl FnMut(&str, Action, &str) -> bool,
     ) -> bool {
-        if permissions.origin.listener.checks_acls {
-            let allows = |resource, name| {
-                permissions
-                    .allowed(image, resource, name)
-                    .contains(self.operation)
-            };
-            // As in Kafka, `Create` and `Delete` on the cluster cover every topic.
-            let is_wide = matches!(self.operation, Operation::Create | Operation::Delete);
-            return allows(ResourceType::Topic, self.topic)
-                || (is_wide && allows(ResourceType::Cluster, CLUSTER));
-        }
+        let operation = self.operation;
+        let request = |resource, name| Request {
+            operation,
+            resource,
+            name,
+        };
+        let (topic, cluster) = (
+            request(ResourceType::Topic, self.topic),
+            request(ResourceType::Cluster, CLUSTER),
+        );
+        let by_owner = || self.is_allowed_by_owner(image, login, &mut permits);
+        // As in Kafka, `Create` and `Delete` on the cluster cover every topic.
+        let is_wide = matches!(operation, Operation::Create | Operation::Delete);
+        decision::is_allowed(image, permissions, topic, by_owner)
+            || (is_wide && decision::is_allowed(image, permissions, cluster, || false))
+    }
+
+    fn is_allowed_by_owner(
+        self,
+        image: &Image,
+        login: &Login,
+        mut permits: impl FnMut(&str, Action, &str) -> bool,
+    ) -> bool {
         // The brokers' own topics hold data of all virtual hosts.
         if self.topic.starts_with("__") && !login.has_tag(ADMINISTRATOR) {
             return false;
@@ -116,11 +129,14 @@ pub fn is_group_allowed(
     group: &str,
     mut permits: impl FnMut(&str, Action, &str) -> bool,
 ) -> bool {
-    if permissions.origin.listener.checks_acls {
-        let allowed = permissions.allowed(image, ResourceType::Group, group);
-        return allowed.contains(operation);
-    }
-    is_permitted(operation, |action| permits(DEFAULT_VHOST, action, group))
+    let request = Request {
+        operation,
+        resource: ResourceType::Group,
+        name: group,
+    };
+    decision::is_allowed(image, permissions, request, || {
+        is_permitted(operation, |action| permits(DEFAULT_VHOST, action, group))
+    })
 }
 
 /// Any permission allows an operation that only describes.

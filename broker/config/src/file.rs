@@ -67,7 +67,7 @@ pub(super) fn parse_plain(text: &str) -> Parsed {
 }
 
 /// The format of `java.util.Properties`. Values are trimmed, as Kafka trims them.
-pub(super) fn parse_java(text: &str) -> Parsed {
+pub fn parse_java(text: &str) -> Parsed {
     // The mark makes the library decode UTF-8. It drops a last line that ends in a backslash unless a line follows.
     let text = format!(
         "{BYTE_ORDER_MARK}{}\n",

@@ -18,10 +18,11 @@ pub(super) use broker_config::available;
 const PART_OF_MEMORY: (usize, usize) = (2, 5);
 
 /// `millrace.queue.memory.bytes` when it is not given: two fifths of the memory of this machine or
-/// container, RabbitMQ's long-standing high watermark.
+/// container, RabbitMQ's long-standing high watermark. A small broker gets one fifth, because busy shards keep
+/// copies in Raft's entries and snapshots that do not shrink with the limit.
 pub(crate) fn default_bytes() -> usize {
-    let (of, parts) = PART_OF_MEMORY;
-    available::memory_bytes() / parts * of
+    let ((of, parts), memory) = (PART_OF_MEMORY, available::memory_bytes());
+    memory / parts * if memory < 1 << 30 { 1 } else { of }
 }
 
 /// The count. Relaxed throughout: a mark passed a moment late does no harm.

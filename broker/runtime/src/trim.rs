@@ -52,6 +52,22 @@ pub fn trim() {
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 pub fn trim() {}
 
+/// Makes every block of 2 MiB or more a mapping of its own, which goes back to the system when it is freed.
+///
+/// By default the C library raises that size up to 32 MiB, and each thread's arena then keeps the large messages that it has freed.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[allow(unsafe_code)]
+pub fn map_large_blocks() {
+    // SAFETY: both calls only set a threshold of the allocator.
+    unsafe {
+        libc::mallopt(libc::M_MMAP_THRESHOLD, 2 << 20);
+        libc::mallopt(libc::M_TRIM_THRESHOLD, 4 << 20);
+    }
+}
+
+#[cfg(not(all(target_os = "linux", target_env = "gnu")))]
+pub fn map_large_blocks() {}
+
 #[cfg(test)]
 mod tests {
     use super::*;

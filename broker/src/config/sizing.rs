@@ -69,6 +69,8 @@ pub(super) fn scaled_defaults(
         "millrace.partition.inflaters",
         (memory / BYTES_PER_INFLATER).max(1),
     ));
+    // Each of the eight shards keeps its entries since the last snapshot in memory.
+    scaled.push(("millrace.raft.snapshot.log.bytes", memory / 128));
     if let Some(volume) = resources.volume {
         // The size of a file does not scale: it bounds the Raft entries, which every broker must be able to store.
         let file = config.raft.wal_file_bytes as u64;

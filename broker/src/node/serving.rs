@@ -26,6 +26,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::bootstrap::{Bootstrap, Gate};
 use super::{Sockets, reconfigure};
 use crate::Config;
 
@@ -53,7 +54,7 @@ pub(super) struct Serving {
 
 impl Serving {
     /// Starts every part and accepts clients. Must be called inside a runtime.
-    pub(super) fn start(parts: Parts, mut sockets: Sockets) -> anyhow::Result<Self> {
+    pub(super) fn start(parts: Parts, mut sockets: Sockets) -> anyhow::Result<(Self, Bootstrap)> {
         let Parts {
             config,
             telemetry,
@@ -137,6 +138,11 @@ impl Serving {
         let dead_letters = broker_dead_letters::DeadLetters::start(dead_letters, &telemetry);
 
         let mut fronts = JoinSet::new();
+        let (opened, started) = watch::channel(config.container.is_none());
+        let gate = Gate {
+            is_open: started.clone(),
+            stop: stop.clone(),
+        };
         let rebalancer = Rebalancer::new(
             metadata.clone(),
             mesh.clone(),
@@ -157,7 +163,7 @@ impl Serving {
         });
         kafka.register(&telemetry);
         for listener in sockets.take(Listener::Kafka, &listeners) {
-            fronts.spawn(kafka::serve(listener, Arc::clone(&kafka)));
+            fronts.spawn(gate.before(kafka::serve(listener, Arc::clone(&kafka))));
         }
         let changes = reconfigure::Reconfigured {
             config: Arc::clone(&config),
@@ -198,11 +204,11 @@ impl Serving {
             dir: data_dir.path().to_owned(),
             stop: stop.clone(),
         });
-        fronts.spawn(amqp::serve(
+        fronts.spawn(gate.before(amqp::serve(
             sockets.take(Listener::Amqp, &listeners),
             Arc::clone(&amqp),
             stop.clone(),
-        ));
+        )));
         let survey = management::Survey::start(management::Parts {
             mesh: mesh.clone(),
             queues: queues.clone(),
@@ -232,18 +238,24 @@ impl Serving {
             manifests: config.manifests.clone(),
             stop: stop.clone(),
         });
-        fronts.spawn(management::serve(
+        let bootstrap = Bootstrap {
+            config: Arc::clone(&config),
+            metadata: metadata.clone(),
+            security: security.clone(),
+            api: management.clone(),
+            opened,
+        };
+        fronts.spawn(gate.before(management::serve(
             sockets.take(Listener::Management, &listeners),
             management.with_console(console),
             management::Config::of(&config),
             stop.clone(),
-        ));
+        )));
         fronts.spawn(broker_registry::serve(
             sockets.take(Listener::Registry, &listeners),
             registry,
             stop.clone(),
         ));
-        let (_started, started) = watch::channel(true);
         let admin = admin::Parts {
             config: base,
             stream_defaults,
@@ -267,11 +279,12 @@ impl Serving {
             stopping: stop,
         };
         opening.open(admin);
-        Ok(Self {
+        let serving = Self {
             partitions,
             queues,
             fronts,
-        })
+        };
+        Ok((serving, bootstrap))
     }
 
     /// Ends the connections, then what stands behind them, everything written and synced. False when

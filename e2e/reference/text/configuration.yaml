@@ -146,12 +146,15 @@ descriptions:
   millrace.amqp.channel.max: Maximum number of channels on one connection.
   millrace.amqp.connections.max: Maximum number of open AMQP connections. A further connection is closed without a reply.
   millrace.amqp.connections.per.ip.max: Maximum number of open AMQP connections from one address.
+  millrace.amqp.consumer.timeout.ms: How long a consumer of a quorum queue may keep a delivery unacknowledged, where no argument or policy sets it. 0 is no limit. Without the key it is 30 minutes.
   millrace.amqp.consumers.max: Maximum number of consumers on one connection.
   millrace.amqp.contents.bytes: Memory for partly received messages, over all connections. At the limit, the broker reads one connection at a time.
   millrace.amqp.contents.stall.ms: A connection is closed if the client sends less than 64 KiB of a started message in this time.
+  millrace.amqp.default.queue.type: Type of a durable queue that a client declares without one, where its virtual host has no `default_queue_type`.
   millrace.amqp.frame.max.bytes: Maximum size of a frame, including its overhead.
   millrace.amqp.full.stall.ms: While memory for messages is exhausted, a connection is closed if the client sends or reads less than 64 KiB of a pending transfer in this time.
   millrace.amqp.guest.loopback: Whether the user `guest`, with the password `guest`, may log in from a loopback address. Local mode turns it on.
+  millrace.amqp.guest.remote: Whether a stored user with the name `guest` may log in from other machines too. The image turns it on, as RabbitMQ's does.
   millrace.amqp.handshake.timeout.ms: Time limit from accepting a connection until its virtual host is open.
   millrace.amqp.heartbeat.s: Heartbeat interval that the broker proposes, in seconds; 0 proposes none.
   millrace.amqp.message.max.bytes: Maximum size of a message body. It is capped at 256 KiB less than half of `millrace.wal.file.bytes` or of `millrace.peer.frame.bytes`, whichever is smaller.
@@ -258,7 +261,8 @@ defaults:
   millrace.log.tail.bytes: 1/32 of the memory limit, at most 64 MiB
   millrace.partition.drivers: half of the processors, rounded up
   millrace.partition.inflaters: "`2`, or `1` below a memory limit of 1 GiB"
-  millrace.queue.memory.bytes: 2/5 of the memory limit
+  millrace.queue.memory.bytes: 2/5 of the memory limit, or 1/5 of a limit below 1 GiB
+  millrace.raft.snapshot.log.bytes: 1/128 of the memory limit, at most 16 MiB
   millrace.queue.open.files: 1/5 of the limit on open files
   millrace.wal.files: "`8`, or fewer so that the files fill at most half of the volume"
   replica.fetch.backoff.ms: "`100`"

@@ -40,7 +40,7 @@ const RESERVED: [&str; 8] = [
 ];
 /// Takes the first common name. A comma after a backslash is part of a value, and starts no attribute.
 /// The range `Z-^` holds the backslash, which a properties file cannot have without a warning.
-pub(crate) const COMMON_NAME: &str =
+pub const COMMON_NAME: &str =
     "RULE:^(?:.*?(?:[^Z-^]|Z),)??CN=((?:[^,Z-^]|Z)+)(?:,.*)?$/$1/,DEFAULT";
 
 /// Whether the spec has only what release 0.1.0 can serve. The configuration file of such a cluster has none of
@@ -112,8 +112,10 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
         let tunes_acls = key == "allow.everyone.if.no.acl.found" && spec.security.is_some();
         // Release 0.1.0 ignored a map without TLS, so it is only warned about.
         let is_tolerated = key == PROTOCOL_MAP && is_basic(spec) && asked.is_none();
-        let admits_guest =
-            key == "millrace.amqp.guest.loopback" && value.trim().eq_ignore_ascii_case("true");
+        let admits_guest = matches!(
+            key.as_str(),
+            "millrace.amqp.guest.loopback" | "millrace.amqp.guest.remote"
+        ) && value.trim().eq_ignore_ascii_case("true");
         let message = match (own.get(key), asked) {
             _ if admits_guest && spec.security.is_some() => {
                 format!("{key} lets guest log in past spec.security: remove it")

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::Security;
 use crate::password::valid_previous;
 use crate::users::is_password;
-use crate::{Login, Origin, Proof, jwt, scram};
+use crate::{Login, Origin, Proof, Users, jwt, scram};
 
 const VERIFIED_MAX: usize = 4_096;
 
@@ -81,18 +81,17 @@ impl Security {
                 .then(|| Login::trusted(user));
         };
         let is_right = self.is_password_of(origin, &image, known, password).await;
-        (is_right && of_file.may_come(user, from)).then(|| Login::of(&image, user, Proof::Password))
+        (is_right && self.admits_from(&of_file, user, origin))
+            .then(|| Login::of(&image, user, Proof::Password))
     }
 
     /// SCRAM has checked the password itself; this is the rest of [`Self::identify`].
     pub(crate) async fn may_come(&self, origin: &Origin, user: &str) -> bool {
-        user != "guest"
-            || self
-                .0
-                .logins
-                .users()
-                .await
-                .may_come(user, origin.address.ip())
+        user != "guest" || self.admits_from(&*self.0.logins.users().await, user, origin)
+    }
+
+    pub(super) fn admits_from(&self, file: &Users, user: &str, origin: &Origin) -> bool {
+        self.0.is_guest_remote || file.may_come(user, origin.address.ip())
     }
 
     async fn is_password_of(

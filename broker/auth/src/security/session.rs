@@ -13,7 +13,7 @@ use broker_runtime::clock::wall_ms;
 use machine::metadata::command::{Command, Reply};
 use machine::metadata::credential::Mechanism;
 use machine::metadata::image::Image;
-use machine::metadata::security::{LEVEL, Request, Session};
+use machine::metadata::security::{LEVEL, Request, Session, Sessions};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, timeout};
@@ -143,9 +143,15 @@ impl Security {
             digest: token.digest(),
             session: session.clone(),
         };
+        let count_eviction = |sessions: &Sessions| {
+            let is_full = sessions.is_full_for(&login.name, wall_ms());
+            self.0.metrics.sessions_evicted.inc_by(is_full.into());
+        };
         let token = if image.level >= LEVEL && self.submit(request).await.is_ok() {
+            count_eviction(&image.security.sessions);
             token
         } else {
+            count_eviction(&self.0.local_sessions.lock());
             // The request may still be committed. Another token keeps it from reviving this session after its logout.
             let local = SessionToken(token.sign("local"));
             let fingerprint = local
@@ -187,7 +193,7 @@ impl Security {
         })?;
         let file = self.0.logins.users().await;
         if *token.fingerprint(origin, &image, &file, &user)? != *fingerprint
-            || !file.may_come(&user, origin.address.ip())
+            || !self.admits_from(&file, &user, origin)
         {
             return None;
         }

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use amqp_wire::session::Credentials;
 use broker_queue::stream::Defaults;
+use machine::metadata::image::{Queue, QueueKind, Vhost};
+use machine::policy::Matcher;
 
 /// Bounds of the front; each is a `millrace.amqp.*` key of the broker's configuration.
 #[derive(Clone, Debug)]
@@ -52,6 +54,10 @@ pub struct Config {
     /// `millrace.amqp.nack.counts`: a nack with requeue, and a recover, count towards the delivery limit of a quorum
     /// queue as they did up to RabbitMQ 4.2. The policy key `nack-counts` overrides it.
     pub nacks_count: bool,
+    /// `millrace.amqp.consumer.timeout.ms`: for consumers of a quorum queue whose arguments and policies set none.
+    pub consumer_timeout_ms: Option<u64>,
+    /// `millrace.amqp.default.queue.type`, unless it is `classic`.
+    pub default_queue_type: Option<String>,
     /// `millrace.amqp.anonymous.login.user` and `millrace.amqp.anonymous.login.password`: the login of clients that
     /// choose the mechanism ANONYMOUS. It is checked like any other.
     pub anonymous: Option<Credentials>,
@@ -85,6 +91,8 @@ impl Default for Config {
             full_stall: Duration::from_secs(5),
             coalesces_reads: broker_net::Reader::has_low_water(),
             nacks_count: false,
+            consumer_timeout_ms: None,
+            default_queue_type: None,
             anonymous: None,
             replication_factor: 1,
             product: wire.product,
@@ -94,6 +102,22 @@ impl Default for Config {
 }
 
 impl Config {
+    /// The replicated type that a durable queue of `vhost` gets if its client names none.
+    pub fn queue_type_in<'a>(&'a self, vhost: &'a Vhost) -> Option<&'a str> {
+        match vhost.about.contains_key("default_queue_type") {
+            true => vhost.default_queue_type(),
+            false => self.default_queue_type.as_deref(),
+        }
+    }
+
+    /// The timeout that this broker gives a consumer of `queue` which has none of its own.
+    pub fn consumer_timeout_of(&self, vhost: &Vhost, queue: &Queue) -> Option<u64> {
+        self.consumer_timeout_ms.filter(|_| {
+            matches!(queue.kind, QueueKind::Quorum { .. })
+                && !(Matcher::new(vhost).queue_arguments(queue)).contains_key("x-consumer-timeout")
+        })
+    }
+
     /// Reads the keys of the front; what is not given has its default.
     pub fn from_broker(broker: &broker_config::Config, declared: Defaults) -> Self {
         let own = Self::default();
@@ -137,6 +161,11 @@ impl Config {
             coalesces_reads: own.coalesces_reads
                 && broker.is_set_or_absent("millrace.amqp.read.coalescing"),
             nacks_count: broker.is_set("millrace.amqp.nack.counts"),
+            consumer_timeout_ms: (broker.setting("millrace.amqp.consumer.timeout.ms"))
+                .and_then(|ms| ms.trim().parse().ok()),
+            default_queue_type: (broker.setting("millrace.amqp.default.queue.type"))
+                .map(|kind| kind.trim().to_owned())
+                .filter(|kind| kind != "classic"),
             anonymous: anonymous(broker),
             replication_factor: declared.replication_factor,
             product: text("millrace.amqp.product", own.product),

@@ -70,6 +70,8 @@ pub(super) fn request(
     arguments::check_type(&queue, &consume.arguments).map_err(Error::from)?;
     let priority = arguments::priority(&queue, &consume.arguments).map_err(Error::from)?;
     let timeout_ms = arguments::timeout_ms(&queue, &consume.arguments).map_err(Error::from)?;
+    let config = &client.front.config;
+    let timeout_ms = timeout_ms.or_else(|| config.consumer_timeout_of(&client.vhost(), &queue));
     let request = ConsumeRequest {
         channel: channel.id,
         queue,

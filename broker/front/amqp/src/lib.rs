@@ -24,6 +24,7 @@ mod metrics;
 mod outage;
 mod publish;
 mod reply_code;
+mod share;
 mod stream;
 mod topology;
 pub mod tracking;
@@ -61,6 +62,8 @@ pub struct Front {
     pub contents: Arc<Room>,
     /// Memory of the publishes in open transactions.
     pub uncommitted_bytes: Arc<std::sync::atomic::AtomicUsize>,
+    /// Memory of the frames that wait behind slow methods.
+    pub waiting_bytes: Arc<std::sync::atomic::AtomicUsize>,
     /// `cluster_name` of the server properties.
     pub cluster_name: String,
 }
@@ -81,6 +84,7 @@ impl Front {
         Self {
             contents: Room::new(config.contents_bytes_max),
             uncommitted_bytes: Arc::default(),
+            waiting_bytes: Arc::default(),
             config,
             metadata,
             queues,

@@ -62,6 +62,7 @@ impl Fixture {
         let front = Arc::new(Front {
             contents: broker_net::Room::new(config.contents_bytes_max),
             uncommitted_bytes: Arc::default(),
+            waiting_bytes: Arc::default(),
             config,
             security: broker_auth::testing::open(metadata.clone()),
             metadata,

@@ -1,13 +1,12 @@
 //! A channel in tx mode: what is to happen at commit.
 
 use std::collections::HashSet;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use broker_queue::{Outcome, Receipt};
 
 use super::Front;
 use super::publish::Routed;
+use super::share::Share;
 
 /// Why a transaction cannot go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,19 +25,6 @@ pub(super) enum Error {
     TooLarge { bytes: usize, max: usize },
     #[error("the open transactions of this broker hold more than {max} bytes; commit smaller ones")]
     BrokerFull { max: usize },
-}
-
-/// The memory of one transaction, as a part of [`Front::uncommitted_bytes`].
-#[derive(Debug)]
-struct Share {
-    total: Arc<AtomicUsize>,
-    bytes: usize,
-}
-
-impl Drop for Share {
-    fn drop(&mut self) {
-        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
-    }
 }
 
 #[derive(Debug, Default)]
@@ -76,14 +62,10 @@ impl Transaction {
         if bytes > max {
             return Err(Error::TooLarge { bytes, max });
         }
-        let share = self.share.get_or_insert_with(|| Share {
-            total: front.uncommitted_bytes.clone(),
-            bytes: 0,
-        });
-        let memory = size_of::<Routed>() + publish.message.memory_bytes();
-        share.bytes += memory;
+        let share = (self.share).get_or_insert_with(|| Share::of(&front.uncommitted_bytes));
+        share.add(size_of::<Routed>() + publish.message.memory_bytes());
         let max = (max + max / 2).max(front.queues.memory_bytes_max() / 2);
-        if share.total.fetch_add(memory, Ordering::Relaxed) + memory > max {
+        if share.total() > max {
             return Err(Error::BrokerFull { max });
         }
         self.bytes = bytes;

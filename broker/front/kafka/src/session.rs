@@ -126,7 +126,9 @@ impl Rights {
 
     /// For lists, and for the first of two ways to be allowed: a denial is not reported.
     pub(crate) fn has(&self, operation: Operation, resource: ResourceType, name: &str) -> bool {
-        self.operations(resource, name).contains(operation)
+        self.session
+            .permissions
+            .has(&self.image, operation, resource, name)
     }
 
     pub(crate) fn has_on_cluster(&self, operation: Operation) -> bool {

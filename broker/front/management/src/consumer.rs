@@ -75,7 +75,9 @@ pub(super) async fn shown(api: &Api, image: &Image, consumers: Vec<Attached<'_>>
         let policies = policies
             .entry(&queue.vhost)
             .or_insert_with(|| Matcher::new(vhost));
-        let shown = one(image, *attached, timeout_ms(queue, policies).unwrap_or(0));
+        let of_broker = api.front.config.consumer_timeout_of(vhost, queue);
+        let timeout_ms = of_broker.or_else(|| timeout_ms(queue, policies));
+        let shown = one(image, *attached, timeout_ms.unwrap_or(0));
         let active = hosted
             .get(queue)
             .and_then(|(_, figures)| figures.single_active);

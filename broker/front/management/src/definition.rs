@@ -26,7 +26,7 @@ use super::{
 };
 pub use document::{Document, InvalidDocument};
 use import::Outcome;
-pub use import::load;
+pub use import::{load, load_whole};
 use upload::Upload;
 
 /// Component under which RabbitMQ keeps the policies of operators.
@@ -47,7 +47,7 @@ async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
     let config = &api.front.config;
     let mut contents: Map<String, Value> = Map::new();
     for (name, vhost) in &image.vhosts {
-        for (kind, objects) in contents_of(name, vhost) {
+        for (kind, objects) in contents_of(&api, name, vhost) {
             let of_kind = contents.entry(kind).or_insert_with(|| json!([]));
             if let Some(of_kind) = of_kind.as_array_mut() {
                 of_kind.extend(objects);
@@ -93,7 +93,7 @@ async fn export_vhost(
         "metadata": definition.get("metadata"),
     });
     let mut contents = Map::new();
-    for (kind, mut objects) in contents_of(&name, &vhost) {
+    for (kind, mut objects) in contents_of(&api, &name, &vhost) {
         // They can be read into another virtual host.
         for object in &mut objects {
             object.as_object_mut().map(|object| object.remove("vhost"));
@@ -104,10 +104,10 @@ async fn export_vhost(
 }
 
 /// A classic queue says so where it would be read back as one of the default type.
-fn typed(vhost: &Vhost, of: &Queue) -> Value {
+fn typed(api: &Api, vhost: &Vhost, of: &Queue) -> Value {
     let mut definition = queue::definition(of);
     if matches!(of.kind, QueueKind::Classic { .. })
-        && vhost.default_queue_type().is_some()
+        && api.front.config.queue_type_in(vhost).is_some()
         && let Some(Value::Object(arguments)) = definition.get_mut("arguments")
     {
         arguments.insert("x-queue-type".to_owned(), json!("classic"));
@@ -116,7 +116,7 @@ fn typed(vhost: &Vhost, of: &Queue) -> Value {
 }
 
 /// What is in a virtual host, without what belongs to the broker or to a connection.
-fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
+fn contents_of(api: &Api, name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
     let is_kept = |queue: &str| {
         let queue = vhost.queues.get(queue);
         queue.is_some_and(|queue| queue.exclusive.is_none() && Terms::of(queue).is_none())
@@ -135,7 +135,7 @@ fn contents_of(name: &str, vhost: &Vhost) -> [(&'static str, Vec<Value>); 5] {
     [
         ("parameters", parameters),
         ("policies", policy::all(name, vhost, Author::User)),
-        ("queues", queues.map(|of| typed(vhost, of)).collect()),
+        ("queues", queues.map(|of| typed(api, vhost, of)).collect()),
         (
             "exchanges",
             exchanges.map(|of| exchange::definition(name, of)).collect(),

@@ -74,11 +74,8 @@ impl Access {
 
     /// For filtering a list: a denial is not reported.
     pub(super) fn sees(&self, image: &Image, subject: &str) -> bool {
-        let allowed = || {
-            self.permissions
-                .allowed(image, ResourceType::Topic, topic_of(subject))
-        };
-        self.is_administrator || allowed().contains(Operation::Describe)
+        let (resource, topic) = (ResourceType::Topic, topic_of(subject));
+        self.is_administrator || (self.permissions).has(image, Operation::Describe, resource, topic)
     }
 
     /// A scope without a subject, which is a context or the whole registry, has the ACLs of the cluster.

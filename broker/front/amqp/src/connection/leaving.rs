@@ -60,7 +60,7 @@ impl Connection {
         self.numbers.remove(&channel.id);
         self.tracked.set_channels(self.channels.len());
         self.session.close_channel(channel.id);
-        self.waiting_bytes -= channel.queued.bytes();
+        self.waiting_bytes.remove(channel.queued.bytes());
         self.metrics.channels.dec();
         let consumers = i64::try_from(channel.consumers.len()).unwrap_or_default();
         self.metrics.consumers.dec_by(consumers);

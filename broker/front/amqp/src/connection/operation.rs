@@ -106,7 +106,11 @@ impl Done {
 impl Connection {
     /// Too much waits behind operations: the socket is not read.
     pub(super) fn waits_too_much(&self) -> bool {
-        self.waiting_bytes >= self.client.front.config.waiting_bytes_max
+        let (config, waiting) = (&self.client.front.config, &self.waiting_bytes);
+        let total_max = config.contents_bytes_max.max(config.waiting_bytes_max);
+        // The end of an operation wakes the connection, so only one with an operation stops for the others.
+        waiting.own() >= config.waiting_bytes_max
+            || (!self.operations.is_empty() && waiting.total() >= total_max)
     }
 
     /// Keeps `waiting` until the operation of its channel is over. `bytes` is what it came in.
@@ -115,7 +119,7 @@ impl Connection {
             return;
         };
         let bytes = bytes + WAITING_FRAME_BYTES;
-        self.waiting_bytes += bytes;
+        self.waiting_bytes.add(bytes);
         channel.queued.waiting.push_back((waiting, bytes));
     }
 
@@ -235,7 +239,7 @@ impl Connection {
             && !channel.queued.under_way
             && let Some((waiting, bytes)) = channel.queued.waiting.pop_front()
         {
-            self.waiting_bytes -= bytes;
+            self.waiting_bytes.remove(bytes);
             match waiting {
                 Waiting::Method(method) => self.take_method(number, method, 0),
                 Waiting::Publish(publish, content) => self.take_publish(number, publish, content),

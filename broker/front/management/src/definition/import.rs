@@ -252,13 +252,7 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
                 return;
             }
         };
-        let mut images = api.metadata().watch();
-        // Only a new cluster raises its level by itself. An upgraded one stays at its level until an operator raises it.
-        let newest = images.wait_for(|image| {
-            let is_rising = image.brokers.is_empty() || image.begins_at(Levels::BUILD.max);
-            image.level.0 >= Levels::BUILD.max || !is_rising
-        });
-        if timeout(LEVEL_TIMEOUT, newest).await.is_err() {
+        if !reaches_newest_level(&api).await {
             tracing::warn!(%file, "definitions that need a newer level of the metadata are left out");
         }
         for policy in super::held_back::remove(&mut fields, api.image().level) {
@@ -274,6 +268,30 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
             }
         }
     })
+}
+
+/// Imports definitions of which nothing may be left out.
+///
+/// # Errors
+/// The first object that was left out, with the reason.
+pub fn load_whole(api: Api, document: Document) -> BoxFuture<'static, Result<(), String>> {
+    Box::pin(async move {
+        reaches_newest_level(&api).await;
+        let body = Body::from(document.into_fields());
+        let outcome = all(&api, "definitions", &body, None).await;
+        let outcome = outcome.map_err(|failure| failure.reason().to_string())?;
+        (outcome.skipped.first()).map_or(Ok(()), |skipped| Err(skipped.to_string()))
+    })
+}
+
+/// Only a new cluster raises its level by itself. An upgraded one stays at its level until an operator raises it.
+async fn reaches_newest_level(api: &Api) -> bool {
+    let mut images = api.metadata().watch();
+    let newest = images.wait_for(|image| {
+        let is_rising = image.brokers.is_empty() || image.begins_at(Levels::BUILD.max);
+        image.level.0 >= Levels::BUILD.max || !is_rising
+    });
+    timeout(LEVEL_TIMEOUT, newest).await.is_ok()
 }
 
 /// An import is made by an administrator or by the broker itself. No ACL restricts it, as no permission does.

@@ -272,7 +272,7 @@ fn typed_arguments(client: &Client, name: &str, declare: &method::Declare) -> Ta
     let existing = vhost.queues.get(name);
     if can_be_replicated
         && existing.is_none_or(|queue| queue.arguments.contains_key(QUEUE_TYPE))
-        && let Some(kind) = vhost.default_queue_type()
+        && let Some(kind) = client.front.config.queue_type_in(&vhost)
     {
         let named = arguments.entry(QUEUE_TYPE.to_owned());
         named.or_insert_with(|| Value::String(kind.to_owned()));

@@ -20,6 +20,7 @@ pub(super) fn all(visit: &Visit) -> Vec<Notice> {
     let sources = [
         availability,
         alarms,
+        default_password,
         lag,
         dead_letters,
         parked_keys,
@@ -31,6 +32,17 @@ pub(super) fn all(visit: &Visit) -> Vec<Notice> {
         .collect();
     all.sort_by_key(|notice| notice.tone);
     all
+}
+
+fn default_password(visit: &Visit) -> Vec<Notice> {
+    let user = visit.console.parts.security.user_with_default_password();
+    let shown = user.filter(|_| visit.access.is(Role::Administrator));
+    Vec::from_iter(shown.map(|user| {
+        let text = format!(
+            "The user {user} has the default password, and can log in from other machines. Change it with millrace amqpctl change_password."
+        );
+        Notice::new(Tone::Warning, text)
+    }))
 }
 
 fn availability(visit: &Visit) -> Vec<Notice> {

@@ -1,0 +1,44 @@
+//! Memory that one connection or channel holds, as a part of a total over the broker.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// Leaves the total when it is dropped.
+#[derive(Debug)]
+pub(crate) struct Share {
+    total: Arc<AtomicUsize>,
+    bytes: usize,
+}
+
+impl Share {
+    pub(crate) fn of(total: &Arc<AtomicUsize>) -> Self {
+        Self {
+            total: total.clone(),
+            bytes: 0,
+        }
+    }
+
+    pub(crate) fn own(&self) -> usize {
+        self.bytes
+    }
+
+    pub(crate) fn total(&self) -> usize {
+        self.total.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn add(&mut self, bytes: usize) {
+        self.bytes += bytes;
+        self.total.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn remove(&mut self, bytes: usize) {
+        self.bytes -= bytes;
+        self.total.fetch_sub(bytes, Ordering::Relaxed);
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        self.remove(self.bytes);
+    }
+}
