@@ -12,7 +12,9 @@ RUN cargo build --release --locked -p millrace \
 FROM scratch
 COPY --from=build /src/rootfs/ /
 LABEL org.opencontainers.image.title=millrace org.opencontainers.image.licenses=Apache-2.0
-ENV PATH=/
+ENV PATH=/ MILLRACE_IMAGE=1
 USER 10001:10001
 WORKDIR /var/lib/millrace
 ENTRYPOINT ["/millrace"]
+CMD ["broker"]
+HEALTHCHECK --interval=5s --start-period=60s CMD ["/millrace", "health"]

@@ -28,4 +28,4 @@ def unpacked(archive: Path) -> Path:
 @pytest.fixture
 def rootfs(unpacked: Path, tmp_path: Path) -> Path:
     """The file system of one container."""
-    return Path(shutil.copytree(unpacked, tmp_path / "container"))
+    return Path(shutil.copytree(unpacked, tmp_path / "container", symlinks=True))

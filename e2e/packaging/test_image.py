@@ -23,7 +23,7 @@ WORKSPACE = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]
 
 
 def configuration(archive: Path, transport: str = "oci-archive") -> Any:
-    return json.loads(run("skopeo", "inspect", "--config", f"{transport}:{archive}"))
+    return json.loads(run("skopeo", "inspect", "--config", "--raw", f"{transport}:{archive}"))
 
 
 def listing(folder: Path) -> dict[str, tuple[int, str]]:
@@ -156,13 +156,17 @@ def test_the_dockerfile_and_the_release_use_the_workspaces_rust() -> None:
 
 def test_the_dockerfile_has_the_settings_of_the_archive(archive: Path) -> None:
     final = dict(stages()[-1])
-    assert final.keys() == {"FROM", "COPY", "LABEL", "ENV", "USER", "WORKDIR", "ENTRYPOINT"}
+    assert final.keys() == {"FROM", "COPY", "LABEL", "ENV", "USER", "WORKDIR", "ENTRYPOINT", "CMD", "HEALTHCHECK"}
+    options, _, check = final["HEALTHCHECK"].partition(" CMD ")
+    nanoseconds = {name: int(value.removesuffix("s")) * 10**9 for name, value in (option.split("=") for option in options.split())}
     assert configuration(archive)["config"] == {
         "Labels": dict(label.split("=") for label in shlex.split(final["LABEL"])),
         "Env": shlex.split(final["ENV"]),
         "User": final["USER"],
         "WorkingDir": final["WORKDIR"],
         "Entrypoint": json.loads(final["ENTRYPOINT"]),
+        "Cmd": json.loads(final["CMD"]),
+        "Healthcheck": {"Test": ["CMD", *json.loads(check)], "Interval": nanoseconds["--interval"], "StartPeriod": nanoseconds["--start-period"]},
     }
     # The kubelet can enforce runAsNonRoot only for a number.
     assert int(final["USER"].split(":")[0]) > 0

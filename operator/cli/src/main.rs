@@ -7,11 +7,13 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 
 mod access;
+mod container;
 mod log;
 mod manifests;
 mod migration;
 mod output;
 mod plugin;
+mod rabbitmq_tools;
 mod runtime;
 mod shell;
 mod verb;
@@ -28,6 +30,8 @@ struct Args {
 enum Verb {
     /// Run one broker of a cluster
     Broker(verb::broker::Args),
+    /// Exit with 0 if the broker on this machine serves clients
+    Health(verb::health::Args),
     /// Reconcile the resources of millrace.dev in Kubernetes
     Operator(operator::args::Args),
     /// Wait until a broker's pod carries its rack
@@ -54,7 +58,7 @@ enum Verb {
     Check(verb::check::Args),
     /// Print manifests for the topics, queues, exchanges and groups of a cluster
     Export(verb::export::Args),
-    /// Turn Strimzi's and RabbitMQ's resources, and RabbitMQ's definitions, into manifests
+    /// Turn Strimzi's and RabbitMQ's resources, RabbitMQ's definitions and rabbitmq.conf into manifests
     Convert(verb::convert::Args),
     /// List or write out the topics and queues in the data directory of a stopped broker
     Dump(verb::dump::Args),
@@ -126,6 +130,7 @@ fn main() -> ExitCode {
 fn dispatch(args: Args) -> anyhow::Result<()> {
     match args.verb {
         Verb::Broker(args) => verb::broker::run(args),
+        Verb::Health(args) => runtime::one_thread(verb::health::run(args)),
         Verb::Operator(args) => verb::operator::run(args),
         Verb::AwaitRack { file } => verb::operator::await_rack(&file),
         Verb::PreStop(args) => runtime::one_thread(verb::pre_stop::run(args)),

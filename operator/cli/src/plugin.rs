@@ -49,6 +49,9 @@ pub(crate) fn run(
             let printed = output::print(&words::completions(&mut command(), &all[1..]));
             printed.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
         }
+        Some(tool @ ("rabbitmq-diagnostics" | "rabbitmqctl")) => verb(
+            crate::rabbitmq_tools::command_line(tool != "rabbitmqctl", &all[1..]),
+        ),
         _ => verb(all),
     }
 }

@@ -19,6 +19,7 @@ pub(crate) mod export;
 pub(crate) mod feature;
 pub(crate) mod forward;
 pub(crate) mod group;
+pub(crate) mod health;
 pub(crate) mod history;
 pub(crate) mod ledger;
 pub(crate) mod local;

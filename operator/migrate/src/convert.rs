@@ -1,7 +1,7 @@
-//! Manifests for Strimzi's topics, the resources of RabbitMQ's topology operator, and RabbitMQ's definitions.
+//! Manifests for the resources of Strimzi and of RabbitMQ's operators, and for RabbitMQ's definitions and `rabbitmq.conf`.
 //!
 //! Each object of the input becomes a resource, or an entry of a definitions file for `amqpctl import_definitions`, or a
-//! remark that says what to do instead. A malformed object fails the whole conversion.
+//! remark that says what to do instead. A malformed object fails the whole conversion, and so does a protection that would be lost.
 
 use std::rc::Rc;
 
@@ -17,13 +17,20 @@ mod collected;
 mod definitions;
 mod fields;
 mod foreign;
+mod installation;
+mod kafka_cluster;
+mod kafka_listeners;
+mod kafka_user;
+mod rabbitmq_cluster;
 mod remainder;
 mod resource;
 mod routing;
+mod stated;
 mod strimzi;
 #[cfg(test)]
 mod tests;
 mod topology;
+mod users;
 
 use collected::Collected;
 use resource::Resource;
@@ -60,7 +67,12 @@ pub struct Converted {
 /// A [`manifest::Error`] with all malformed objects. Also, definitions are asked for and belong to several clusters.
 pub fn convert(sources: &Sources, options: &Options, brokers: &dyn Brokers) -> Result<Converted> {
     let mut warnings = Vec::new();
-    let documents = raw::read(sources, FILE_BYTES_MAX, &mut warnings)?;
+    let documents = raw::read(
+        sources,
+        FILE_BYTES_MAX,
+        rabbitmq_cluster::wrapped,
+        &mut warnings,
+    )?;
     of_documents(documents, warnings, options, brokers)
 }
 
@@ -73,8 +85,13 @@ fn of_documents(
     let mut all = collect(documents, options)?;
     routing::join(&mut all);
     remainder::add_vhosts(&mut all);
+    let clusters = installation::manifests(&mut all);
+    let users = users::manifests(&mut all);
+    manifest::refuse(std::mem::take(&mut all.problems))?;
     let assembly = assemble(std::mem::take(&mut all.drafts), brokers);
     let mut output = assembly.output;
+    output.manifests = [clusters.concat(), output.manifests, users.concat()].concat();
+    output.resources += clusters.len() + users.len();
     for part in assembly.unstated {
         remainder::add_unstated(&mut all, part);
     }
@@ -100,10 +117,10 @@ fn collect(documents: Vec<Document>, options: &Options) -> Result<Collected<'_>,
     let mut resources: Vec<Resource> = (documents.into_iter())
         .map(|document| Resource::new(Rc::new(document)))
         .collect();
-    // Users need their Secrets, permissions their users, and queues the default type of their virtual host.
+    // Users need their Secrets, permissions their users, queues the default type of their virtual host, and a Kafka its pools.
     resources.sort_by_key(|resource| match resource.kind() {
-        (_, "Secret") => 0,
-        (_, "User" | "Vhost") => 1,
+        (_, "Secret" | "KafkaNodePool") => 0,
+        (_, "User" | "Vhost" | "Kafka") => 1,
         _ => 2,
     });
     let mut all = Collected::new(options, resource::common_namespace(&resources));
@@ -111,6 +128,11 @@ fn collect(documents: Vec<Document>, options: &Options) -> Result<Collected<'_>,
         if let Err(problem) = take(&mut all, resource) {
             all.problems.push(problem);
         }
+    }
+    for pool in std::mem::take(&mut all.pools) {
+        let reason =
+            "its Kafka is not in the input; add it, and name it in the label strimzi.io/cluster";
+        all.remarks.push(pool.origin.left_out("", reason));
     }
     manifest::refuse(std::mem::take(&mut all.problems))?;
     Ok(all)
@@ -122,7 +144,12 @@ fn take(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
         ("", _) => return Err(resource.origin.problem("apiVersion", "missing")),
         (_, "") => return Err(resource.origin.problem("kind", "missing")),
         ("v1", "Secret") => access::secret,
+        (STRIMZI, "Kafka") => kafka_cluster::kafka,
+        (STRIMZI, "KafkaNodePool") => kafka_cluster::pool,
         (STRIMZI, "KafkaTopic") => strimzi::topic,
+        (STRIMZI, "KafkaUser") => kafka_user::user,
+        (RABBITMQ, "RabbitmqCluster") => rabbitmq_cluster::cluster,
+        (RABBITMQ, rabbitmq_cluster::FILE_KIND) => rabbitmq_cluster::file,
         (RABBITMQ, "Queue") => topology::queue,
         (RABBITMQ, "Exchange") => topology::exchange,
         (RABBITMQ, "Binding") => topology::binding,

@@ -1,5 +1,6 @@
 //! Manifests for what exists already: the objects of a live cluster ([`export`]), and the resources of Strimzi, the
-//! resources of RabbitMQ's topology operator and RabbitMQ's definitions ([`convert`]).
+//! resources of RabbitMQ's topology operator and RabbitMQ's definitions ([`convert`]). [`container`] configures a broker
+//! from the variables of Kafka's and RabbitMQ's images.
 //!
 //! ```text
 //! export ──┐                                                       ┌─ manifests
@@ -11,6 +12,7 @@
 //! An object that fails is left out with a [`Remark`].
 #![forbid(unsafe_code)]
 
+pub mod container;
 pub mod convert;
 pub mod export;
 
@@ -18,6 +20,8 @@ mod assembly;
 mod draft;
 mod editor;
 mod name;
+mod protection;
+mod rabbitmq_conf;
 mod read_back;
 mod remark;
 mod spec;

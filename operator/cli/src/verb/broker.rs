@@ -12,9 +12,10 @@ use crate::runtime;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Properties file: key=value lines, or any file in Java's properties format
-    #[arg(long)]
-    config: PathBuf,
+    /// Properties file: key=value lines, or any file in Java's properties format [default: the variables of
+    /// Kafka's and RabbitMQ's images]
+    #[arg(long, required = !crate::container::is_described())]
+    config: Option<PathBuf>,
     /// A key=value that goes over the file's; may be given more than once
     #[arg(long = "override", value_name = "KEY=VALUE")]
     overrides: Vec<String>,
@@ -43,7 +44,10 @@ pub(crate) fn run(mut args: Args) -> Result<()> {
             .push(format!("millrace.cluster.brokers={brokers}"));
     }
     args.overrides.extend(args.internal_tls.take());
-    let mut config = broker::Config::load(&args.config, &args.overrides)?;
+    let mut config = match &args.config {
+        Some(path) => broker::Config::load(path, &args.overrides)?,
+        None => crate::container::config(&args.overrides)?,
+    };
     if let (None, Some(file)) = (&config.base.rack, &args.rack_file) {
         config.base.rack = operator::await_rack::saved(file);
     }

@@ -54,7 +54,7 @@ pub(crate) fn run(args: Args) -> Result<()> {
     // A wrong path in a pipeline must not pass for a conversion.
     ensure!(
         converted.output.resources + converted.defined > 0,
-        "{sources}: nothing was converted; give KafkaTopics, resources of rabbitmq.com or definitions"
+        "{sources}: nothing was converted; give resources of Strimzi or of rabbitmq.com, definitions or a rabbitmq.conf"
     );
     if let (Some(path), Some(text)) = (&args.definitions, &converted.definitions) {
         create(path, text).with_context(|| {

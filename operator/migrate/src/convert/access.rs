@@ -1,4 +1,4 @@
-//! The users and permissions of RabbitMQ's topology operator, as definitions. No remark quotes a Secret's value.
+//! The users and permissions of RabbitMQ's topology operator, as `User` resources or as definitions. No remark quotes a Secret's value.
 
 use k8s_openapi::ByteString;
 use serde::Deserialize;
@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use super::collected::Collected;
 use super::resource::Resource;
-use super::{fields, remainder, topology};
+use super::stated::copy;
+use super::{fields, remainder, topology, users};
 use operator::local::manifest::Problem;
 
 /// The keys of a Secret that the operator reads.
@@ -117,22 +118,76 @@ pub(super) fn secret(all: &mut Collected<'_>, resource: &Resource) -> Result<(),
 pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
     let origin = &resource.origin;
     let spec: User = resource.spec(all)?;
-    let cluster = topology::envelope(all, resource, &spec.rabbitmq_cluster_reference)?.cluster;
+    let envelope = topology::envelope(all, resource, &spec.rabbitmq_cluster_reference)?;
     let limits: UserLimits = fields::read(origin, "spec.limits", &spec.limits, &mut all.remarks)?;
     let name = resource.metadata()?.name;
     // The operator writes generated credentials to this Secret.
     let generated = format!("{name}-user-credentials");
     let imported = spec.import_credentials_secret.map(|secret| secret.name);
+    let is_imported = imported.is_some();
     let secrets: Vec<String> = imported.into_iter().chain([generated]).collect();
-    let found: Vec<&Credentials> = (secrets.iter())
-        .filter_map(|secret| all.secrets.get(&resource.key(all, secret)))
+    let found: Vec<(&String, &Credentials)> = (secrets.iter())
+        .filter_map(|secret| Some((secret, all.secrets.get(&resource.key(all, secret))?)))
         .collect();
-    let username = found.first().map(|found| found.username.as_str());
+    let username = found.first().map(|(_, found)| found.username.as_str());
     let username = username.or_else(|| resource.value["status"]["username"].as_str());
-    let username = username.map(str::to_owned);
-    let definition = found.into_iter().find_map(Credentials::definition);
-    if let Some(username) = username {
-        all.usernames.insert(resource.key(all, &name), username);
+    // The operator makes up a name for a user that has never been created, so any name will do.
+    let is_new = username.is_none() && !is_imported;
+    let username = username
+        .map(str::to_owned)
+        .or_else(|| is_new.then(|| name.clone()));
+    let definition = found.iter().find_map(|(_, found)| found.definition());
+    let with_password = found.iter().find(|(_, found)| found.definition().is_some());
+    let secret = match with_password {
+        Some((_, found)) if all.options.definitions || found.password_hash.is_some() => None,
+        Some((secret, _)) => Some(Some((*secret).clone())),
+        None if is_new => Some(None),
+        // The brokers' user has the password of this Secret, which the input lacks.
+        None => Some(secrets.last().cloned()),
+    };
+    if let Some(username) = &username {
+        all.usernames
+            .insert(resource.key(all, &name), username.clone());
+    }
+    if let Some((name, secret)) = username.zip(secret) {
+        let mut ours = json!({ "secret": { "bindingType": "rabbitmq" } });
+        copy(
+            &mut ours,
+            &["password", "secretKeyRef", "name"],
+            &json!(secret),
+        );
+        copy(
+            &mut ours,
+            &["tags"],
+            &json!((!spec.tags.is_empty()).then_some(&spec.tags)),
+        );
+        copy(
+            &mut ours,
+            &["limits", "maxConnections"],
+            &json!(limits.connections),
+        );
+        copy(
+            &mut ours,
+            &["limits", "maxChannels"],
+            &json!(limits.channels),
+        );
+        let text = match secret {
+            Some(secret) => format!(
+                "it keeps the password of the Secret {secret}, which must outlive the old User"
+            ),
+            None => "it gets a new password, and its name is that of the resource".to_owned(),
+        };
+        all.remarks.push(origin.note("", text));
+        users::add(
+            all,
+            users::User {
+                origin: origin.clone(),
+                envelope,
+                name,
+                spec: ours,
+            },
+        );
+        return Ok(());
     }
     // An import replaces the password of an existing user, so a user without one must not be imported.
     let Some(mut definition) = definition else {
@@ -148,7 +203,7 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
         ("max-connections", limits.connections),
         ("max-channels", limits.channels),
     ]));
-    remainder::add(all, origin.clone(), cluster, "users", definition);
+    remainder::add(all, origin.clone(), envelope.cluster, "users", definition);
     Ok(())
 }
 
@@ -192,8 +247,34 @@ pub(super) fn permission(all: &mut Collected<'_>, resource: &Resource) -> Result
         all.remarks.push(remark);
         return Ok(());
     };
-    definition["user"] = user.into();
+    let user = user.to_owned();
     definition["vhost"] = spec.vhost.into();
+    if let Some(own) = users::find(all, &cluster, &user) {
+        let field = if list == "permissions" {
+            list
+        } else {
+            "topicPermissions"
+        };
+        let mut entries = Vec::from_iter(super::stated::items(&own.spec[field]).cloned());
+        let is_same = |known: &&Value| {
+            ["vhost", "exchange"]
+                .iter()
+                .all(|key| known[*key] == definition[*key])
+        };
+        match entries.iter().find(is_same) {
+            None => entries.push(definition),
+            Some(known) if *known == definition => {}
+            Some(_) => {
+                return Err(origin.problem(
+                    "",
+                    "another one gives this user other rights there; remove one of them",
+                ));
+            }
+        }
+        own.spec[field] = entries.into();
+        return Ok(());
+    }
+    definition["user"] = user.into();
     remainder::add(all, origin.clone(), cluster, list, definition);
     Ok(())
 }

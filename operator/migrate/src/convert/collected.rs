@@ -9,7 +9,10 @@ use super::super::remark::Origin;
 use super::super::{CLUSTER_DEFAULT, Remark};
 use super::Options;
 use super::access::Credentials;
+use super::installation::Installation;
+use super::kafka_cluster::Pool;
 use super::remainder::Definition;
+use super::users::User;
 use operator::local::manifest::Problem;
 
 /// The namespace and the name of a Kubernetes object.
@@ -20,6 +23,12 @@ pub(super) struct Collected<'a> {
     /// Of the resources that state none.
     pub(super) namespace: String,
     pub(super) drafts: Vec<Draft>,
+    pub(super) installations: Vec<Installation>,
+    /// The node pools that no `Kafka` has taken yet.
+    pub(super) pools: Vec<Pool>,
+    /// Of the Secrets of each `Kafka`'s users.
+    pub(super) secret_prefixes: BTreeMap<ObjectKey, String>,
+    pub(super) users: Vec<User>,
     /// Each with its source exchange.
     pub(super) bindings: Vec<(Envelope, Scoped, Entry)>,
     /// What only a definitions file can state.
@@ -43,6 +52,10 @@ impl<'a> Collected<'a> {
             options,
             namespace,
             drafts: Vec::new(),
+            installations: Vec::new(),
+            pools: Vec::new(),
+            secret_prefixes: BTreeMap::new(),
+            users: Vec::new(),
             bindings: Vec::new(),
             remainder: Vec::new(),
             plain_vhosts: Vec::new(),

@@ -8,12 +8,6 @@ pub(super) const NO_SHOVELS: &str = "there are no shovels and no federation; run
 
 pub(super) fn remark(resource: &Resource) -> Remark {
     let advice = match resource.kind() {
-        (STRIMZI, "Kafka" | "KafkaNodePool") | (RABBITMQ, "RabbitmqCluster") => {
-            "clusters are not converted; write a BrokerCluster with the replicas and the storage"
-        }
-        (STRIMZI, "KafkaUser") => {
-            "users are not converted; write a User with its ACLs and quotas, and name its Secret in password.secretKeyRef to keep the password"
-        }
         (STRIMZI, "KafkaRebalance") => "the brokers rebalance by themselves; remove it",
         (STRIMZI, "KafkaConnect" | "KafkaConnector" | "KafkaMirrorMaker2" | "KafkaBridge") => {
             "it runs a Kafka client; keep it under Strimzi and set its bootstrap servers to the new cluster"

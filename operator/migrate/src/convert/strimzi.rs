@@ -16,7 +16,7 @@ use super::fields;
 use super::resource::Resource;
 use operator::local::manifest::Problem;
 
-const CLUSTER_LABEL: &str = "strimzi.io/cluster";
+pub(super) const CLUSTER_LABEL: &str = "strimzi.io/cluster";
 const MANAGED: &str = "strimzi.io/managed";
 const PAUSED: &str = "strimzi.io/pause-reconciliation";
 /// Prefixes of the topics that Kafka, Strimzi and Cruise Control keep for themselves.
@@ -125,7 +125,7 @@ fn configs(
 }
 
 /// The text that Kafka gets.
-fn text(value: &Value) -> Option<String> {
+pub(super) fn text(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.trim().to_owned()),
         Value::Bool(_) | Value::Number(_) => Some(value.to_string()),

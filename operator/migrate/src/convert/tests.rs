@@ -6,6 +6,7 @@ use super::super::testing::{Lenient, assert_remarks, each};
 use super::*;
 
 mod definitions;
+mod installations;
 mod strimzi;
 mod topology;
 
@@ -41,7 +42,7 @@ fn every_object_without_a_counterpart_is_listed() {
     let object =
         |version, kind| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "a"}});
     let output = converted(&[
-        object("kafka.strimzi.io/v1", "KafkaUser"),
+        object("kafka.strimzi.io/v1", "KafkaRebalance"),
         object("rabbitmq.com/v1beta1", "Shovel"),
         object("rabbitmq.com/v1beta1", "Queu"),
         object("apps/v1", "Deployment"),
@@ -49,7 +50,7 @@ fn every_object_without_a_counterpart_is_listed() {
     assert_remarks(
         &output,
         &[
-            "in:1: left out: KafkaUser 'a': users are not converted",
+            "in:1: left out: KafkaRebalance 'a': the brokers rebalance by themselves",
             "in:2: left out: Shovel 'a': there are no shovels",
             "in:3: left out: Queu 'a': this kind has no counterpart",
             "in:4: note: Deployment 'a': apps/v1 needs no conversion",

@@ -6,17 +6,21 @@ use serde_json::Value;
 
 use super::{Document, Error, Problem, RESOURCES_BYTES_MAX, Sources, document, refuse, source};
 
+/// `wrap` turns the text of a file in another format into a document.
+///
 /// # Errors
 /// The syntax errors of all files, or the first limit that is passed.
 pub fn read(
     sources: &Sources,
     file_bytes_max: u64,
+    wrap: fn(&Path, &str) -> Option<String>,
     warnings: &mut Vec<Problem>,
 ) -> Result<Vec<Document>, Error> {
     let (mut documents, mut problems, mut bytes) = (Vec::new(), Vec::new(), 0);
     for file in sources.files(warnings)? {
         let text = source::text_up_to(&file, file_bytes_max, warnings)?;
         let file = source::name(&file);
+        let text = wrap(file, &text).unwrap_or(text);
         match document::parse(file, &text, warnings) {
             Ok(parsed) => {
                 bytes += parsed.iter().map(|one| one.root.bytes).sum::<usize>();

@@ -178,7 +178,11 @@ fn a_user_needs_its_secret_and_a_permission_its_users_name() {
             json!({"importCredentialsSecret": {"name": "s"}, "tags": ["monitoring"], "limits": {"channels": 4}}),
         ),
         resource("User", "b", json!({})),
-        resource("User", "c", json!({})),
+        resource(
+            "User",
+            "c",
+            json!({"importCredentialsSecret": {"name": "absent"}}),
+        ),
         secret(
             "s",
             "data",

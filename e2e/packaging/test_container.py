@@ -1,0 +1,221 @@
+"""The image without arguments, under containerd, with the variables and files of Kafka's and RabbitMQ's images."""
+
+import http.cookiejar
+import json
+import re
+import time
+import urllib.parse
+import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pika
+import pytest
+import yaml
+from commands import ROOT, Word, run, server, succeeds
+from confluent_kafka import Consumer, KafkaException, Producer
+from containers import Container, make_bridge, until
+
+Start = Callable[..., Container]
+MANUAL = (ROOT / "docs/containers.md").read_text()
+SERVICES = {name: service for text in re.findall(r"```yaml\n(services:.*?)```", MANUAL, re.DOTALL) for name, service in yaml.safe_load(text)["services"].items()}
+
+
+@pytest.fixture(scope="module")
+def ctr(archive: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Word]]:
+    folder = tmp_path_factory.mktemp("containerd")
+    address, settings = folder / "socket", folder / "containerd.toml"
+    settings.write_text('version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]\n')
+    command: list[Word] = ["ctr", "--address", address, "--namespace", "millrace-packaging"]
+    with server("containerd", "--log-level=error", "--config", settings, "--root", folder / "root", "--state", folder / "state", "--address", address) as wait_for:
+        wait_for(lambda: address.exists() and succeeds(*command, "images", "list"))
+        run(*command, "images", "import", archive)
+        make_bridge()
+        yield command
+
+
+@pytest.fixture
+def start(ctr: list[Word], tmp_path: Path) -> Iterator[Start]:
+    started: list[Container] = []
+
+    def one(host: str, variables: dict[str, Any] | None = None, mounts: dict[str, Path] | None = None) -> Container:
+        started.append(Container(ctr, tmp_path, host, variables or {}, mounts or {}))
+        return started[-1]
+
+    yield one
+    for container in started:
+        container.stop()
+        print(container.log())
+
+
+def volume(path: Path) -> Path:
+    path.mkdir()
+    path.chmod(0o1777)
+    return path
+
+
+def through_kafka(port: int, topic: str, count: int = 1, **login: str) -> list[bytes | None]:
+    """Produces one record, and reads `count` in a new group."""
+    settings: dict[str, Any] = {"bootstrap.servers": f"127.0.0.1:{port}", "broker.address.family": "v4"} | {key.replace("_", "."): value for key, value in login.items()}
+    producer = Producer(settings)
+    producer.produce(topic, b"hello", partition=0)
+    assert producer.flush(60) == 0
+    consumer = Consumer(settings | {"group.id": str(time.monotonic_ns()), "auto.offset.reset": "earliest"})
+    consumer.subscribe([topic])
+    values = [record.value() for record in consumer.consume(count, 60)]
+    consumer.close()
+    return values
+
+
+def amqp(port: int, login: str = "guest:guest", vhost: str = "%2F") -> Any:
+    return pika.BlockingConnection(pika.URLParameters(f"amqp://{login}@127.0.0.1:{port}/{vhost}"))
+
+
+def through_amqp(connection: Any, queue: str) -> bytes:
+    """Publishes one persistent message, and returns the first of the queue, which stays there."""
+    with connection, connection.channel() as channel:
+        channel.queue_declare(queue, durable=True)
+        channel.confirm_delivery()
+        channel.basic_publish("", queue, f"after {channel.queue_declare(queue, passive=True).method.message_count}", pika.BasicProperties(delivery_mode=2))
+        return bytes(channel.basic_get(queue)[2])
+
+
+def overview(port: int, user: str, password: str) -> str:
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
+    origin, form = f"http://127.0.0.1:{port}", urllib.parse.urlencode({"user": user, "password": password}).encode()
+    browser.open(urllib.request.Request(f"{origin}/console/login", form, {"Origin": origin}))
+    return str(browser.open(f"{origin}/console/").read().decode())
+
+
+def test_without_variables_it_serves_every_protocol_and_warns_of_its_password(start: Start) -> None:
+    container = start("a").await_startup()
+    assert through_kafka(container.publish(9092, 9092), "plain") == [b"hello"]
+    assert through_amqp(amqp(container.publish(5672)), "plain") == b"after 0"
+    assert run("curl", "--noproxy", "*", "--silent", f"127.0.0.1:{container.publish(8081)}/subjects") == "[]"
+    assert not container.is_open(9644) and not container.is_open(7644)
+    assert container.execute("/millrace", "health").stdout == "ready\n"
+
+    console = container.publish(15672)
+    assert "has the default password" in container.log() and "has the default password" in overview(console, "guest", "guest")
+    assert container.execute("rabbitmqctl", "change_password", "guest", "other").returncode == 0
+    page = overview(console, "guest", "other")
+    assert "Brokers by zone" in page and "has the default password" not in page
+    assert container.stop("TERM") == 0
+
+
+def test_the_kafka_service_of_the_manual_serves_the_host_and_the_network(start: Start) -> None:
+    container = start("kafka", SERVICES["kafka"]["environment"] | {"KAFKA_HEAP_OPTS": "-Xmx1G"}).await_startup()
+    assert through_kafka(container.publish(9092, 9092), "orders") == [b"hello"]
+    inside = Producer({"bootstrap.servers": f"{container.address}:29092"}).list_topics("orders", 60)
+    assert [(broker.host, broker.port) for broker in inside.brokers.values()] == [("kafka", 29092)]
+    assert len(inside.topics["orders"].partitions) == 6
+    assert "KAFKA_HEAP_OPTS is ignored" in container.log()
+
+
+def test_the_rabbitmq_service_of_the_manual_keeps_its_login_and_its_volume(start: Start, tmp_path: Path) -> None:
+    service, mounts = SERVICES["rabbitmq"], {"/var/lib/rabbitmq": volume(tmp_path / "volume")}
+    container = start("rabbitmq", service["environment"], mounts)
+    # A client that connects as soon as the port is open finds its user.
+    until("the port", lambda: container.is_open(5672))
+    port = container.publish(5672)
+    assert through_amqp(amqp(port, "shop:example", "orders"), "mail") == b"after 0"
+    assert container.await_startup().execute(*service["healthcheck"]["test"][1:]).returncode == 0
+    assert "mail" in container.execute("rabbitmqctl", "-p", "orders", "list_queues").stdout
+    with pytest.raises(pika.exceptions.ProbableAuthenticationError):
+        amqp(port)
+    assert not container.is_open(9092) and not container.is_open(8081)
+    assert "default password" not in container.log()
+
+    container.stop()
+    container = start("rabbitmq", service["environment"], mounts).await_startup()
+    assert through_amqp(amqp(container.publish(5672), "shop:example", "orders"), "mail") == b"after 0"
+    assert container.execute("rabbitmqctl", "-p", "orders", "list_queues", "--silent").stdout.split() == ["mail", "2"]
+
+
+def test_a_deleted_default_user_stays_deleted(start: Start, tmp_path: Path) -> None:
+    mounts = {"/var/lib/millrace": volume(tmp_path / "volume")}
+    container = start("a", {}, mounts).await_startup()
+    assert container.execute("rabbitmqctl", "delete_user", "guest").returncode == 0
+    container.stop()
+    with pytest.raises(pika.exceptions.ProbableAuthenticationError):
+        amqp(start("a", {}, mounts).await_startup().publish(5672))
+
+
+def test_mounted_configuration_and_definitions_are_obeyed(start: Start, tmp_path: Path) -> None:
+    folder = volume(tmp_path / "etc")
+    lines = ["load_definitions = /etc/rabbitmq/definitions.json", "heartbeat = 30", "consumer_timeout = 300", "default_queue_type = quorum", "log.console = true"]
+    (folder / "rabbitmq.conf").write_text("\n".join(lines))
+    missing = start("a", {}, {"/etc/rabbitmq": folder})
+    assert missing.process.wait() == 1 and "cannot load the definitions /etc/rabbitmq/definitions.json" in missing.log()
+    missing.stop()
+
+    permission = {"user": "app", "vhost": "/"} | dict.fromkeys(["configure", "write", "read"], ".*")
+    (folder / "definitions.json").write_text(json.dumps({"users": [{"name": "app", "password": "pw", "tags": ""}], "permissions": [permission]}))
+    container = start("a", {}, {"/etc/rabbitmq": folder}).await_startup()
+    port = container.publish(5672)
+    with amqp(port, "app:pw") as connection:
+        assert connection._impl.params.heartbeat == 30
+        channel = connection.channel()
+        channel.queue_declare("slow", durable=True)
+        channel.queue_declare("slow", durable=True, arguments={"x-queue-type": "quorum"})
+        channel.basic_publish("", "slow", b"never acknowledged")
+        # The broker cancels the consumer at its timeout, which ends the deliveries. Inactivity would add a tuple of None.
+        deliveries = channel.consume("slow", inactivity_timeout=60)
+        assert (next(deliveries)[2], next(deliveries, "cancelled")) == (b"never acknowledged", "cancelled")
+    with pytest.raises(pika.exceptions.ProbableAuthenticationError):
+        amqp(port)
+    assert "log.console is ignored" in container.log()
+
+
+def test_bitnamis_users_log_in_and_nothing_else_is_open(start: Start) -> None:
+    variables = {
+        "KAFKA_CFG_NODE_ID": 0,
+        "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "0@kafka:9093",
+        "KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092,CONTROLLER://:9093",
+        "KAFKA_CFG_ADVERTISED_LISTENERS": "SASL_PLAINTEXT://localhost:9092",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:SASL_PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+        "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL": "PLAIN",
+        "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_PLAINTEXT",
+        "KAFKA_CLIENT_USERS": "app",
+        "KAFKA_CLIENT_PASSWORDS": "pw",
+    }
+    container = start("kafka", variables).await_startup()
+    port, login = container.publish(9092, 9092), {"security_protocol": "SASL_PLAINTEXT", "sasl_username": "app", "sasl_password": "pw"}
+    assert through_kafka(port, "secured", sasl_mechanism="SCRAM-SHA-512", **login) == [b"hello"]
+    with pytest.raises(KafkaException):
+        Producer({"bootstrap.servers": f"127.0.0.1:{port}"}).list_topics(timeout=2)
+    assert not any(container.is_open(port) for port in (5672, 15672, 8081, 9093, 9644))
+
+
+@pytest.mark.parametrize(
+    ("variables", "message"),
+    [
+        ({"KAFKA_SSL_KEYSTORE_FILENAME": "kafka.jks"}, "ssl.keystore.location cannot be obeyed"),
+        ({"KAFKA_AUTHORIZER_CLASS_NAME": "com.example.Authorizer"}, "authorizer.class.name"),
+        ({"RABBITMQ_DEFAULT_PASSWORD": "s3cret"}, "RABBITMQ_DEFAULT_PASSWORD cannot be obeyed"),
+    ],
+)
+def test_a_protection_that_is_not_provided_stops_the_start(start: Start, variables: dict[str, str], message: str) -> None:
+    container = start("a", variables)
+    assert container.process.wait() == 1
+    assert message in container.log() and "s3cret" not in container.log()
+
+
+def test_the_recipe_for_testcontainers_advertises_a_port_that_is_known_only_after_the_start(start: Start) -> None:
+    words = json.loads("[{}]".format(re.findall(r"execInContainer\((.*?) \+ address\)", MANUAL, re.DOTALL)[0]))
+    container = start("a").await_startup()
+    port = container.publish(9092)
+    done = container.execute(*words[:-1], f"{words[-1]}localhost:{port}")
+    assert done.returncode == 0, done.stderr
+    assert through_kafka(port, "mapped") == [b"hello"]
+
+
+def test_three_containers_are_one_cluster_and_outlive_one(start: Start) -> None:
+    containers = [start(host, SERVICES[host]["environment"]) for host in "abc"]
+    ports = [container.await_startup().publish(9092, int(SERVICES[host]["ports"][0].split(":")[0])) for host, container in zip("abc", containers, strict=True)]
+    assert through_kafka(ports[0], "replicated") == [b"hello"]
+    assert through_amqp(amqp(containers[2].publish(5672)), "shared") == b"after 0"
+    containers[0].stop()
+    assert through_kafka(ports[1], "replicated", 2) == [b"hello"] * 2
+    assert through_amqp(amqp(containers[1].publish(5672)), "shared") == b"after 0"

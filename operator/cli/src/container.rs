@@ -1,0 +1,116 @@
+//! Reads the environment and the mounted files of a container, for a broker without a configuration file.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use api::secret::Secret;
+use broker::management::definition::Document;
+use operator_migrate::container::{self, Container, Files, Settings};
+
+struct Disk;
+
+pub(crate) fn is_described() -> bool {
+    container::is_described(&variables())
+}
+
+/// Logs each setting that is ignored.
+pub(crate) fn config(overrides: &[String]) -> Result<broker::Config> {
+    let container = read(overrides)?;
+    for (name, why) in &container.ignored {
+        tracing::warn!("{name} is ignored: {why}");
+    }
+    for note in &container.notes {
+        tracing::warn!("{note}");
+    }
+    // The definitions may hold every user, so a broker must not start without them.
+    for path in &container.definitions {
+        let document = std::fs::File::open(path)
+            .map_err(Into::into)
+            .and_then(Document::read);
+        document.with_context(|| format!("cannot load the definitions {}", path.display()))?;
+    }
+    let config = broker::Config::from_settings(container.settings);
+    let mut config = config
+        .map_err(|invalid| anyhow!("{invalid} (the key a.b is set by the variable KAFKA_A_B)"))?;
+    config.container = Some(broker::config::Container {
+        first_users: container
+            .first_users
+            .map(|all| Secret::new(all.to_string())),
+        definitions: container.definitions,
+    });
+    Ok(config)
+}
+
+/// The address of the management API with the login of the default user, if the variables give both.
+pub(crate) fn management_url() -> Option<String> {
+    let container = read(&[]).ok()?;
+    let users = container.first_users?;
+    let user = users["users"].as_array()?.last()?;
+    let mut listeners = container.settings.get("listeners")?.split(',');
+    let port = listeners
+        .find_map(|one| one.strip_prefix("MANAGEMENT://"))?
+        .rsplit(':')
+        .next()?;
+    let encoded = |field: &str| {
+        let text = user[field].as_str().unwrap_or_default();
+        percent_encoding::utf8_percent_encode(text, percent_encoding::NON_ALPHANUMERIC).to_string()
+    };
+    Some(format!(
+        "http://{}:{}@localhost:{port}",
+        encoded("name"),
+        encoded("password")
+    ))
+}
+
+fn read(overrides: &[String]) -> Result<Container> {
+    let mut settings = Settings::new();
+    for line in overrides.iter().flat_map(|lines| lines.lines()) {
+        let (key, value) = line.split_once('=').unwrap_or_default();
+        ensure!(!key.trim().is_empty(), "--override takes KEY=VALUE");
+        settings.insert(key.trim().to_owned(), value.trim().to_owned());
+    }
+    container::configure(&variables(), settings, &Disk)
+        .map_err(|refusals| anyhow!(refusals.join("\n")))
+}
+
+fn variables() -> BTreeMap<String, String> {
+    let text = |word: std::ffi::OsString| word.to_string_lossy().into_owned();
+    std::env::vars_os()
+        .map(|(name, value)| (text(name), text(value)))
+        .collect()
+}
+
+impl Files for Disk {
+    fn text(&self, path: &Path) -> Result<Option<String>, String> {
+        match crate::access::read(path) {
+            Ok(text) => Ok(Some(text)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(format!(
+                "cannot read {}: {error}; mount a file of UTF-8 that every user may read",
+                path.display()
+            )),
+        }
+    }
+
+    fn properties(&self, path: &Path) -> Result<Settings, String> {
+        broker::config::read_properties(path).map_err(|invalid| invalid.to_string())
+    }
+
+    fn entries(&self, path: &Path) -> Option<Vec<PathBuf>> {
+        let mut entries = Vec::from_iter(path.read_dir().ok()?.flatten().map(|entry| entry.path()));
+        entries.sort();
+        Some(entries)
+    }
+
+    fn is_mount(&self, path: &Path) -> bool {
+        let listed = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+        let mut points = listed.lines().filter_map(|line| line.split(' ').nth(4));
+        let device = |path: &Path| path.metadata().ok().map(|found| found.dev());
+        points.any(|point| Path::new(point) == path)
+            || (listed.is_empty()
+                && device(path).is_some_and(|own| Some(own) != path.parent().and_then(device)))
+    }
+}

@@ -1,0 +1,224 @@
+//! The configuration of a broker in a container, from the variables and the mounted files of Kafka's and RabbitMQ's images.
+//!
+//! A setting that asks for protection is obeyed or refused. Any other setting without a counterpart is named.
+//! A protocol that the user has not configured stays on loopback if the other one is protected, because it reaches the same data.
+
+mod bitnami;
+mod jaas;
+mod kafka;
+mod listeners;
+mod quorum;
+mod rabbitmq;
+mod rabbitmq_listeners;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use listeners::Listeners;
+
+/// Set in the image. Without it, no file is read that no variable names.
+const IMAGE: &str = "MILLRACE_IMAGE";
+/// Where the other images keep their data. The first one that is a mount gets the broker's data.
+const VOLUMES: [&str; 8] = [
+    "/var/lib/millrace",
+    "/var/lib/kafka/data",
+    "/var/lib/kafka",
+    "/bitnami/kafka",
+    "/var/lib/rabbitmq/mnesia",
+    "/var/lib/rabbitmq",
+    "/bitnami/rabbitmq/mnesia",
+    "/bitnami",
+];
+/// Within a volume of another image, so that the other broker's files stay as they are.
+const FOLDER: &str = "millrace";
+
+pub type Settings = BTreeMap<String, String>;
+
+/// The file system. An error is a sentence.
+pub trait Files {
+    /// `None` if there is no such file.
+    fn text(&self, path: &Path) -> Result<Option<String>, String>;
+    /// The keys of a file in Java's properties format.
+    fn properties(&self, path: &Path) -> Result<Settings, String>;
+    /// The sorted entries of a directory. `None` for anything else.
+    fn entries(&self, path: &Path) -> Option<Vec<PathBuf>>;
+    fn is_mount(&self, path: &Path) -> bool;
+}
+
+#[derive(Default)]
+pub struct Container {
+    pub settings: Settings,
+    /// Definitions with the users of a new cluster. They hold passwords.
+    pub first_users: Option<Value>,
+    pub definitions: Vec<PathBuf>,
+    /// Each names a variable, a key or a file, and says why it is ignored.
+    pub ignored: Vec<(String, &'static str)>,
+    pub notes: Vec<String>,
+}
+
+/// The container so far, with the variables that nothing has read yet.
+struct Reading<'a> {
+    variables: BTreeMap<String, String>,
+    files: &'a dyn Files,
+    is_image: bool,
+    container: Container,
+    users: Vec<Value>,
+    refusals: Vec<String>,
+}
+
+/// Whether these variables describe a broker.
+pub fn is_described(variables: &BTreeMap<String, String>) -> bool {
+    let mut names = variables.keys();
+    names.any(|name| name == IMAGE || name.starts_with("KAFKA_") || name.starts_with("RABBITMQ_"))
+}
+
+/// `overrides` go over the variables.
+///
+/// # Errors
+/// One sentence for each setting that cannot be obeyed. None repeats a secret.
+pub fn configure(
+    variables: &BTreeMap<String, String>,
+    overrides: Settings,
+    files: &dyn Files,
+) -> Result<Container, Vec<String>> {
+    let mut given = variables.clone();
+    given.retain(|_, value| !value.is_empty());
+    let mut reading = Reading {
+        is_image: given.contains_key(IMAGE),
+        variables: given,
+        files,
+        container: Container::default(),
+        users: Vec::new(),
+        refusals: Vec::new(),
+    };
+    let kafka = kafka::read(&mut reading, overrides);
+    let rabbitmq = rabbitmq::read(&mut reading, variables, kafka.is_protected);
+    let mut listeners = Listeners::of(&reading.container.settings);
+    let hides_amqp = kafka.is_protected && !rabbitmq.is_configured;
+    let hides_kafka = rabbitmq.is_protected && !kafka.has_listeners;
+    listeners.add_kafka(hides_kafka);
+    rabbitmq_listeners::add(&mut reading, &rabbitmq.keys, &mut listeners, hides_amqp);
+    quorum::complete(&mut reading, &mut listeners, kafka.is_protected);
+    listeners.add_http(kafka.is_protected || hides_kafka);
+    listeners.write(&mut reading.container.settings);
+    if hides_kafka {
+        reading.note("Kafka and the schema registry ask for no login, so they listen on loopback only; set KAFKA_ADVERTISED_LISTENERS to open them");
+    }
+    if hides_amqp {
+        reading.note("AMQP, the console and the schema registry listen on loopback only, because Kafka is protected; set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS to open the first two");
+    }
+    reading.choose_directory();
+    reading.finish(rabbitmq.first_definitions)
+}
+
+impl Reading<'_> {
+    fn take(&mut self, name: &str) -> Option<String> {
+        self.variables.remove(name)
+    }
+
+    /// `NAME_FILE` names a file with the value, as for Docker's secrets.
+    fn take_secret(&mut self, name: &str) -> Option<String> {
+        let (value, variable) = (self.take(name), format!("{name}_FILE"));
+        let Some(path) = self.take(&variable) else {
+            return value;
+        };
+        let text = self.required_text(&variable, Path::new(&path))?;
+        Some(text.trim_end_matches(['\r', '\n']).to_owned())
+    }
+
+    /// Takes the variables with this prefix that nothing has read.
+    fn rest(&mut self, prefix: &str) -> Vec<(String, String)> {
+        let rest = self
+            .variables
+            .extract_if(.., |name, _| name.starts_with(prefix));
+        rest.collect()
+    }
+
+    fn text(&mut self, name: &str, path: &Path) -> Option<String> {
+        self.files.text(path).unwrap_or_else(|error| {
+            self.refuse(name, &error);
+            None
+        })
+    }
+
+    fn required_text(&mut self, name: &str, path: &Path) -> Option<String> {
+        if self.files.text(path) == Ok(None) {
+            self.refuse(
+                name,
+                &format!("there is no file {}; mount it", path.display()),
+            );
+        }
+        self.text(name, path)
+    }
+
+    fn get(&self, key: &str) -> Option<&str> {
+        self.container.settings.get(key).map(String::as_str)
+    }
+
+    /// A key that is set already stays.
+    fn default(&mut self, key: &str, value: impl Into<String>) {
+        let entry = self.container.settings.entry(key.to_owned());
+        entry.or_insert_with(|| value.into());
+    }
+
+    fn ignore(&mut self, name: &str, why: &'static str) {
+        self.container.ignored.push((name.to_owned(), why));
+    }
+
+    fn note(&mut self, text: impl Into<String>) {
+        self.container.notes.push(text.into());
+    }
+
+    fn refuse(&mut self, name: &str, why: &str) {
+        self.refusals
+            .push(format!("{name} cannot be obeyed: {why}"));
+    }
+
+    fn choose_directory(&mut self) {
+        let given = ["log.dirs", "log.dir"].map(|key| self.container.settings.remove(key));
+        let mut mounts = VOLUMES
+            .into_iter()
+            .filter(|path| self.is_image && self.files.is_mount(Path::new(path)));
+        let mount = mounts.next();
+        let foreign = mount.filter(|mount| Some(mount) != VOLUMES.first());
+        let Some(parent) = given
+            .into_iter()
+            .flatten()
+            .next()
+            .or_else(|| foreign.map(str::to_owned))
+        else {
+            return self.default("log.dirs", "data");
+        };
+        let entries = self.files.entries(Path::new(&parent)).unwrap_or_default();
+        let is_own = |path: &PathBuf| {
+            [FOLDER, "lost+found", "config", "data", "mnesia"]
+                .iter()
+                .any(|name| path.ends_with(name))
+        };
+        if !entries.iter().all(is_own) {
+            self.note(format!(
+                "the files in {parent} are not read, so this broker starts without their messages"
+            ));
+        }
+        self.default(
+            "log.dirs",
+            format!("{}/{FOLDER}", parent.trim_end_matches('/')),
+        );
+    }
+
+    fn finish(mut self, definitions: Option<Value>) -> Result<Container, Vec<String>> {
+        if !self.refusals.is_empty() {
+            return Err(self.refusals);
+        }
+        if !self.users.is_empty() {
+            let mut all = definitions.unwrap_or_else(|| json!({}));
+            all["users"] = self.users.into();
+            self.container.first_users = Some(all);
+        }
+        Ok(self.container)
+    }
+}

@@ -1,0 +1,135 @@
+//! The variables and the mounted `server.properties` of Apache's, Confluent's and Bitnami's images.
+
+use std::path::Path;
+
+use api::config::{Scope, catalogue, protection};
+
+use super::listeners::Listeners;
+use super::{Reading, Settings, bitnami, jaas};
+use crate::protection::{UNKNOWN, may_ask};
+
+const MOUNTED: [&str; 3] = [
+    "/mnt/shared/config/server.properties",
+    "/bitnami/kafka/config/server.properties",
+    "/opt/bitnami/kafka/config/server.properties",
+];
+const SECRETS: &str = "/etc/kafka/secrets";
+/// Of variables that concern only the JVM, ZooKeeper, the logins between brokers, or the passwords of stores that are not PEM.
+const HARMLESS_PREFIXES: [&str; 13] = [
+    "KAFKA_CERTIFICATE_PASSWORD",
+    "KAFKA_CFG_ZOOKEEPER_",
+    "KAFKA_CONFLUENT_METRICS_",
+    "KAFKA_CONTROLLER_PASSWORD",
+    "KAFKA_INTER_BROKER_PASSWORD",
+    "KAFKA_JMX_",
+    "KAFKA_LOG4J_",
+    "KAFKA_PORT_",
+    "KAFKA_SERVICE_",
+    "KAFKA_SSL_KEYSTORE_CREDENTIALS",
+    "KAFKA_SSL_KEY_CREDENTIALS",
+    "KAFKA_SSL_TRUSTSTORE_CREDENTIALS",
+    "KAFKA_ZOOKEEPER_",
+];
+
+pub(super) struct Kafka {
+    pub(super) has_listeners: bool,
+    pub(super) is_protected: bool,
+}
+
+pub(super) fn read(reading: &mut Reading<'_>, overrides: Settings) -> Kafka {
+    let is_bitnami = reading
+        .variables
+        .keys()
+        .any(|name| name.starts_with("KAFKA_CFG_"));
+    read_mounted(reading);
+    let (options, of_bitnami) = (reading.take("KAFKA_OPTS"), bitnami::take(reading));
+    for (name, key, folder) in [
+        ("KAFKA_KRAFT_CLUSTER_ID", "cluster.id", None),
+        ("CLUSTER_ID", "cluster.id", None),
+        (
+            "KAFKA_SSL_KEYSTORE_FILENAME",
+            "ssl.keystore.location",
+            Some(SECRETS),
+        ),
+        (
+            "KAFKA_SSL_TRUSTSTORE_FILENAME",
+            "ssl.truststore.location",
+            Some(SECRETS),
+        ),
+    ] {
+        if let Some(value) = reading.take(name) {
+            let value = folder.map_or_else(|| value.clone(), |folder| format!("{folder}/{value}"));
+            reading.container.settings.insert(key.to_owned(), value);
+        }
+    }
+    let mut variables = reading.rest("KAFKA_");
+    // Bitnami's own variables win over the older ones without the prefix.
+    variables.sort_by_key(|(name, _)| name.starts_with("KAFKA_CFG_"));
+    for (name, value) in variables {
+        read_variable(reading, &name, value.trim());
+    }
+    reading.container.settings.extend(overrides);
+    let listeners = Listeners::of(&reading.container.settings).of_kafka();
+    let has_sasl = listeners
+        .iter()
+        .any(|(_, protocol)| protocol.starts_with("SASL_"));
+    of_bitnami.apply(reading, &listeners, is_bitnami);
+    if let Some(options) = options {
+        jaas::read(reading, &options, has_sasl);
+    }
+    let mut settings = reading.container.settings.iter();
+    Kafka {
+        has_listeners: !listeners.is_empty(),
+        is_protected: settings.any(|(key, value)| protection::asked_for(key, value).is_some()),
+    }
+}
+
+fn read_mounted(reading: &mut Reading<'_>) {
+    for name in MOUNTED {
+        let path = Path::new(name);
+        if reading.is_image && reading.text(name, path).is_some() {
+            match reading.files.properties(path) {
+                Ok(settings) => reading.container.settings.extend(settings),
+                Err(error) => reading.refuse(name, &error),
+            }
+        }
+    }
+}
+
+fn read_variable(reading: &mut Reading<'_>, name: &str, value: &str) {
+    let key = key_of(name);
+    let is_known = catalogue(Scope::Broker).get(&key).is_some()
+        || ["cluster.id", "zookeeper.connect"].contains(&key.as_str())
+        || ["listener.name.", "millrace."]
+            .iter()
+            .any(|prefix| key.starts_with(prefix));
+    let is_harmless = HARMLESS_PREFIXES
+        .iter()
+        .any(|prefix| name.starts_with(prefix));
+    if is_known {
+        reading.container.settings.insert(key, value.to_owned());
+    } else if may_ask(name) && !is_harmless {
+        reading.refuse(name, UNKNOWN);
+    } else {
+        reading.ignore(name, "it has no counterpart");
+    }
+}
+
+/// `_` stands for `.`, `__` for `_`, and `___` for `-`. Bitnami's image also knows the names of SASL's protocols and mechanisms.
+fn key_of(name: &str) -> String {
+    let of_bitnami = name.strip_prefix("KAFKA_CFG_");
+    let rest = of_bitnami
+        .or_else(|| name.strip_prefix("KAFKA_"))
+        .unwrap_or(name);
+    let key = rest
+        .to_ascii_lowercase()
+        .replace('_', ".")
+        .replace("...", "-")
+        .replace("..", "_");
+    match of_bitnami {
+        Some(_) => (key.replace("name.sasl.ssl.", "name.sasl_ssl."))
+            .replace("name.sasl.plaintext.", "name.sasl_plaintext.")
+            .replace(".scram.sha.", ".scram-sha-"),
+        None => key,
+    }
+}

@@ -1,0 +1,273 @@
+//! The variables and the mounted files of RabbitMQ's image, as keys of `rabbitmq.conf`, and the users that they ask for.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::Reading;
+use crate::protection::{UNKNOWN, may_ask};
+use crate::rabbitmq_conf::{self, Keys, Meaning, below};
+
+const FOLDER: &str = "/etc/rabbitmq";
+/// Variables that stand for a key. Of two for one key, the later wins. The first three are Bitnami's.
+const VARIABLES: [(&str, &str); 11] = [
+    ("RABBITMQ_USERNAME", "default_user"),
+    ("RABBITMQ_PASSWORD", "default_pass"),
+    ("RABBITMQ_VHOST", "default_vhost"),
+    ("RABBITMQ_DEFAULT_USER", "default_user"),
+    ("RABBITMQ_DEFAULT_PASS", "default_pass"),
+    ("RABBITMQ_DEFAULT_VHOST", "default_vhost"),
+    ("RABBITMQ_SSL_CACERTFILE", "ssl_options.cacertfile"),
+    ("RABBITMQ_SSL_CERTFILE", "ssl_options.certfile"),
+    (
+        "RABBITMQ_SSL_FAIL_IF_NO_PEER_CERT",
+        "ssl_options.fail_if_no_peer_cert",
+    ),
+    ("RABBITMQ_SSL_KEYFILE", "ssl_options.keyfile"),
+    ("RABBITMQ_SSL_VERIFY", "ssl_options.verify"),
+];
+const DEFINITIONS: [&str; 3] = [
+    "load_definitions",
+    "definitions.local.path",
+    "management.load_definitions",
+];
+const ERLANG_TERMS: &str =
+    "Erlang terms are not read, and may ask for protection; move the settings to rabbitmq.conf";
+
+pub(super) struct Rabbitmq {
+    pub(super) keys: Keys,
+    pub(super) is_configured: bool,
+    pub(super) is_protected: bool,
+    /// The virtual host and the permissions of the default user.
+    pub(super) first_definitions: Option<Value>,
+}
+
+/// `environment` fills in each `$(NAME)` of a file.
+pub(super) fn read(
+    reading: &mut Reading<'_>,
+    environment: &BTreeMap<String, String>,
+    is_kafka_protected: bool,
+) -> Rabbitmq {
+    let mut keys = read_files(reading, environment);
+    read_variables(reading, &mut keys, environment);
+    for (key, value) in &keys {
+        match rabbitmq_conf::meaning(key, value) {
+            Meaning::Setting(ours, value) => reading.default(ours, value),
+            Meaning::Deployment => check_deployment(reading, key, value),
+            Meaning::Ignored(why) => reading.ignore(key, why),
+            Meaning::Refused(why) => reading.refuse(key, why),
+        }
+    }
+    if rabbitmq_conf::refuses_passwords(&keys) {
+        reading.refuse("auth_mechanisms", rabbitmq_conf::NEEDS_PASSWORDS);
+    }
+    let has_definitions = find_definitions(reading, &keys);
+    let is_guest_local = keys
+        .get("loopback_users.guest")
+        .is_some_and(|value| value == "true");
+    if !is_guest_local && !is_kafka_protected {
+        reading.default("millrace.amqp.guest.remote", "true");
+    }
+    let first_definitions = if has_definitions {
+        for key in ["default_user", "default_pass", "default_vhost"]
+            .into_iter()
+            .filter(|key| keys.contains_key(*key))
+        {
+            reading.ignore(key, "as in RabbitMQ, the definitions take the place of the default user and virtual host");
+        }
+        None
+    } else {
+        (!keys.is_empty() || !is_kafka_protected).then(|| default_user(reading, &keys))
+    };
+    let has_tls = keys
+        .keys()
+        .any(|key| key.starts_with("listeners.ssl.") || key == "management.ssl.port");
+    let is_bound = below(&keys, "listeners.tcp")
+        .any(|(_, address)| address == "none" || address.contains('.'));
+    let has_password = keys
+        .get("default_pass")
+        .is_some_and(|password| password != "guest");
+    Rabbitmq {
+        is_configured: !keys.is_empty(),
+        is_protected: has_definitions || is_guest_local || has_tls || is_bound || has_password,
+        first_definitions,
+        keys,
+    }
+}
+
+fn read_files(reading: &mut Reading<'_>, environment: &BTreeMap<String, String>) -> Keys {
+    let folder = reading.is_image.then_some(Path::new(FOLDER));
+    let named = reading.take("RABBITMQ_CONFIG_FILE").map(|path| {
+        let has_extension = path.ends_with(".conf") || path.ends_with(".config");
+        PathBuf::from(if has_extension {
+            path
+        } else {
+            format!("{path}.conf")
+        })
+    });
+    if let Some(path) = &named {
+        reading.required_text("RABBITMQ_CONFIG_FILE", path);
+    }
+    let more = reading.take("RABBITMQ_CONFIG_FILES").map(PathBuf::from);
+    let more = more.or_else(|| folder.map(|folder| folder.join("conf.d")));
+    let mut paths =
+        Vec::from_iter(named.or_else(|| folder.map(|folder| folder.join("rabbitmq.conf"))));
+    paths.extend(
+        more.into_iter()
+            .flat_map(|more| with_extension(reading, more, "conf")),
+    );
+    let mut keys = Keys::new();
+    for path in paths {
+        let name = path.display().to_string();
+        let text = reading.text(&name, &path).unwrap_or_default();
+        match rabbitmq_conf::parse(&text) {
+            Ok(parsed) => keys.extend(parsed),
+            Err(line) => reading.refuse(&name, &format!("line {line} is not key = value")),
+        }
+    }
+    for (key, value) in &mut keys {
+        if let Err(name) = interpolate(value, environment) {
+            reading.refuse(key, &format!("the variable {name} is not set"));
+        }
+    }
+    check_other_files(reading, folder);
+    keys
+}
+
+fn check_other_files(reading: &mut Reading<'_>, folder: Option<&Path>) {
+    let named = reading
+        .take("RABBITMQ_ADVANCED_CONFIG_FILE")
+        .map(PathBuf::from);
+    let mounted =
+        ["advanced.config", "rabbitmq.config"].map(|name| folder.map(|folder| folder.join(name)));
+    for path in mounted.into_iter().chain([named]).flatten() {
+        let name = path.display().to_string();
+        let text = reading.text(&name, &path).unwrap_or_default();
+        let mut lines = text
+            .lines()
+            .map(|line| line.split('%').next().unwrap_or_default());
+        if lines.any(|line| line.contains('{')) {
+            reading.refuse(&name, ERLANG_TERMS);
+        }
+    }
+    for path in ["enabled_plugins", "rabbitmq-env.conf"]
+        .into_iter()
+        .filter_map(|name| Some(folder?.join(name)))
+    {
+        let name = path.display().to_string();
+        if reading.text(&name, &path).is_some() {
+            reading.ignore(&name, "this file is not read");
+        }
+    }
+}
+
+/// The files of a directory, or the path itself.
+fn with_extension(reading: &Reading<'_>, path: PathBuf, extension: &str) -> Vec<PathBuf> {
+    let Some(mut entries) = reading.files.entries(&path) else {
+        return vec![path];
+    };
+    entries.retain(|entry| entry.extension().is_some_and(|own| own == extension));
+    entries
+}
+
+/// The error is the name of a variable that is not set.
+fn interpolate(value: &mut String, environment: &BTreeMap<String, String>) -> Result<(), String> {
+    let (mut whole, mut rest) = (String::new(), value.as_str());
+    while let Some((before, after)) = rest.split_once("$(")
+        && let Some((name, after)) = after.split_once(')')
+    {
+        whole.extend([before, environment.get(name).ok_or(name)?]);
+        rest = after;
+    }
+    *value = whole + rest;
+    Ok(())
+}
+
+fn read_variables(
+    reading: &mut Reading<'_>,
+    keys: &mut Keys,
+    environment: &BTreeMap<String, String>,
+) {
+    for (name, key) in VARIABLES {
+        keys.extend(
+            reading
+                .take_secret(name)
+                .map(|value| (key.to_owned(), value)),
+        );
+    }
+    // With these variables, the image has only a listener with TLS, and it asks for a client certificate.
+    if environment
+        .get("RABBITMQ_SSL_CERTFILE")
+        .is_some_and(|path| !path.is_empty())
+    {
+        for (key, value) in [
+            ("listeners.tcp", "none"),
+            ("listeners.ssl.default", "5671"),
+            ("ssl_options.verify", "verify_peer"),
+            ("ssl_options.fail_if_no_peer_cert", "true"),
+        ] {
+            keys.entry(key.to_owned())
+                .or_insert_with(|| value.to_owned());
+        }
+    }
+    let (host, port) = (
+        reading.take("RABBITMQ_NODE_IP_ADDRESS"),
+        reading.take("RABBITMQ_NODE_PORT"),
+    );
+    if host.is_some() || port.is_some() {
+        let address = format!(
+            "{}:{}",
+            host.unwrap_or_default(),
+            port.as_deref().unwrap_or("5672")
+        );
+        keys.insert("listeners.tcp.default".to_owned(), address);
+    }
+    for (name, value) in reading.rest("RABBITMQ_") {
+        let is_link = name.starts_with("RABBITMQ_PORT") || name.starts_with("RABBITMQ_SERVICE_");
+        if name.ends_with("_ERL_ARGS") && (may_ask(&value) || value.contains("definitions")) {
+            reading.refuse(&name, ERLANG_TERMS);
+        } else if (may_ask(&name) || name.contains("DEFINITIONS")) && !is_link {
+            reading.refuse(&name, UNKNOWN);
+        } else {
+            reading.ignore(&name, "it has no counterpart");
+        }
+    }
+}
+
+/// [`super::rabbitmq_listeners`] judges the keys of listeners.
+fn check_deployment(reading: &mut Reading<'_>, key: &str, value: &str) {
+    let has_voters = reading.get("controller.quorum.voters").is_some();
+    if key.starts_with("loopback_users.") && key != "loopback_users.guest" && value == "true" {
+        reading.refuse(
+            key,
+            "only guest can be kept to loopback; remove the key, or that user",
+        );
+    } else if key.starts_with("cluster_formation.") && has_voters {
+        reading.ignore(key, "the voters form the cluster");
+    } else if key.starts_with("cluster_formation.") {
+        reading.refuse(key, "each container would be a cluster of its own; give all of them KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, as in 1@a:7644,2@b:7644,3@c:7644");
+    }
+}
+
+fn find_definitions(reading: &mut Reading<'_>, keys: &Keys) -> bool {
+    let Some(path) = DEFINITIONS.iter().find_map(|key| keys.get(*key)) else {
+        return false;
+    };
+    reading.container.definitions = with_extension(reading, path.into(), "json");
+    true
+}
+
+fn default_user(reading: &mut Reading<'_>, keys: &Keys) -> Value {
+    let get = |key: &str, default: &'static str| keys.get(key).map_or(default, String::as_str);
+    let (name, vhost) = (get("default_user", "guest"), get("default_vhost", "/"));
+    let tags = rabbitmq_conf::default_tags(keys);
+    reading
+        .users
+        .push(json!({ "name": name, "password": get("default_pass", "guest"), "tags": tags }));
+    let mut permission = json!({ "user": name, "vhost": vhost });
+    for action in ["configure", "write", "read"] {
+        permission[action] = get(&format!("default_permissions.{action}"), ".*").into();
+    }
+    json!({ "vhosts": [{ "name": vhost }], "permissions": [permission] })
+}

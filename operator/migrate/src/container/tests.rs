@@ -1,0 +1,280 @@
+use super::*;
+
+/// The text of each file by its path. A path with the text `mount` is a volume.
+struct Memory<'a>(&'a [(&'a str, &'a str)]);
+
+impl Files for Memory<'_> {
+    fn text(&self, path: &Path) -> Result<Option<String>, String> {
+        let found = self.0.iter().find(|(name, _)| Path::new(name) == path);
+        Ok(found.map(|(_, text)| (*text).to_owned()))
+    }
+
+    fn properties(&self, path: &Path) -> Result<Settings, String> {
+        Ok(pairs(&self.text(path)?.unwrap()))
+    }
+
+    fn entries(&self, path: &Path) -> Option<Vec<PathBuf>> {
+        let all = self.0.iter().map(|(name, _)| PathBuf::from(name));
+        let entries = Vec::from_iter(all.filter(|one| one.parent() == Some(path)));
+        (!entries.is_empty()).then_some(entries)
+    }
+
+    fn is_mount(&self, path: &Path) -> bool {
+        self.text(path) == Ok(Some("mount".to_owned()))
+    }
+}
+
+fn pairs(text: &str) -> Settings {
+    let pairs = text
+        .split_whitespace()
+        .map(|pair| pair.split_once('=').unwrap());
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+fn image(variables: &str, files: &[(&str, &str)]) -> Result<Container, Vec<String>> {
+    configure(
+        &pairs(&format!("{IMAGE}=1 {variables}")),
+        Settings::new(),
+        &Memory(files),
+    )
+}
+
+#[track_caller]
+fn check(variables: &str, files: &[(&str, &str)], expected: &str) -> Container {
+    let container = image(variables, files).unwrap();
+    for (key, value) in pairs(expected) {
+        assert_eq!(
+            container.settings.get(&key).map_or("", String::as_str),
+            value,
+            "{key}"
+        );
+    }
+    container
+}
+
+#[track_caller]
+fn refused(variables: &str, files: &[(&str, &str)], name: &str) {
+    let refusals = image(variables, files).err().expect("a refusal");
+    assert!(
+        matches!(&refusals[..], [one] if one.starts_with(&format!("{name} cannot be obeyed"))),
+        "{refusals:?}"
+    );
+    assert!(!refusals[0].contains("s3cret"));
+}
+
+fn users(container: &Container) -> Vec<String> {
+    let users = container
+        .first_users
+        .iter()
+        .flat_map(|all| all["users"].as_array().unwrap());
+    users
+        .map(|user| {
+            format!("{} {} {}", user["name"], user["password"], user["tags"]).replace('"', "")
+        })
+        .collect()
+}
+
+fn ignored(container: &Container) -> Vec<&str> {
+    container
+        .ignored
+        .iter()
+        .map(|(name, _)| name.as_str())
+        .collect()
+}
+
+const CONF: &str = "/etc/rabbitmq/rabbitmq.conf";
+
+#[test]
+fn without_variables_every_protocol_is_open_and_the_admin_api_is_not() {
+    let container = check("", &[], "
+        listeners=PLAINTEXT://:9092,AMQP://:5672,MANAGEMENT://:15672,PEER://127.0.0.1:7644,REGISTRY://:8081,ADMIN://127.0.0.1:9644
+        advertised.listeners=PLAINTEXT://localhost:9092 controller.quorum.voters=1@127.0.0.1:7644
+        millrace.amqp.guest.remote=true log.dirs=data");
+    assert_eq!(users(&container), ["guest guest [administrator]"]);
+}
+
+#[test]
+fn variables_become_keys_and_the_others_are_named() {
+    let container = check(
+        "KAFKA_NUM_PARTITIONS=2 KAFKA_CFG_NUM_PARTITIONS=6 KAFKA_MILLRACE_CONSOLE=off CLUSTER_ID=c KAFKA_HEAP_OPTS=x
+         KAFKA_BROKER_ID=1 KAFKA_ZOOKEEPER_CONNECT=z:2181 RABBITMQ_ERLANG_COOKIE=x HOME=/ KAFKA_LOG_RETENTION_MS=
+         KAFKA_LISTENER_NAME_A__B_SCRAM___SHA___512_CONNECTIONS_MAX_REAUTH_MS=5",
+        &[("/mnt/shared/config/server.properties", "num.partitions=1 log.retention.ms=-1")],
+        "num.partitions=6 millrace.console=off cluster.id=c log.retention.ms=-1 listener.name.a_b.scram-sha-512.connections.max.reauth.ms=5",
+    );
+    assert_eq!(
+        ignored(&container),
+        ["KAFKA_HEAP_OPTS", "RABBITMQ_ERLANG_COOKIE"]
+    );
+}
+
+#[test]
+fn a_voter_listens_on_the_advertised_ports_and_is_found_by_its_name() {
+    check(
+        "KAFKA_NODE_ID=2 KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9093,3@c:9093 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://b:8081",
+        &[],
+        "listeners=PLAINTEXT://:8081,AMQP://:5672,MANAGEMENT://:15672,PEER://:9093,ADMIN://127.0.0.1:9644
+         advertised.listeners=PLAINTEXT://b:8081,PEER://b:9093 millrace.cluster.brokers=1@a:9093,2@b:9093,3@c:9093",
+    );
+    check(
+        "KAFKA_CFG_NODE_ID=0 KAFKA_INITIAL_CONTROLLERS=0@a:9093:dir",
+        &[],
+        "controller.quorum.voters=0@a:9093",
+    );
+}
+
+#[test]
+fn containers_that_expect_each_other_do_not_start_apart() {
+    refused(
+        "KAFKA_BROKER_ID=2 KAFKA_ZOOKEEPER_CONNECT=z",
+        &[],
+        "zookeeper.connect",
+    );
+    refused(
+        "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=a:1,b:1",
+        &[],
+        "controller.quorum.bootstrap.servers",
+    );
+    refused("KAFKA_PROCESS_ROLES=controller", &[], "process.roles");
+    refused(
+        "",
+        &[(CONF, "cluster_formation.classic_config.nodes.1 = rabbit@a")],
+        "cluster_formation.classic_config.nodes.1",
+    );
+}
+
+#[test]
+fn a_password_for_one_protocol_keeps_the_other_on_loopback() {
+    let container = check(
+        "RABBITMQ_DEFAULT_USER=shop RABBITMQ_DEFAULT_PASS_FILE=/run/secret",
+        &[("/run/secret", "s3cret\n")],
+        "listeners=PLAINTEXT://127.0.0.1:9092,AMQP://:5672,MANAGEMENT://:15672,PEER://127.0.0.1:7644,REGISTRY://127.0.0.1:8081,ADMIN://127.0.0.1:9644",
+    );
+    assert_eq!(users(&container), ["shop s3cret [administrator]"]);
+    let container = check(
+        "KAFKA_CFG_NODE_ID=0 KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@k:9093 KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092,CONTROLLER://:9093
+         KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:SASL_PLAINTEXT KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN
+         KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=1,2 KAFKA_CONTROLLER_PASSWORD=x",
+        &[],
+        "listeners=SASL_PLAINTEXT://:9092,AMQP://127.0.0.1:5672,MANAGEMENT://127.0.0.1:15672,PEER://127.0.0.1:9093,REGISTRY://127.0.0.1:8081,ADMIN://127.0.0.1:9644
+         sasl.mechanism.controller.protocol= listener.security.protocol.map= millrace.amqp.guest.remote=",
+    );
+    assert_eq!(users(&container), ["a 1 []", "b 2 []"]);
+}
+
+#[test]
+fn what_asks_for_protection_is_not_ignored() {
+    refused(
+        "KAFKA_AUTHORISER_CLASS_NAME=x",
+        &[],
+        "KAFKA_AUTHORISER_CLASS_NAME",
+    );
+    refused("KAFKA_CLIENT_PASSWORDS=s3cret", &[], "KAFKA_CLIENT_USERS");
+    refused("KAFKA_CFG_LISTENERS=SSL://:9092", &[], "KAFKA_TLS_TYPE");
+    refused(
+        "RABBITMQ_DEFAULT_PASSWORD=s3cret",
+        &[],
+        "RABBITMQ_DEFAULT_PASSWORD",
+    );
+    refused(
+        "RABBITMQ_DEFAULT_PASS_FILE=/missing",
+        &[],
+        "RABBITMQ_DEFAULT_PASS_FILE",
+    );
+    refused("RABBITMQ_CONFIG_FILE=/missing", &[], "RABBITMQ_CONFIG_FILE");
+    refused(
+        "",
+        &[("/etc/rabbitmq/advanced.config", "[{rabbit, []}].")],
+        "/etc/rabbitmq/advanced.config",
+    );
+    for (text, key) in [
+        ("default_pass = $(UNSET)", "default_pass"),
+        ("loopback_users.ops = true", "loopback_users.ops"),
+        ("auth_mechanisms.1 = EXTERNAL", "auth_mechanisms"),
+        (
+            "listeners.ssl.default = 5671\nssl_options.crl_check = peer",
+            "ssl_options.crl_check",
+        ),
+        ("default_pass s3cret", CONF),
+    ] {
+        refused("", &[(CONF, text)], key);
+    }
+}
+
+#[test]
+fn the_files_of_rabbitmq_give_listeners_tls_and_definitions() {
+    let tls = "listeners.tcp = none\nlisteners.ssl.default = 5671\nssl_options.certfile = /c\nssl_options.verify = verify_peer
+        ssl_options.fail_if_no_peer_cert = true\nssl_options.ciphers.1 = ECDHE-RSA-AES256-GCM-SHA384\nssl_options.ciphers.2 = RC4
+        management.listener.ssl = true\nmanagement.listener.port = 15671\nmanagement.listener.ssl_opts.certfile = /m";
+    let container = check(
+        "BEAT=30",
+        &[
+            (CONF, "heartbeat = 10\ndefault_user = shop\nload_definitions = /defs\nconsumer_timeout = 5\nlog.console = true"),
+            ("/etc/rabbitmq/conf.d/10-beat.conf", "heartbeat = $(BEAT)"),
+            ("/etc/rabbitmq/conf.d/20-tls.conf", tls),
+            ("/defs/a.json", "{}"),
+            ("/defs/README", ""),
+        ],
+        "millrace.amqp.heartbeat.s=30 millrace.amqp.consumer.timeout.ms=5 listener.security.protocol.map=AMQP:SSL,MANAGEMENT:SSL
+         listeners=PLAINTEXT://127.0.0.1:9092,AMQP://:5671,MANAGEMENT://:15671,PEER://127.0.0.1:7644,REGISTRY://127.0.0.1:8081,ADMIN://127.0.0.1:9644
+         listener.name.amqp.ssl.keystore.location=/c listener.name.amqp.ssl.client.auth=required
+         listener.name.amqp.ssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 listener.name.management.ssl.keystore.location=/m",
+    );
+    assert_eq!(
+        (users(&container), ignored(&container)),
+        (vec![], vec!["log.console", "default_user"])
+    );
+    assert_eq!(container.definitions, [Path::new("/defs/a.json")]);
+}
+
+#[test]
+fn the_users_of_a_jaas_file_are_those_of_its_server_section() {
+    let text = "/* a; */ KafkaServer { a.ScramLoginModule required; // b {\n a.PlainLoginModule required\n user_x=\"p;}\\\"//\"; };\nClient { Digest required; };";
+    let container = image(
+        "KAFKA_LISTENERS=SASL_PLAINTEXT://:9092 KAFKA_OPTS=-Djava.security.auth.login.config=/j",
+        &[("/j", text)],
+    );
+    assert_eq!(
+        container.unwrap().settings["sasl.jaas.config"],
+        "a.PlainLoginModule required  user_x=\"p;}\\\"//\";"
+    );
+}
+
+#[test]
+fn the_data_goes_into_a_mounted_volume_beside_the_old_files() {
+    let container = check(
+        "",
+        &[
+            ("/var/lib/rabbitmq", "mount"),
+            ("/var/lib/rabbitmq/.erlang.cookie", ""),
+        ],
+        "log.dirs=/var/lib/rabbitmq/millrace",
+    );
+    assert!(container.notes[0].contains("are not read"));
+    check(
+        "KAFKA_LOG_DIRS=/tmp/logs/",
+        &[("/bitnami", "mount")],
+        "log.dirs=/tmp/logs/millrace",
+    );
+    check(
+        "",
+        &[("/bitnami", "mount"), ("/var/lib/millrace", "mount")],
+        "log.dirs=data",
+    );
+}
+
+#[test]
+fn outside_the_image_only_named_files_are_read() {
+    let files = Memory(&[(CONF, "heartbeat = 10"), ("/var/lib/rabbitmq", "mount")]);
+    let container = configure(&pairs("KAFKA_NODE_ID=1"), pairs("node.id=7"), &files).unwrap();
+    assert_eq!(
+        [
+            &container.settings["log.dirs"],
+            &container.settings["node.id"]
+        ],
+        ["data", "7"]
+    );
+    assert!(!container.settings.contains_key("millrace.amqp.heartbeat.s"));
+}

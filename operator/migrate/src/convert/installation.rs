@@ -1,0 +1,139 @@
+//! The `BrokerCluster` of a converted Kafka or RabbitMQ. Two installations with one name become one cluster.
+
+use std::collections::BTreeSet;
+
+use crds::quantity::Bytes;
+use operator::local::manifest::Problem;
+use serde_json::{Value, json};
+
+use super::super::draft::Envelope;
+use super::super::remark::Origin;
+use super::collected::Collected;
+use super::stated;
+
+/// For an input that states no size.
+pub(super) const VOLUME_BYTES_DEFAULT: i64 = 10 << 30;
+/// Brokers refuse a smaller volume.
+const VOLUME_BYTES_MIN: i64 = 300 << 20;
+
+pub(super) struct Installation {
+    pub(super) origin: Origin,
+    pub(super) envelope: Envelope,
+    pub(super) replicas: i64,
+    pub(super) volume_bytes: i64,
+    /// Without the replicas, the volume's size and `keepPlainListeners`.
+    pub(super) spec: Value,
+    /// Clients without TLS had all the access that they have on plain listeners here.
+    pub(super) keeps_plain_listeners: bool,
+}
+
+pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
+    let mut known = all.installations.iter_mut();
+    let Some(first) = known.find(|known| known.envelope.cluster == new.envelope.cluster) else {
+        return all.installations.push(new);
+    };
+    first.replicas = first.replicas.max(new.replicas);
+    first.volume_bytes = first.volume_bytes.saturating_add(new.volume_bytes);
+    first.keeps_plain_listeners &= new.keeps_plain_listeners;
+    for field in merge(&mut first.spec, new.spec, "spec") {
+        let reason = format!(
+            "{} gives {field} another value; convert them into two clusters",
+            first.origin
+        );
+        let is_guard = [
+            "spec.config",
+            "spec.defaults",
+            "spec.networkPolicy",
+            "spec.security",
+        ]
+        .iter()
+        .any(|guard| field.starts_with(guard));
+        match is_guard {
+            true => all.problems.push(new.origin.problem("", reason)),
+            false => all.remarks.push(new.origin.left_out("", reason)),
+        }
+    }
+}
+
+/// Returns the fields for which `first` keeps another value.
+fn merge(first: &mut Value, second: Value, path: &str) -> Vec<String> {
+    match (first, second) {
+        (Value::Object(first), Value::Object(second)) => {
+            let each = |(key, value): (String, Value)| {
+                let path = format!("{path}.{key}");
+                merge(first.entry(key).or_insert(Value::Null), value, &path)
+            };
+            second.into_iter().flat_map(each).collect()
+        }
+        (first @ Value::Null, second) => {
+            *first = second;
+            Vec::new()
+        }
+        (first, second) => Vec::from_iter((*first != second).then(|| path.to_owned())),
+    }
+}
+
+/// The manifests. A cluster allows the namespaces whose converted resources name it, and trusts those that have users.
+pub(super) fn manifests(all: &mut Collected<'_>) -> Vec<String> {
+    let mut texts = Vec::new();
+    for mut one in std::mem::take(&mut all.installations) {
+        let foreign = |envelope: &Envelope| {
+            let is_foreign = envelope.is_remote && envelope.cluster == one.envelope.cluster;
+            is_foreign.then(|| {
+                envelope
+                    .namespace
+                    .clone()
+                    .unwrap_or_else(|| all.namespace.clone())
+            })
+        };
+        let trusted =
+            BTreeSet::from_iter(all.users.iter().filter_map(|user| foreign(&user.envelope)));
+        let mut allowed = BTreeSet::from_iter(
+            all.drafts
+                .iter()
+                .filter_map(|draft| foreign(&draft.envelope)),
+        );
+        allowed.extend(trusted.clone());
+        for (field, namespaces) in [
+            ("allowedNamespaces", allowed),
+            ("trustedNamespaces", trusted),
+        ] {
+            if !namespaces.is_empty() {
+                one.spec[field] = json!(namespaces);
+            }
+        }
+        one.spec["replicas"] = one.replicas.into();
+        one.spec["storage"]["size"] = quantity(one.volume_bytes.max(VOLUME_BYTES_MIN)).into();
+        if one.keeps_plain_listeners && one.spec.get("security").is_some() {
+            one.spec["security"]["keepPlainListeners"] = true.into();
+        }
+        let name = &one.envelope.cluster.name;
+        match stated::text("BrokerCluster", name, &one.envelope, one.spec) {
+            Ok(text) => texts.push(text),
+            Err(reason) => all.problems.push(one.origin.problem("", reason)),
+        }
+    }
+    texts
+}
+
+/// `None` for an absent field.
+pub(super) fn bytes(origin: &Origin, field: &str, value: &Value) -> Result<Option<i64>, Problem> {
+    if value.is_null() {
+        return Ok(None);
+    }
+    let text = value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned);
+    let size = text
+        .parse::<Bytes>()
+        .map_err(|_| origin.problem(field, "must be a size, such as 100Gi"))?;
+    Ok(Some(size.get()))
+}
+
+fn quantity(bytes: i64) -> String {
+    let mebibytes = bytes.unsigned_abs().div_ceil(1 << 20);
+    match mebibytes % 1_024 {
+        0 => format!("{}Gi", mebibytes / 1_024),
+        _ => format!("{mebibytes}Mi"),
+    }
+}

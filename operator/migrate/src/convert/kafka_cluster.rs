@@ -1,0 +1,376 @@
+//! Strimzi's `Kafka` with its `KafkaNodePool`s, as a `BrokerCluster`.
+
+use api::config::{Scope, catalogue};
+use operator::local::manifest::Problem;
+use serde_json::{Value, json};
+
+use super::super::protection::{UNKNOWN, may_ask};
+use super::super::remark::Origin;
+use super::collected::{Collected, ObjectKey};
+use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
+use super::resource::Resource;
+use super::stated::{Fields, copy, items};
+use super::{kafka_listeners, strimzi};
+
+/// Kafka's keys that are fields here. Each has the default 1 in Kafka, and may have another here.
+const DEFAULTS: [(&str, &str); 3] = [
+    ("default.replication.factor", "replicationFactor"),
+    ("min.insync.replicas", "minInSync"),
+    ("num.partitions", "partitions"),
+];
+/// Strimzi drops the keys with these prefixes, except those of `ALLOWED`.
+const FORBIDDEN: [&str; 17] = [
+    "advertised.",
+    "authorizer.",
+    "broker.",
+    "controller.quorum.",
+    "host.name",
+    "inter.broker.listener.name",
+    "listener.",
+    "listeners",
+    "log.dir",
+    "node.id",
+    "password.",
+    "process.roles",
+    "sasl.",
+    "security.",
+    "ssl.",
+    "super.user",
+    "zookeeper.",
+];
+const ALLOWED: [&str; 4] = [
+    "sasl.server.max.receive.size",
+    "ssl.cipher.suites",
+    "ssl.enabled.protocols",
+    "ssl.protocol",
+];
+const REMOVED: [&str; 3] = [
+    "inter.broker.protocol.version",
+    "log.message.format.version",
+    "log.message.downconversion.enable",
+];
+const NEEDLESS: [&str; 11] = [
+    "brokerRackInitImage",
+    "image",
+    "jmxOptions",
+    "jvmOptions",
+    "livenessProbe",
+    "logging",
+    "metadataVersion",
+    "metricsConfig",
+    "readinessProbe",
+    "roles",
+    "version",
+];
+
+pub(super) struct Pool {
+    pub(super) origin: Origin,
+    cluster: ObjectKey,
+    spec: Value,
+}
+
+pub(super) fn pool(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
+    let cluster = resource
+        .metadata()?
+        .labels
+        .remove(strimzi::CLUSTER_LABEL)
+        .flatten();
+    all.pools.push(Pool {
+        origin: resource.origin.clone(),
+        cluster: resource.key(all, &cluster.unwrap_or_default()),
+        spec: resource.value["spec"].clone(),
+    });
+    Ok(())
+}
+
+pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
+    let (origin, metadata, spec) = (
+        &resource.origin,
+        resource.metadata()?,
+        &resource.value["spec"],
+    );
+    let (name, kafka) = (metadata.name.clone(), &spec["kafka"]);
+    let key = resource.key(all, &name);
+    if let Some(prefix) = spec["entityOperator"]["userOperator"]["secretPrefix"].as_str() {
+        all.secret_prefixes.insert(key.clone(), prefix.to_owned());
+    }
+    let mut new = Installation {
+        origin: origin.clone(),
+        envelope: metadata.into_envelope(all, Some(&name), None),
+        replicas: 0,
+        volume_bytes: 0,
+        spec: json!({}),
+        keeps_plain_listeners: true,
+    };
+    let own = Fields {
+        origin,
+        path: "spec.kafka",
+        value: kafka,
+    };
+    read_nodes(all, &mut new, &key, own)?;
+    read_config(all, &mut new, &kafka["config"])?;
+    kafka_listeners::read(all, &mut new, &name, kafka)?;
+    copy(
+        &mut new.spec,
+        &["rack", "key"],
+        &kafka["rack"]["topologyKey"],
+    );
+    let taken = [
+        "authorization",
+        "config",
+        "listeners",
+        "rack",
+        "replicas",
+        "resources",
+        "storage",
+        "template",
+    ];
+    own.name_others(all, &taken, &NEEDLESS);
+    let needless = [
+        "clientsCa",
+        "clusterCa",
+        "cruiseControl",
+        "entityOperator",
+        "jmxTrans",
+        "kafkaExporter",
+        "zookeeper",
+    ];
+    Fields {
+        origin,
+        path: "spec",
+        value: spec,
+    }
+    .name_others(all, &["kafka"], &needless);
+    let text = format!(
+        "clients connect to the Service {} in place of {name}-kafka-bootstrap",
+        new.envelope.cluster.name
+    );
+    all.remarks.push(origin.note("", text));
+    installation::add(all, new);
+    Ok(())
+}
+
+/// All brokers are alike here, so they get the largest volume, and the other settings of the first pool that has them.
+fn read_nodes(
+    all: &mut Collected<'_>,
+    new: &mut Installation,
+    key: &ObjectKey,
+    own: Fields<'_>,
+) -> Result<(), Problem> {
+    let pools = Vec::from_iter(all.pools.extract_if(.., |pool| pool.cluster == *key));
+    read_pods(all, new, own);
+    if pools.is_empty() {
+        new.replicas = own.value["replicas"].as_i64().unwrap_or(0);
+        read_storage(all, new, own)?;
+    }
+    for Pool { origin, spec, .. } in &pools {
+        if !items(&spec["roles"]).any(|role| role == "broker") {
+            all.remarks.push(origin.note(
+                "",
+                "the brokers are the controllers here, so this pool is not needed",
+            ));
+            continue;
+        }
+        let pool = Fields {
+            origin,
+            path: "spec",
+            value: spec,
+        };
+        let replicas = spec["replicas"].as_i64();
+        new.replicas = new.replicas.saturating_add(
+            replicas.ok_or_else(|| origin.problem("spec.replicas", "must be a number"))?,
+        );
+        read_storage(all, new, pool)?;
+        read_pods(all, new, pool);
+        pool.name_others(
+            all,
+            &["replicas", "resources", "roles", "storage", "template"],
+            &NEEDLESS,
+        );
+    }
+    if new.replicas == 0 {
+        new.replicas = 3;
+        all.remarks.push(own.origin.left_out("", "its number of brokers is not in the input, so the cluster has 3; add its KafkaNodePools"));
+    }
+    if new.volume_bytes == 0 {
+        new.volume_bytes = VOLUME_BYTES_DEFAULT;
+        all.remarks.push(own.origin.note(
+            "",
+            "the input has no size of a volume, so each broker gets 10Gi",
+        ));
+    }
+    Ok(())
+}
+
+/// The volumes of a JBOD become one.
+fn read_storage(
+    all: &mut Collected<'_>,
+    new: &mut Installation,
+    of: Fields<'_>,
+) -> Result<(), Problem> {
+    let (storage, field) = (&of.value["storage"], format!("{}.storage", of.path));
+    let volumes = match storage["type"] == "jbod" {
+        true => Vec::from_iter(items(&storage["volumes"])),
+        false => vec![storage],
+    };
+    let mut sum: i64 = 0;
+    for volume in volumes {
+        let size = [&volume["size"], &volume["sizeLimit"]]
+            .into_iter()
+            .find(|size| !size.is_null());
+        sum = sum.saturating_add(
+            installation::bytes(of.origin, &field, size.unwrap_or(&Value::Null))?.unwrap_or(0),
+        );
+        copy_first(
+            all,
+            new,
+            &["storage", "class"],
+            &volume["class"],
+            (of.origin, &field),
+        );
+        let volume = Fields {
+            path: &field,
+            value: volume,
+            ..of
+        };
+        volume.name_others(
+            all,
+            &["class", "id", "kraftMetadata", "size", "sizeLimit", "type"],
+            &["deleteClaim"],
+        );
+    }
+    new.volume_bytes = new.volume_bytes.max(sum);
+    Ok(())
+}
+
+fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
+    let (template, path) = (&of.value["template"], format!("{}.template", of.path));
+    copy_first(
+        all,
+        new,
+        &["resources"],
+        &of.value["resources"],
+        (of.origin, &format!("{}.resources", of.path)),
+    );
+    let (pod, pod_path) = (&template["pod"], format!("{path}.pod"));
+    let at = (of.origin, pod_path.as_str());
+    for field in ["priorityClassName", "securityContext", "tolerations"] {
+        copy_first(all, new, &["template", "pod", field], &pod[field], at);
+    }
+    for field in ["annotations", "labels"] {
+        copy_first(
+            all,
+            new,
+            &["template", "pod", field],
+            &pod["metadata"][field],
+            at,
+        );
+    }
+    copy_first(
+        all,
+        new,
+        &["template", "pod", "affinity", "nodeAffinity"],
+        &pod["affinity"]["nodeAffinity"],
+        at,
+    );
+    let affinity = format!("{pod_path}.affinity");
+    Fields {
+        path: &affinity,
+        value: &pod["affinity"],
+        ..of
+    }
+    .name_others(all, &["nodeAffinity"], &["podAntiAffinity"]);
+    let taken = [
+        "affinity",
+        "metadata",
+        "priorityClassName",
+        "securityContext",
+        "tolerations",
+    ];
+    Fields {
+        path: &pod_path,
+        value: pod,
+        ..of
+    }
+    .name_others(
+        all,
+        &taken,
+        &["imagePullSecrets", "topologySpreadConstraints"],
+    );
+    Fields {
+        path: &path,
+        value: template,
+        ..of
+    }
+    .name_others(all, &["pod"], &["podDisruptionBudget"]);
+}
+
+fn copy_first(
+    all: &mut Collected<'_>,
+    new: &mut Installation,
+    to: &[&str],
+    value: &Value,
+    (origin, field): (&Origin, &str),
+) {
+    let have = to.iter().fold(&new.spec, |parent, field| &parent[*field]);
+    if have.is_null() {
+        copy(&mut new.spec, to, value);
+    } else if !value.is_null() && have != value {
+        let reason = format!(
+            "all brokers are alike here, and spec.{} has another value already",
+            to.join(".")
+        );
+        all.remarks.push(origin.left_out(field, reason));
+    }
+}
+
+/// An invalid value fails the conversion, because the default could delete records that must stay.
+fn read_config(
+    all: &mut Collected<'_>,
+    new: &mut Installation,
+    config: &Value,
+) -> Result<(), Problem> {
+    for (_, field) in DEFAULTS {
+        new.spec["defaults"][field] = 1.into();
+    }
+    let stated = config.as_object().into_iter().flatten();
+    for (key, value) in stated.filter(|(_, value)| !value.is_null()) {
+        let (origin, field) = (&new.origin, format!("spec.kafka.config.{key}"));
+        let text = strimzi::text(value)
+            .ok_or_else(|| origin.problem(&field, "must be a string, number, boolean or list"))?;
+        let is_forbidden = FORBIDDEN.iter().any(|prefix| key.starts_with(prefix))
+            && !ALLOWED.contains(&key.as_str());
+        if is_forbidden || REMOVED.contains(&key.as_str()) {
+            all.remarks
+                .push(origin.note(&field, "it has no effect, under Strimzi or in Kafka 4"));
+            continue;
+        }
+        if catalogue(Scope::Broker).get(key).is_none() {
+            if may_ask(key) {
+                return Err(origin.problem(&field, UNKNOWN));
+            }
+            all.remarks.push(origin.left_out(
+                &field,
+                "Millrace has no such broker config; check its spelling",
+            ));
+            continue;
+        }
+        let ignored = catalogue(Scope::Broker).check_given(key, &text);
+        if ignored
+            .map_err(|refused| origin.problem(&field, refused.to_string()))?
+            .is_some()
+        {
+            all.remarks
+                .push(origin.note(&field, "this key of Kafka has no effect here"));
+        } else if let Some((_, ours)) = DEFAULTS.iter().find(|(theirs, _)| theirs == key) {
+            new.spec["defaults"][*ours] = json!(text.parse::<i64>().ok());
+        } else {
+            new.spec["config"][key] = if value.is_array() {
+                text.into()
+            } else {
+                value.clone()
+            };
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,154 @@
+//! Strimzi's `KafkaUser`, as a `User` with the same password and ACLs.
+
+use operator::local::manifest::Problem;
+use serde_json::{Value, json};
+
+use super::super::remark::Origin;
+use super::collected::Collected;
+use super::resource::Resource;
+use super::stated::{Fields, copy, items};
+use super::users::{self, User};
+use super::{fields, strimzi};
+
+const QUOTAS: [&str; 4] = [
+    "consumerByteRate",
+    "controllerMutationRate",
+    "producerByteRate",
+    "requestPercentage",
+];
+
+/// A certificate's user is `CN=NAME` under Strimzi, and `NAME` here.
+pub(super) fn principal(name: &str) -> &str {
+    let name = name.strip_prefix("User:").unwrap_or(name);
+    let common_name = name.strip_prefix("CN=");
+    common_name
+        .filter(|rest| !rest.contains(','))
+        .unwrap_or(name)
+}
+
+pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), Problem> {
+    let (origin, theirs) = (&resource.origin, &resource.value["spec"]);
+    let mut metadata = resource.metadata()?;
+    let cluster = metadata
+        .labels
+        .remove(strimzi::CLUSTER_LABEL)
+        .flatten()
+        .unwrap_or_default();
+    let name = metadata.name.clone();
+    let mut spec = json!({});
+    match theirs["authentication"]["type"].as_str() {
+        Some("scram-sha-512") => {
+            let given = &theirs["authentication"]["password"]["valueFrom"]["secretKeyRef"];
+            let prefix = all.secret_prefixes.get(&resource.key(all, &cluster));
+            let generated = format!("{}{name}", prefix.map_or("", String::as_str));
+            let secret = &mut spec["password"]["secretKeyRef"];
+            *secret = json!({ "name": given["name"].as_str().unwrap_or(&generated) });
+            copy(secret, &["key"], &given["key"]);
+            if given.is_null() {
+                let text = format!(
+                    "it keeps the password of the Secret {generated}; remove that Secret's ownerReferences before you delete the KafkaUser"
+                );
+                all.remarks.push(origin.note("", text));
+            }
+        }
+        Some("tls") => spec["authentication"] = "Certificate".into(),
+        Some("tls-external") | None => spec["authentication"] = "External".into(),
+        Some(_) => {
+            return Err(origin.problem(
+                "spec.authentication.type",
+                "must be scram-sha-512, tls or tls-external",
+            ));
+        }
+    }
+    let acls = items(&theirs["authorization"]["acls"]).enumerate();
+    let acls =
+        acls.map(|(index, rule)| acl(origin, &format!("spec.authorization.acls[{index}]"), rule));
+    let acls: Vec<Value> = acls.collect::<Result<_, _>>()?;
+    if !acls.is_empty() {
+        spec["acls"] = acls.into();
+    }
+    QUOTAS
+        .iter()
+        .for_each(|quota| copy(&mut spec, &["quotas", quota], &theirs["quotas"][*quota]));
+    for (path, value, taken) in [
+        (
+            "spec",
+            theirs,
+            &["authentication", "authorization", "quotas"][..],
+        ),
+        (
+            "spec.authorization",
+            &theirs["authorization"],
+            &["acls", "type"],
+        ),
+        ("spec.quotas", &theirs["quotas"], &QUOTAS),
+    ] {
+        Fields {
+            origin,
+            path,
+            value,
+        }
+        .name_others(all, taken, &[]);
+    }
+    let envelope = metadata.into_envelope(all, fields::stated(&cluster), None);
+    users::add(
+        all,
+        User {
+            origin: origin.clone(),
+            envelope,
+            name,
+            spec,
+        },
+    );
+    Ok(())
+}
+
+/// An unknown field fails the conversion, because a misspelt `type: deny` would allow.
+fn acl(origin: &Origin, path: &str, rule: &Value) -> Result<Value, Problem> {
+    let resource = &rule["resource"];
+    for (object, known) in [
+        (
+            rule,
+            &["host", "operation", "operations", "resource", "type"][..],
+        ),
+        (resource, &["name", "patternType", "type"]),
+    ] {
+        let mut stated = object
+            .as_object()
+            .into_iter()
+            .flat_map(|fields| fields.keys());
+        if let Some(field) = stated.find(|field| !known.contains(&field.as_str())) {
+            return Err(origin.problem(
+                path,
+                format!("unknown field {field}; check its spelling and indentation"),
+            ));
+        }
+    }
+    let capitalized = |value: &Value| {
+        let mut letters = value.as_str()?.chars();
+        Some(String::from_iter(
+            letters.next()?.to_uppercase().chain(letters),
+        ))
+    };
+    let operations = items(&rule["operations"]).chain(rule.get("operation"));
+    let mut ours = json!({ "resource": capitalized(&resource["type"]), "operations": Vec::from_iter(operations) });
+    if resource["type"] != "cluster" {
+        copy(&mut ours, &["name"], &resource["name"]);
+        copy(
+            &mut ours,
+            &["pattern"],
+            &json!(capitalized(&resource["patternType"]).filter(|pattern| pattern != "Literal")),
+        );
+    }
+    copy(
+        &mut ours,
+        &["effect"],
+        &json!(capitalized(&rule["type"]).filter(|effect| effect != "Allow")),
+    );
+    copy(
+        &mut ours,
+        &["host"],
+        &json!(rule.get("host").filter(|host| *host != "*")),
+    );
+    Ok(ours)
+}

@@ -1,0 +1,261 @@
+use super::*;
+
+fn strimzi(kind: &str, name: &str, spec: Value) -> Value {
+    let metadata = json!({ "name": name, "labels": { "strimzi.io/cluster": "shop" } });
+    json!({ "apiVersion": "kafka.strimzi.io/v1", "kind": kind, "metadata": metadata, "spec": spec })
+}
+
+fn kafka(mut kafka: Value) -> Value {
+    kafka["replicas"] = 3.into();
+    kafka["storage"] = json!({ "type": "persistent-claim", "size": "1Gi" });
+    strimzi("Kafka", "shop", json!({ "kafka": kafka }))
+}
+
+fn rabbitmq(kind: &str, spec: Value) -> Value {
+    json!({ "apiVersion": "rabbitmq.com/v1beta1", "kind": kind, "metadata": { "name": "shop" }, "spec": spec })
+}
+
+fn listener(kind: &str, tls: bool, login: Option<&str>) -> Value {
+    let authentication = login.map(|login| json!({ "type": login }));
+    json!({ "name": "a", "port": 9094, "type": kind, "tls": tls, "authentication": authentication })
+}
+
+fn specs(output: &Output) -> Vec<Value> {
+    let documents = raw::parse(Path::new("out"), &output.manifests).unwrap();
+    documents
+        .iter()
+        .map(|document| raw::value(document)["spec"].take())
+        .collect()
+}
+
+fn spec(resources: &[Value]) -> Value {
+    specs(&converted(resources)).remove(0)
+}
+
+fn left_out(output: &Output) -> String {
+    let remarks = output
+        .remarks
+        .iter()
+        .filter(|remark| remark.severity == Severity::LeftOut);
+    Vec::from_iter(remarks.map(|remark| remark.text.as_str())).join("\n")
+}
+
+#[test]
+fn pools_give_the_brokers_and_config_keeps_retention_and_replicas() {
+    let pool = |name, role, replicas: u8, sizes: &[&str]| {
+        let volumes = Vec::from_iter(
+            sizes
+                .iter()
+                .map(|size| json!({ "type": "persistent-claim", "size": size, "class": "fast" })),
+        );
+        let storage = json!({ "type": "jbod", "volumes": volumes });
+        strimzi(
+            "KafkaNodePool",
+            name,
+            json!({ "replicas": replicas, "roles": [role], "storage": storage }),
+        )
+    };
+    let config = json!({ "log.retention.ms": -1, "min.insync.replicas": "2", "default.replication.factor": 3, "num.io.threads": 9, "log.retension.ms": 1 });
+    let output = converted(&[
+        strimzi(
+            "Kafka",
+            "shop",
+            json!({ "kafka": { "config": config, "version": "4.1.0", "tieredStorage": {} } }),
+        ),
+        pool("a", "broker", 2, &["100Gi", "100Gi"]),
+        pool("b", "broker", 2, &["150Gi"]),
+        pool("c", "controller", 3, &["1Ti"]),
+    ]);
+    let expected = json!({
+        "replicas": 4, "storage": { "size": "200Gi", "class": "fast" }, "config": { "log.retention.ms": -1 },
+        "defaults": { "replicationFactor": 3, "minInSync": 2, "partitions": 1 },
+    });
+    assert_eq!(specs(&output), [expected]);
+    assert_eq!(output.left_out(), 2);
+    assert!(
+        ["log.retension.ms", "tieredStorage"]
+            .iter()
+            .all(|field| left_out(&output).contains(field))
+    );
+}
+
+#[test]
+fn no_client_gets_more_access_than_it_had() {
+    let (plain, scram) = (
+        listener("internal", false, None),
+        listener("internal", true, Some("scram-sha-512")),
+    );
+    let access = |listeners: &[&Value], authorization: Value| {
+        let spec = spec(&[kafka(
+            json!({ "listeners": listeners, "authorization": authorization }),
+        )]);
+        json!([
+            spec["security"],
+            spec["config"]["allow.everyone.if.no.acl.found"]
+        ])
+    };
+    let simple = json!({ "type": "simple", "superUsers": ["CN=ops", "root"] });
+    assert_eq!(access(&[&plain], Value::Null), json!([null, null]));
+    assert_eq!(access(&[&scram], Value::Null), json!([{}, true]));
+    assert_eq!(
+        access(&[&plain, &scram], Value::Null),
+        json!([{ "keepPlainListeners": true }, true])
+    );
+    assert_eq!(
+        access(&[&plain, &scram], simple),
+        json!([{ "superUsers": ["ops", "root"] }, null])
+    );
+    let certificates = json!({ "clientCertificates": { "caSecretName": "shop-clients-ca-cert" } });
+    assert_eq!(
+        access(&[&listener("internal", true, Some("tls"))], Value::Null),
+        json!([certificates, true])
+    );
+}
+
+#[test]
+fn an_external_listener_keeps_its_restrictions_or_stays_closed() {
+    let with = |configuration: Value| {
+        let mut external = listener("loadbalancer", true, Some("scram-sha-512"));
+        external["configuration"] = configuration;
+        external["networkPolicyPeers"] = json!([{ "ipBlock": { "cidr": "10.0.0.0/8" } }]);
+        spec(&[kafka(json!({ "listeners": [external] }))])
+    };
+    let ranges = with(json!({ "loadBalancerSourceRanges": ["10.0.0.0/8"] }));
+    assert_eq!(
+        ranges["listeners"]["external"][0]["loadBalancerSourceRanges"],
+        json!(["10.0.0.0/8"])
+    );
+    assert_eq!(
+        ranges["networkPolicy"]["clients"][0]["ipBlock"]["cidr"],
+        "10.0.0.0/8"
+    );
+    assert_eq!(
+        with(json!({ "bootstrap": { "annotations": { "internal": "true" } } }))["listeners"],
+        Value::Null
+    );
+}
+
+#[test]
+fn a_protection_that_would_be_lost_fails_the_conversion() {
+    let conf = |text: &str| {
+        rabbitmq(
+            "RabbitmqCluster",
+            json!({ "rabbitmq": { "additionalConfig": text } }),
+        )
+    };
+    let acl = json!({ "resource": { "type": "topic", "name": "a" }, "operations": ["Read"], "typ": "deny" });
+    for (resource, named) in [
+        (
+            kafka(json!({ "authorization": { "type": "keycloak" } })),
+            "authorization.type",
+        ),
+        (
+            kafka(json!({ "listeners": [listener("internal", true, Some("custom"))] })),
+            "listeners[0].authentication",
+        ),
+        (
+            kafka(json!({ "listeners": [listener("internal", true, Some("oauth"))] })),
+            "checkAudience",
+        ),
+        (
+            kafka(json!({ "config": { "log.retention.ms": "forever" } })),
+            "log.retention.ms",
+        ),
+        (
+            kafka(json!({ "config": { "create.topic.policy.class.name": "a.B" } })),
+            "create.topic.policy",
+        ),
+        (
+            strimzi(
+                "KafkaUser",
+                "a",
+                json!({ "authorization": { "acls": [acl] } }),
+            ),
+            "unknown field typ",
+        ),
+        (conf("auth_backends.1 = ldap"), "auth_backends.1"),
+        (
+            conf("ssl_options.fail_if_no_peer_cert = true"),
+            "fail_if_no_peer_cert",
+        ),
+        (
+            rabbitmq(
+                "RabbitmqCluster",
+                json!({ "rabbitmq": { "additionalPlugins": ["rabbitmq_auth_backend_oauth2"] } }),
+            ),
+            "oauth2",
+        ),
+    ] {
+        let text = refusal(&[resource]);
+        assert!(text.contains(named), "{named}: {text}");
+    }
+}
+
+#[test]
+fn a_kafka_user_keeps_its_password_acls_and_quotas() {
+    let acls = json!([
+        { "resource": { "type": "transactionalId", "name": "t", "patternType": "prefix" }, "operation": "Write", "host": "*" },
+        { "resource": { "type": "cluster" }, "operations": ["Alter"], "type": "deny", "host": "10.0.0.1" },
+    ]);
+    let user = json!({ "authentication": { "type": "scram-sha-512" }, "authorization": { "acls": acls }, "quotas": { "producerByteRate": 1024 } });
+    let mut cluster = kafka(json!({}));
+    cluster["spec"]["entityOperator"] = json!({ "userOperator": { "secretPrefix": "kafka-" } });
+    let expected = json!({
+        "clusterRef": { "name": "shop" }, "password": { "secretKeyRef": { "name": "kafka-billing" } }, "quotas": { "producerByteRate": 1024 },
+        "acls": [
+            { "resource": "TransactionalId", "name": "t", "pattern": "Prefix", "operations": ["Write"] },
+            { "resource": "Cluster", "operations": ["Alter"], "effect": "Deny", "host": "10.0.0.1" },
+        ],
+    });
+    assert_eq!(
+        specs(&converted(&[
+            strimzi("KafkaUser", "billing", user),
+            cluster
+        ]))[1],
+        expected
+    );
+}
+
+#[test]
+fn a_topology_user_without_a_secret_gets_its_permissions_and_a_new_password() {
+    let reference = json!({ "name": "shop" });
+    let output = converted(&[
+        rabbitmq(
+            "Permission",
+            json!({ "vhost": "/", "userReference": reference, "permissions": { "read": "^mail$" }, "rabbitmqClusterReference": reference }),
+        ),
+        rabbitmq(
+            "User",
+            json!({ "tags": ["monitoring"], "rabbitmqClusterReference": reference }),
+        ),
+    ]);
+    let expected = json!({
+        "clusterRef": reference, "tags": ["monitoring"], "secret": { "bindingType": "rabbitmq" },
+        "permissions": [{ "vhost": "/", "configure": "", "write": "", "read": "^mail$" }],
+    });
+    assert_eq!((specs(&output), output.left_out()), (vec![expected], 0));
+}
+
+#[test]
+fn a_kafka_and_a_rabbitmq_of_one_name_get_the_stricter_access_and_both_volumes() {
+    let tls = json!({ "secretName": "tls", "disableNonTLSListeners": true });
+    let conf =
+        json!({ "additionalConfig": "consumer_timeout = 3600000\ndefault_queue_type = quorum" });
+    let spec = spec(&[
+        kafka(json!({ "listeners": [listener("internal", false, None)] })),
+        rabbitmq(
+            "RabbitmqCluster",
+            json!({ "replicas": 5, "tls": tls, "rabbitmq": conf }),
+        ),
+    ]);
+    assert_eq!(
+        json!([spec["replicas"], spec["storage"]["size"]]),
+        json!([5, "11Gi"])
+    );
+    assert_eq!(
+        spec["security"],
+        json!({ "certificate": { "secretName": "tls" } })
+    );
+    let config = json!({ "millrace.amqp.consumer.timeout.ms": 3_600_000, "millrace.amqp.default.queue.type": "quorum" });
+    assert_eq!(spec["config"], config);
+}

@@ -1,0 +1,291 @@
+//! The keys of `rabbitmq.conf`, and what each means here. Pure.
+
+use std::collections::BTreeMap;
+
+use super::protection;
+
+/// A lower limit would leave no room for the next file of the write-ahead log.
+const DISK_FREE_BYTES_MIN: u64 = 128 << 20;
+
+const SAME_VALUE: [(&str, &str); 8] = [
+    (
+        "anonymous_login_pass",
+        "millrace.amqp.anonymous.login.password",
+    ),
+    ("anonymous_login_user", "millrace.amqp.anonymous.login.user"),
+    ("connection_max", "millrace.amqp.connections.max"),
+    ("default_queue_type", "millrace.amqp.default.queue.type"),
+    ("frame_max", "millrace.amqp.frame.max.bytes"),
+    ("handshake_timeout", "millrace.amqp.handshake.timeout.ms"),
+    ("heartbeat", "millrace.amqp.heartbeat.s"),
+    ("max_message_size", "millrace.amqp.message.max.bytes"),
+];
+
+/// Of the keys whose meaning depends on how the broker is run.
+const DEPLOYMENT_PREFIXES: [&str; 14] = [
+    "cluster_formation.classic_config.nodes.",
+    "cluster_formation.peer_discovery_backend",
+    "default_pass",
+    "default_permissions.",
+    "default_user",
+    "default_vhost",
+    "definitions.local.path",
+    "listeners.",
+    "load_definitions",
+    "loopback_users",
+    "management.load_definitions",
+    "management.ssl.",
+    "management.tcp.",
+    "ssl_options.",
+];
+
+pub(crate) type Keys = BTreeMap<String, String>;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Meaning {
+    /// A key of the broker, and its value.
+    Setting(&'static str, String),
+    /// A listener, a user, a file or a member of the cluster. The caller decides.
+    Deployment,
+    Ignored(&'static str),
+    /// It asks for a protection that the brokers do not provide.
+    Refused(&'static str),
+}
+
+/// The last of two equal keys wins.
+///
+/// # Errors
+/// The number of the first line that is not `key = value`.
+pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
+    let mut keys = Keys::new();
+    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    for (number, line) in (1_usize..).zip(lines) {
+        if line.is_empty() || line.starts_with('#') {
+            continue;
+        }
+        let (key, value) = line.split_once('=').ok_or(number)?;
+        let (key, value) = (key.trim(), value.trim());
+        if key.is_empty() || key.contains(char::is_whitespace) {
+            return Err(number);
+        }
+        let quoted = value
+            .strip_prefix('\'')
+            .and_then(|rest| rest.rsplit_once('\''));
+        let value = match quoted {
+            Some((inside, _)) => inside,
+            None => value.split('#').next().unwrap_or_default().trim_end(),
+        };
+        keys.insert(key.to_owned(), value.to_owned());
+    }
+    Ok(with_new_listener_keys(keys))
+}
+
+/// `management.listener.*` is the older spelling of `management.tcp.*` and `management.ssl.*`.
+fn with_new_listener_keys(mut keys: Keys) -> Keys {
+    let has_tls = keys
+        .remove("management.listener.ssl")
+        .is_some_and(|value| value == "true");
+    let family = if has_tls { "ssl" } else { "tcp" };
+    if has_tls {
+        keys.entry("management.listener.port".to_owned())
+            .or_insert_with(|| "15672".to_owned());
+    }
+    let renamed = keys.into_iter().map(|(key, value)| {
+        let key = match key.strip_prefix("management.listener.") {
+            Some(rest) => match rest.strip_prefix("ssl_opts.") {
+                Some(option) => format!("management.ssl.{option}"),
+                None => format!("management.{family}.{rest}"),
+            },
+            None => key,
+        };
+        (key, value)
+    });
+    renamed.collect()
+}
+
+pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
+    use Meaning::{Deployment, Ignored, Refused, Setting};
+    let has = |prefix: &str| key.starts_with(prefix);
+    let size = |key| {
+        bytes(value).map_or(Refused("it is no size, such as 2GB or 512MiB"), |bytes| {
+            Setting(key, bytes.to_string())
+        })
+    };
+    match (key, value) {
+        ("channel_max", "0") => Setting("millrace.amqp.channel.max", u16::MAX.to_string()),
+        ("channel_max", _) => Setting("millrace.amqp.channel.max", value.to_owned()),
+        ("connection_max", "infinity") => {
+            Setting("millrace.amqp.connections.max", i32::MAX.to_string())
+        }
+        ("consumer_timeout", _) => Setting("millrace.amqp.consumer.timeout.ms", value.to_owned()),
+        ("disk_free_limit.absolute", _)
+            if bytes(value).is_some_and(|bytes| bytes < DISK_FREE_BYTES_MIN) =>
+        {
+            Ignored("the broker needs more free space, and keeps its own limit")
+        }
+        ("disk_free_limit.absolute", _) => size("millrace.disk.free.limit.bytes"),
+        ("vm_memory_high_watermark.absolute", _) => size("millrace.queue.memory.bytes"),
+        ("vm_memory_high_watermark.relative", _) => {
+            Ignored("millrace.queue.memory.bytes follows the memory limit")
+        }
+        ("ssl_cert_login_from", "distinguished_name") => {
+            Setting("ssl.principal.mapping.rules", "DEFAULT".to_owned())
+        }
+        ("ssl_cert_login_from", "common_name") => Setting(
+            "ssl.principal.mapping.rules",
+            operator::cluster::security_config::COMMON_NAME.to_owned(),
+        ),
+        ("ssl_cert_login_from", _) => {
+            Refused("a certificate logs in by its subject or its common name only")
+        }
+        ("definitions.import_backend", "local_filesystem") => {
+            Ignored("that is the only source of definitions")
+        }
+        ("definitions.import_backend", _) => {
+            Refused("definitions are read from files only; mount the file")
+        }
+        ("proxy_protocol", "true") => {
+            Refused("the PROXY protocol is not provided; turn it off in the proxy")
+        }
+        ("password_hashing_module", _) => Ignored(
+            "new passwords are hashed with SHA-256, and imported hashes keep their algorithm",
+        ),
+        (_, "internal" | "rabbit_auth_backend_internal") if has("auth_backends.") => {
+            Ignored("that is the only backend")
+        }
+        _ if has("auth_backends.") => {
+            Refused("only the internal backend is provided; create the users, and remove the key")
+        }
+        _ if has("auth_mechanisms.") => {
+            Ignored("PLAIN and AMQPLAIN are always offered, and EXTERNAL with a client certificate")
+        }
+        _ if has("default_users.") => Ignored("put these users into the definitions"),
+        (_, "true") if has("management.restrictions.") => {
+            Refused("the management API has no such restriction; withhold the tags that allow it")
+        }
+        _ if ["mqtt.", "stomp.", "stream.", "web_mqtt.", "web_stomp."]
+            .into_iter()
+            .any(has) =>
+        {
+            Ignored("this protocol is not served")
+        }
+        _ if ["log.", "prometheus."].into_iter().any(has) => Ignored("it has no counterpart"),
+        _ if DEPLOYMENT_PREFIXES.into_iter().any(has) => Deployment,
+        _ => match SAME_VALUE.iter().find(|(theirs, _)| *theirs == key) {
+            Some((_, ours)) => Setting(ours, value.to_owned()),
+            None if protection::may_ask(key)
+                && !matches!(value, "false" | "none")
+                && !key.ends_with("_timeout")
+                && !has("num_acceptors.") =>
+            {
+                Refused(protection::UNKNOWN)
+            }
+            None => Ignored("it has no counterpart"),
+        },
+    }
+}
+
+/// Whether the keys take passwords away, so that only a certificate logs in.
+pub(crate) fn refuses_passwords(keys: &Keys) -> bool {
+    let mechanisms = Vec::from_iter(below(keys, "auth_mechanisms.").map(|(_, name)| name));
+    !mechanisms.is_empty() && !mechanisms.iter().any(|name| name.ends_with("PLAIN"))
+}
+
+pub(crate) const NEEDS_PASSWORDS: &str =
+    "logins by password cannot be turned off; add PLAIN, and give the users no password";
+
+pub(crate) fn default_tags(keys: &Keys) -> Vec<&str> {
+    let stated = Vec::from_iter(below(keys, "default_user_tags."));
+    match stated.is_empty() {
+        true => vec!["administrator"],
+        false => Vec::from_iter(
+            stated
+                .iter()
+                .filter(|(_, value)| *value == "true")
+                .map(|(tag, _)| *tag),
+        ),
+    }
+}
+
+/// The keys with this prefix, without it.
+pub(crate) fn below<'a>(
+    keys: &'a Keys,
+    prefix: &'a str,
+) -> impl Iterator<Item = (&'a str, &'a str)> {
+    keys.iter()
+        .filter_map(move |(key, value)| Some((key.strip_prefix(prefix)?, value.as_str())))
+}
+
+/// With RabbitMQ's units.
+fn bytes(text: &str) -> Option<u64> {
+    let (digits, unit) = text.split_at(
+        text.find(|c: char| !c.is_ascii_digit())
+            .unwrap_or(text.len()),
+    );
+    let mut letters = unit.trim().chars();
+    let Some(prefix) = letters.next() else {
+        return digits.parse().ok();
+    };
+    let power = "kmgt".find(prefix.to_ascii_lowercase())? as u32 + 1;
+    let base: u64 = match letters.as_str().to_ascii_lowercase().as_str() {
+        "b" => 1_000,
+        "" | "i" | "ib" => 1_024,
+        _ => return None,
+    };
+    digits.parse::<u64>().ok()?.checked_mul(base.pow(power))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn comments_end_a_value_unless_it_is_quoted() {
+        let keys =
+            parse("\u{feff}# a\r\nheartbeat = 30 # s\r\ndefault_pass = 'a#b=c' # d\n").unwrap();
+        assert_eq!([&keys["heartbeat"], &keys["default_pass"]], ["30", "a#b=c"]);
+        assert_eq!(parse("a = 1\n[{rabbit, []}]."), Err(2));
+    }
+
+    #[test]
+    fn sizes_have_the_units_of_rabbitmq() {
+        let sizes = ["7", "2GB", "2G", "512MiB", "1kB", "1x", "99999999999TB"].map(bytes);
+        assert_eq!(
+            sizes,
+            [
+                Some(7),
+                Some(2_000_000_000),
+                Some(2 << 30),
+                Some(512 << 20),
+                Some(1_000),
+                None,
+                None
+            ]
+        );
+    }
+
+    #[test]
+    fn a_protection_without_a_counterpart_is_refused() {
+        for (key, value, is_refused) in [
+            ("auth_backends.1", "ldap", true),
+            ("auth_backends.1", "internal", false),
+            ("auth_oauth2.issuer", "x", true),
+            ("credential_validator.min_length", "30", true),
+            ("management.disable_basic_auth", "true", true),
+            ("management.disable_basic_auth", "false", false),
+            (
+                "management.restrictions.operator_policy_changes.disabled",
+                "true",
+                true,
+            ),
+            ("ssl_handshake_timeout", "5000", false),
+            ("mqtt.allow_anonymous", "true", false),
+        ] {
+            assert_eq!(
+                matches!(meaning(key, value), Meaning::Refused(_)),
+                is_refused,
+                "{key}"
+            );
+        }
+    }
+}
