@@ -33,6 +33,8 @@ pub struct Config {
 pub struct Container {
     /// Definitions as JSON, for the first start of a cluster.
     pub first_users: Option<api::secret::Secret>,
+    /// Definitions as JSON, for each start.
+    pub users: Option<api::secret::Secret>,
     /// Files of definitions, for each start.
     pub definitions: Vec<PathBuf>,
 }

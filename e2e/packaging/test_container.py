@@ -13,7 +13,7 @@ from typing import Any
 import pika
 import pytest
 import yaml
-from commands import ROOT, Word, run, server, succeeds
+from commands import PATIENCE_SECONDS, ROOT, Word, run, server, succeeds
 from confluent_kafka import Consumer, KafkaException, Producer
 from containers import Container, make_bridge, until
 
@@ -147,11 +147,11 @@ def test_mounted_configuration_and_definitions_are_obeyed(start: Start, tmp_path
     lines = ["load_definitions = /etc/rabbitmq/definitions.json", "heartbeat = 30", "consumer_timeout = 300", "default_queue_type = quorum", "log.console = true"]
     (folder / "rabbitmq.conf").write_text("\n".join(lines))
     missing = start("a", {}, {"/etc/rabbitmq": folder})
-    assert missing.process.wait() == 1 and "cannot load the definitions /etc/rabbitmq/definitions.json" in missing.log()
+    assert missing.process.wait(PATIENCE_SECONDS) == 1 and "cannot load the definitions /etc/rabbitmq/definitions.json" in missing.log()
     missing.stop()
 
     permission = {"user": "app", "vhost": "/"} | dict.fromkeys(["configure", "write", "read"], ".*")
-    (folder / "definitions.json").write_text(json.dumps({"users": [{"name": "app", "password": "pw", "tags": ""}], "permissions": [permission]}))
+    (folder / "definitions.json").write_text(json.dumps({"users": [{"name": "app", "password": "pw", "tags": "management"}], "permissions": [permission]}))
     container = start("a", {}, {"/etc/rabbitmq": folder}).await_startup()
     port = container.publish(5672)
     with amqp(port, "app:pw") as connection:
@@ -165,6 +165,8 @@ def test_mounted_configuration_and_definitions_are_obeyed(start: Start, tmp_path
         assert (next(deliveries)[2], next(deliveries, "cancelled")) == (b"never acknowledged", "cancelled")
     with pytest.raises(pika.exceptions.ProbableAuthenticationError):
         amqp(port)
+    vhost = run("curl", "--noproxy", "*", "--silent", f"app:pw@127.0.0.1:{container.publish(15672)}/api/vhosts")
+    assert json.loads(vhost)[0]["default_queue_type"] == "quorum"
     assert "log.console is ignored" in container.log()
 
 
@@ -198,7 +200,7 @@ def test_bitnamis_users_log_in_and_nothing_else_is_open(start: Start) -> None:
 )
 def test_a_protection_that_is_not_provided_stops_the_start(start: Start, variables: dict[str, str], message: str) -> None:
     container = start("a", variables)
-    assert container.process.wait() == 1
+    assert container.process.wait(PATIENCE_SECONDS) == 1
     assert message in container.log() and "s3cret" not in container.log()
 
 

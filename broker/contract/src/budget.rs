@@ -3,6 +3,7 @@
 use broker_runtime::trim::trim;
 use parking_lot::{Condvar, Mutex};
 
+use crate::pace::Pace;
 use crate::run_blocking;
 
 /// A smaller JSON payload is checked without a wait. The number of threads bounds the memory of those.
@@ -11,10 +12,6 @@ const SMALL_BYTES: usize = 16 << 10;
 const TRIMMED_BYTES: usize = 8 << 20;
 /// Of a parsed JSON object with members.
 const OBJECT_BYTES: usize = 700;
-/// Patterns that may visit more states than this can take tens of milliseconds, so their check leaves the worker.
-const INLINE_STATES_MAX: usize = 1 << 20;
-/// Beyond this they can take many seconds, so their payloads must not hold up the others.
-const SHARED_STATES_MAX: usize = 1 << 28;
 
 static PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
 static SLOW_PAYLOADS: Budget = Budget::new(schema::JSON_BYTES_MAX);
@@ -29,22 +26,14 @@ pub(crate) fn parsing<T>(parse: impl FnOnce() -> T) -> T {
 }
 
 /// Waits until the JSON payloads in memory are together no larger than the largest one may be.
-pub(crate) fn checking_json<T>(
-    payload: &[u8],
-    pattern_weight: usize,
-    check: impl FnOnce() -> T,
-) -> T {
+pub(crate) fn checking_json<T>(payload: &[u8], pace: &Pace, check: impl FnOnce() -> T) -> T {
     let is_bounded = (SMALL_BYTES..=schema::JSON_BYTES_MAX).contains(&payload.len());
-    let states = payload.len().saturating_mul(pattern_weight);
-    let budget = match states > SHARED_STATES_MAX {
+    let budget = match pace.may_take_seconds(payload.len()) {
         true => &SLOW_PAYLOADS,
         false => &PAYLOADS,
     };
     let _share = is_bounded.then(|| budget.take(payload.len()));
-    let checked = match states > INLINE_STATES_MAX {
-        true => run_blocking(check),
-        false => check(),
-    };
+    let checked = pace.run(payload.len(), check);
     if is_bounded {
         let objects = payload.iter().filter(|byte| **byte == b'{').count();
         return_freed_memory(objects * OBJECT_BYTES);

@@ -22,6 +22,7 @@ mod frame;
 mod gate;
 mod imports;
 mod judge;
+mod pace;
 mod parts;
 pub mod registration;
 mod schemas;

@@ -11,6 +11,7 @@ use crate::budget;
 use crate::fault::{Fault, INVALID_PAYLOAD, UNKNOWN_ID, WRONG_SUBJECT};
 use crate::frame::{Frame, SchemaId};
 use crate::imports::Imports;
+use crate::pace::Pace;
 
 /// Memory of the parsed schemas and their compiled patterns. Beyond it the cache starts empty.
 const CACHE_BYTES_MAX: usize = 96 << 20;
@@ -31,7 +32,7 @@ struct Cache {
 pub(crate) struct Parsed {
     pub(crate) format: Format,
     pub(crate) schema: schema::Schema,
-    pattern_weight: usize,
+    pace: Pace,
 }
 
 impl Schemas {
@@ -61,7 +62,7 @@ impl Schemas {
         })?;
         let parsed = Arc::new(Parsed {
             format: stored.schema.format,
-            pattern_weight: schema.pattern_weight(),
+            pace: Pace::new(schema.pattern_weight()),
             schema,
         });
         let Schema {
@@ -90,7 +91,7 @@ impl Parsed {
     pub(crate) fn check(&self, payload: &[u8], path: &[usize]) -> Result<(), Fault> {
         let check = || self.schema.check(payload, path);
         let checked = match self.format {
-            Format::Json => budget::checking_json(payload, self.pattern_weight, check),
+            Format::Json => budget::checking_json(payload, &self.pace, check),
             Format::Avro | Format::Protobuf => check(),
         };
         checked.map_err(|found| Fault::new(INVALID_PAYLOAD, found.to_string()))

@@ -164,6 +164,11 @@ impl Facts {
     }
 }
 
+/// Whether the record has the headers that the brokers give a retry.
+pub fn has_own_origin(record: &Record) -> bool {
+    last(record, GROUP).is_some() && last(record, OFFSET).is_some()
+}
+
 pub fn mark_replayed(record: &mut Record, origin: &Origin) {
     let headers = &mut record.headers;
     headers.retain(|(name, _)| name != REPLAYED.as_bytes());

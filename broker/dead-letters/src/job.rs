@@ -8,13 +8,14 @@ use broker_coordinator::Unavailable;
 use broker_partition::leaders::{Refused, Run};
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
+use bytes::Bytes;
 use model::batch::Record;
 use model::{Offset, TopicPartition};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::destination::{Destination, Router};
 use crate::duplicates::Duplicates;
-use crate::key_order::{self, NewLetters, waiting_key};
+use crate::key_order::{self, KeyOrder, waiting_key};
 use crate::search::check_filter;
 use crate::settled::Settled;
 use crate::state::{Change, Command, Job, Reply, Session, store_key};
@@ -29,13 +30,15 @@ const SPEC_BYTES_MAX: usize = 16 << 10;
 const RATE_MIN: f64 = 0.001;
 /// A job with a rate sends the letters of this many seconds in one step.
 const STEP_SECONDS: f64 = 0.1;
+/// A job that has waited this long for a key says so in its message.
+const TOLD_WAIT: Duration = Duration::from_secs(2);
 
 /// The letters of one step.
 #[derive(Default)]
 struct Selected {
     letters: Vec<Record>,
-    /// The offsets of those that follow an earlier letter of their key, which has failed again.
-    followers: HashSet<i64>,
+    /// The offsets of those that move behind an earlier letter of their key, which has failed again.
+    blocked: HashSet<i64>,
     examined: u64,
     end: i64,
 }
@@ -216,7 +219,7 @@ impl DeadLetters {
         let step_max = spec.rate.map_or(STEP_RECORDS_MAX, |rate| {
             ((rate * STEP_SECONDS) as usize).clamp(1, STEP_RECORDS_MAX)
         });
-        let (mut due, mut new_letters) = (Instant::now(), NewLetters::default());
+        let (mut due, mut order) = (Instant::now(), KeyOrder::default());
         while let Some(((number, offsets), topic)) = job.left.last().cloned().zip(job.topic) {
             let allowed = spec
                 .limit
@@ -233,6 +236,11 @@ impl DeadLetters {
                 .read(partition, Offset(from), STEP_BYTES_MAX)
                 .await?;
             if allowed == 0 || from >= offsets.end || run.is_at_end() {
+                let sent = std::mem::take(&mut order.sent);
+                if !sent.is_empty() && self.await_keys(session, job, &sent).await? {
+                    let failed = self.count_failed(partition, offsets.end, &sent).await?;
+                    count_as_refused(&mut job.shown, failed);
+                }
                 job.left.pop();
                 job.transfer.finish(0);
                 continue;
@@ -249,20 +257,19 @@ impl DeadLetters {
             if self.is_cancelled_by(session, &job.shown.id, due).await? {
                 break;
             }
-            let keys: HashSet<_> = selected.letters.iter().filter_map(waiting_key).collect();
-            let is_ordered = spec.action == LetterAction::Replay && !keys.is_empty();
-            if let Some(group) = self.ordered_group(&job.store.name).filter(|_| is_ordered) {
-                if self.is_replaying(&group, &keys).await? {
-                    due = due.max(Instant::now() + key_order::POLL_INTERVAL);
-                    continue;
+            let keys: HashSet<_> = selected
+                .letters
+                .iter()
+                .filter_map(waiting_key)
+                .cloned()
+                .collect();
+            if self.keeps_key_order(job) && !keys.is_empty() {
+                if !self.await_keys(session, job, &keys).await? {
+                    break;
                 }
-                self.read_new_letters(&mut new_letters, partition, offsets.end)
-                    .await?;
-                let follows = |letter: &&Record| {
-                    waiting_key(letter).is_some() && new_letters.has_earlier(letter)
-                };
-                let followers = selected.letters.iter().filter(follows);
-                selected.followers = followers.map(|letter| letter.offset.0).collect();
+                self.read_key_order(&mut order, partition, from).await?;
+                selected.blocked = order.blocked(&selected.letters, &settled);
+                order.sent.extend(keys);
             }
             due = due.max(Instant::now())
                 + spec.rate.map_or(Duration::ZERO, |rate| {
@@ -271,6 +278,39 @@ impl DeadLetters {
             self.step(session, job, partition, selected).await?;
         }
         Ok(())
+    }
+
+    fn keeps_key_order(&self, job: &Job) -> bool {
+        job.shown.spec.action == LetterAction::Replay
+            && self.ordered_group(&job.store.name).is_some()
+    }
+
+    /// Waits until no replayed record of these keys is under way. False if the job is cancelled first.
+    async fn await_keys(
+        &self,
+        session: &Session,
+        job: &mut Job,
+        keys: &HashSet<Bytes>,
+    ) -> Result<bool, Error> {
+        let tell_at = Instant::now() + TOLD_WAIT;
+        while let Some(group) = self.ordered_group(&job.store.name)
+            && self.is_replaying(&group, keys).await?
+        {
+            if Instant::now() >= tell_at && job.shown.message.is_none() {
+                job.shown.message = Some(key_order::AWAITS_MEMBERS.to_owned());
+                session
+                    .change(vec![Change::Job(job.clone().into())])
+                    .await?;
+            }
+            let due = Instant::now() + key_order::POLL_INTERVAL;
+            if self.is_cancelled_by(session, &job.shown.id, due).await? {
+                return Ok(false);
+            }
+        }
+        job.shown
+            .message
+            .take_if(|message| message == key_order::AWAITS_MEMBERS);
+        Ok(true)
     }
 
     async fn step(
@@ -284,7 +324,7 @@ impl DeadLetters {
         let (mut outgoing, mut in_place) = (Outgoing::default(), BTreeMap::<_, Vec<i64>>::new());
         let mut refusals: BTreeMap<i64, String> = BTreeMap::new();
         for letter in &selected.letters {
-            if selected.followers.contains(&letter.offset.0) {
+            if selected.blocked.contains(&letter.offset.0) {
                 outgoing.add(partition, letter.clone());
                 continue;
             }
@@ -335,14 +375,13 @@ impl DeadLetters {
         job.transfer.finish(selected.end);
         let shown = &mut job.shown;
         shown.examined += selected.examined;
-        let followed = done.iter().filter(|at| selected.followers.contains(at));
-        let followed = followed.count() as u64;
-        shown.done += done.len() as u64 - followed;
-        shown.refused += refusals.len() as u64 + followed;
+        shown.done += done.len() as u64;
+        shown.refused += refusals.len() as u64;
+        let moved = done.iter().filter(|at| selected.blocked.contains(at));
+        count_as_refused(shown, moved.count() as u64);
         shown.message = refusals
             .into_values()
             .next_back()
-            .or_else(|| (followed > 0).then(|| key_order::FOLLOWED.to_owned()))
             .or_else(|| shown.message.take());
         Ok(session
             .change(vec![
@@ -350,6 +389,15 @@ impl DeadLetters {
                 Change::Job(job.clone().into()),
             ])
             .await?)
+    }
+}
+
+/// For letters that the job has closed, and that are dead letters again.
+fn count_as_refused(shown: &mut LetterJob, count: u64) {
+    if count > 0 {
+        let count = count.min(shown.done);
+        (shown.done, shown.refused) = (shown.done - count, shown.refused + count);
+        shown.message = Some(key_order::EARLIER_RECORD_FAILED.to_owned());
     }
 }
 

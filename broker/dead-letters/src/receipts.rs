@@ -171,7 +171,7 @@ impl DeadLetters {
         Ok(original.and_then(|record| ledger.event(record, at)))
     }
 
-    async fn record_at(
+    pub(crate) async fn record_at(
         &self,
         topic: &str,
         partition: i32,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker_coordinator_machine::letter::{Facts, Report, Route, route};
+use broker_coordinator_machine::letter::{Facts, Report, Route, has_own_origin, route};
 use broker_partition::leaders::Run;
 use broker_runtime::clock::wall_ms;
 use broker_share::size_bytes;
@@ -71,12 +71,22 @@ impl DeadLetters {
                 let report = failures
                     .has_ledgers()
                     .then(|| (Report::of(&record), Facts::of(&record)));
-                if let Some((destination, record)) =
-                    forward(&image, group, policy, record, is_tier, &starts)?
-                {
+                let delivered = match is_tier {
+                    true => None,
+                    false => self.delivery_of_bare_report(policy, &record).await?,
+                };
+                if let Some((destination, record)) = forward(
+                    &image,
+                    group,
+                    policy,
+                    record,
+                    is_tier,
+                    &starts,
+                    delivered.as_ref(),
+                )? {
                     if let Some((report, copied)) = report {
                         failures
-                            .add(self, report.source.as_ref(), &copied, &record)
+                            .add(self, report.source.as_ref(), &copied, &record, delivered)
                             .await?;
                     }
                     outgoing.add(destination, record);
@@ -96,6 +106,19 @@ impl DeadLetters {
             session
                 .change(vec![Change::Relay(source, transfer)])
                 .await?;
+        }
+    }
+
+    /// The record of the inbox that a report names, if the report has not copied that record's headers.
+    async fn delivery_of_bare_report(
+        &self,
+        policy: &Policy,
+        report: &Record,
+    ) -> Result<Option<Record>, Error> {
+        let source = Report::of(report).source;
+        match source.filter(|at| at.topic == policy.name(Role::Inbox) && !has_own_origin(report)) {
+            Some(at) => self.record_at(&at.topic, at.partition, at.offset).await,
+            None => Ok(None),
         }
     }
 
@@ -157,8 +180,9 @@ fn forward(
     record: Record,
     is_tier: bool,
     starts: &BTreeMap<TopicPartition, i64>,
+    delivered: Option<&Record>,
 ) -> Result<Option<(TopicPartition, Record)>, Error> {
-    let (role, facts) = match is_tier {
+    let (role, mut facts) = match is_tier {
         true => (Role::Inbox, Facts::of(&record)),
         false => match route(
             &record,
@@ -178,6 +202,15 @@ fn forward(
             Route::Ordered => return Ok(None),
         },
     };
+    // No leader delivers this record again, so its letter is the only copy. It needs its origin for a replay.
+    let same = delivered
+        .filter(|delivered| (&delivered.key, &delivered.value) == (&record.key, &record.value));
+    if let Some(earlier) = same
+        .map(Facts::of)
+        .filter(|earlier| earlier.ordered_in.is_none())
+    {
+        facts.origin = facts.origin.or(earlier.origin);
+    }
     let partition = facts.origin.as_ref().map_or(0, |origin| origin.partition);
     let record = Record {
         timestamp: wall_ms(),

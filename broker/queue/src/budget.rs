@@ -14,15 +14,16 @@ use tokio::sync::Notify;
 
 pub(super) use broker_config::available;
 
-/// Part of the machine's memory that bodies may take when `millrace.queue.memory.bytes` is not given.
-const PART_OF_MEMORY: (usize, usize) = (2, 5);
+const SMALL_LIMIT_BYTES: usize = 1 << 30;
 
 /// `millrace.queue.memory.bytes` when it is not given: two fifths of the memory of this machine or
 /// container, RabbitMQ's long-standing high watermark. A small broker gets one fifth, because busy shards keep
 /// copies in Raft's entries and snapshots that do not shrink with the limit.
 pub(crate) fn default_bytes() -> usize {
-    let ((of, parts), memory) = (PART_OF_MEMORY, available::memory_bytes());
-    memory / parts * if memory < 1 << 30 { 1 } else { of }
+    match available::memory_bytes() {
+        memory @ ..SMALL_LIMIT_BYTES => memory / 5,
+        memory => memory / 5 * 2,
+    }
 }
 
 /// The count. Relaxed throughout: a mark passed a moment late does no harm.

@@ -193,7 +193,7 @@ impl FileResolver for Files {
     }
 }
 
-/// The paths that a source text imports. None if the text cannot be parsed.
+/// The paths that a source text imports. Empty if the text cannot be parsed.
 pub fn proto_imports(text: &str) -> Vec<String> {
     let file = read(ROOT, text.trim_start_matches('\u{feff}'));
     file.map(|file| FileDescriptorProto::from(file).dependency)

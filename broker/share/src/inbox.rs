@@ -6,7 +6,8 @@
 //!              ^---------------------------'--> report on the failure topic
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::BuildHasher as _;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ struct Feeder<'a> {
     /// The stored marks lack a report that concerns this partition, or do not exist yet.
     are_marks_due: bool,
     feed: Feed,
+    /// For a ledger's inbox: the undecided deliveries, by the hash of their key and value.
+    by_content: HashMap<u64, i64>,
     /// The id and the epoch.
     producer: (i64, i16),
     sequence: i32,
@@ -212,6 +215,7 @@ impl<'a> Feeder<'a> {
             reports: BTreeMap::new(),
             are_marks_due: true,
             feed: Feed::default(),
+            by_content: HashMap::new(),
             producer,
             sequence: 0,
             followed: None,
@@ -287,6 +291,8 @@ impl<'a> Feeder<'a> {
         let (id, epoch) = self.producer;
         let mut builder = Builder::default().producer(id, epoch, self.sequence);
         let offsets: Vec<i64> = records.iter().map(|(record, _)| record.offset.0).collect();
+        let of_ledger = records.iter().filter(|_| self.is_of_ledger());
+        let contents: Vec<u64> = of_ledger.map(|(record, _)| self.content(record)).collect();
         for (record, deliveries) in records {
             let facts = Facts {
                 origin: Some(Origin {
@@ -311,6 +317,7 @@ impl<'a> Feeder<'a> {
             .leaders
             .append_located(self.inbox.1, batch)
             .await?;
+        self.by_content.extend(contents.into_iter().zip(first.0..));
         (first.0..)
             .zip(offsets)
             .for_each(|(inbox_offset, offset)| self.feed.sent(inbox_offset, offset));
@@ -344,6 +351,7 @@ impl<'a> Feeder<'a> {
         }
         self.read_reports(settings, policy, true).await?;
         let decided = self.feed.decide(committed);
+        self.by_content.retain(|_, delivery| *delivery >= committed);
         let succeeded = decided.iter().filter(|(_, failure)| failure.is_none());
         let succeeded = Vec::from_iter(succeeded.map(|(offset, _)| (*offset, None)));
         outcomes::tell_ledger(self.shares, self.hosted, succeeded).await?;
@@ -438,15 +446,27 @@ impl<'a> Feeder<'a> {
         }
     }
 
-    /// The delivery of a ledger's event whose report has copied the headers and names no source. It must not get a receipt.
+    /// The delivery of a ledger's event whose report names no source. It must not get a receipt.
     fn unnamed_delivery(&self, report: &Record) -> Option<i64> {
         let (facts, own) = (Facts::of(report), self.hosted.partition);
-        let is_own = machine::metadata::contract::is_inbox(own.topic)
-            && facts.ordered_in == Some(own.topic.to_string());
+        if facts.origin.is_none() {
+            return self.by_content.get(&self.content(report)).copied();
+        }
+        let is_own = self.is_of_ledger() && facts.ordered_in == Some(own.topic.to_string());
         let origin = facts
             .origin
             .filter(|origin| is_own && origin.partition == own.partition)?;
         self.feed.delivery_of(origin.offset)
+    }
+
+    fn is_of_ledger(&self) -> bool {
+        machine::metadata::contract::is_inbox(self.hosted.partition.topic)
+    }
+
+    fn content(&self, record: &Record) -> u64 {
+        self.by_content
+            .hasher()
+            .hash_one((&record.key, &record.value))
     }
 
     /// Commits the first unfinished offset on the source, so that the group's lag shows it.

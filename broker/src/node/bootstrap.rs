@@ -4,10 +4,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use broker_auth::Security;
 use broker_management::{self as management, definition};
 use broker_metadata as metadata;
+use machine::metadata::image::Image;
+use serde_json::Value;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -68,14 +70,22 @@ impl Bootstrap {
         if let Some(first) = container.first_users.as_ref().filter(|_| !marker.exists()) {
             self.create_first_users(first.expose(), &marker).await?;
         }
+        if let Some(users) = container.users.as_ref().filter(|_| self.is_first_voter()) {
+            self.import_whole(users.expose()).await?;
+        }
         for file in &container.definitions {
-            definition::load(self.api.clone(), file).await;
+            let is_whole = definition::load(self.api.clone(), file).await;
+            ensure!(
+                is_whole,
+                "a topic permission of {} was left out, or the whole file; the log says why",
+                file.display()
+            );
         }
         self.opened.send_replace(true);
         if let Some(user) = self.security.user_with_default_password() {
             tracing::warn!(
                 user,
-                "a user has the default password, and can log in from other machines; change it with millrace amqpctl change_password"
+                "a user has the default password, and can log in from other machines; change it with rabbitmqctl change_password"
             );
         }
         // Testcontainers waits for these words of RabbitMQ's.
@@ -83,34 +93,45 @@ impl Bootstrap {
         Ok(())
     }
 
-    /// Two brokers that set one password at once would each replace the other's salt.
+    /// Only this broker creates users. Two that set one password at once would each replace the other's salt.
+    fn is_first_voter(&self) -> bool {
+        self.config.voters.first().map(|voter| voter.id) == Some(self.config.node_id)
+    }
+
+    async fn import_whole(&self, definitions: &str) -> Result<()> {
+        let document = definition::Document::read(definitions.as_bytes())?;
+        let imported = definition::load_whole(self.api.clone(), document).await;
+        imported.map_err(|why| anyhow!("cannot create the users of the variables: {why}"))
+    }
+
     async fn create_first_users(&self, definitions: &str, marker: &Path) -> Result<()> {
-        let is_first_voter =
-            self.config.voters.first().map(|voter| voter.id) == Some(self.config.node_id);
-        let mut images = self.metadata.watch();
-        if !is_first_voter {
-            let has_permissions = definitions.contains("\"permissions\"");
-            let created = images.wait_for(|image| match has_permissions {
-                true => image.vhosts.values().any(|of| !of.permissions.is_empty()),
-                false => !image.users.is_empty(),
-            });
-            drop(timeout(FIRST_USERS_TIMEOUT, created).await);
-        } else if self.is_unfinished(definitions) {
-            let document = definition::Document::read(definitions.as_bytes())?;
-            let created = definition::load_whole(self.api.clone(), document).await;
-            created.map_err(|why| anyhow!("cannot create the first users: {why}"))?;
+        let parsed: Value = serde_json::from_str(definitions)?;
+        let name = parsed.pointer("/users/0/name").and_then(Value::as_str);
+        if !self.is_first_voter() {
+            let mut images = self.metadata.watch();
+            drop(
+                timeout(
+                    FIRST_USERS_TIMEOUT,
+                    images.wait_for(|image| has_permissions(image)),
+                )
+                .await,
+            );
+        } else if is_unfinished(&self.metadata.image(), name.unwrap_or_default()) {
+            self.import_whole(definitions).await?;
         }
+        // A marker that a power loss takes away is written again, and the users exist by then.
         let written = std::fs::File::create(marker).and_then(|file| file.sync_all());
         written.with_context(|| format!("cannot write {}", marker.display()))
     }
+}
 
-    /// True for a new cluster, and after a first start that ended between a user and its permissions.
-    fn is_unfinished(&self, definitions: &str) -> bool {
-        let image = self.metadata.image();
-        image
-            .users
-            .keys()
-            .all(|name| definitions.contains(&format!("\"{name}\"")))
-            && image.vhosts.values().all(|of| of.permissions.is_empty())
-    }
+fn has_permissions(image: &Image) -> bool {
+    image.vhosts.values().any(|of| !of.permissions.is_empty())
+}
+
+/// True for a cluster without AMQP users, also after a first start that ended between the default user and its permissions.
+/// A cluster with other users does not get `guest`, which an administrator may have deleted.
+fn is_unfinished(image: &Image, default_user: &str) -> bool {
+    let has_others = image.users.keys().any(|name| **name != *default_user);
+    !has_permissions(image) && (default_user != "guest" || !has_others)
 }

@@ -220,7 +220,9 @@ impl Serving {
         let management = management::Api::new(amqp, survey);
         if let Some(file) = config.setting("millrace.definitions.file") {
             let (api, file) = (management.clone(), PathBuf::from(file));
-            tokio::spawn(async move { management::definition::load(api, &file).await });
+            tokio::spawn(async move {
+                management::definition::load(api, &file).await;
+            });
         }
         let limits = broker_contract::registration::Limits::of(|key, default| {
             config.setting_or(key, default)

@@ -146,7 +146,7 @@ descriptions:
   millrace.amqp.channel.max: Maximum number of channels on one connection.
   millrace.amqp.connections.max: Maximum number of open AMQP connections. A further connection is closed without a reply.
   millrace.amqp.connections.per.ip.max: Maximum number of open AMQP connections from one address.
-  millrace.amqp.consumer.timeout.ms: How long a consumer of a quorum queue may keep a delivery unacknowledged, where no argument or policy sets it. 0 is no limit. Without the key it is 30 minutes.
+  millrace.amqp.consumer.timeout.ms: How long a consumer of a quorum queue may keep a delivery unacknowledged, where no argument or policy sets it. 0 is no limit. Without the key, and for `basic.get`, it is 30 minutes.
   millrace.amqp.consumers.max: Maximum number of consumers on one connection.
   millrace.amqp.contents.bytes: Memory for partly received messages, over all connections. At the limit, the broker reads one connection at a time.
   millrace.amqp.contents.stall.ms: A connection is closed if the client sends less than 64 KiB of a started message in this time.

@@ -253,7 +253,6 @@ class LongChecks(Case):
         broker.restart(is_killed=False)
         self.overtake(broker, dict.fromkeys(patterns, "a"))
 
-    # A message of up to 64 KiB is matched on its worker thread, however long that takes.
     def test_connections_open_while_patterns_are_matched(self):
         broker = self.with_queues([{"allOf": [{"pattern": f"a[ab]{{{count}}}c"} for count in (1000, 1001)]}])
         end = "a" * 1100 + "c"

@@ -394,13 +394,23 @@ class Retries(unittest.TestCase):
         member.handle(1)
         self.assertEqual(member.outcomes(2), [("a", "rejected"), ("b", RECORDED)])
 
-        for name, headers in ("nameless", copied_only), ("bare", lambda _, headers: headers[-1:]):
+        for name, headers in ("nameless", copied_only), ("bare", lambda _, headers: headers[-1:]), ("naked", lambda *_: []):
             ordered = self.member(name, [f"{name}.events"], ordered=True)
             ordered.send("a")
             ordered.handle(1, failing="a", report_headers=headers)
             read(f"{name}.dlq", 1)
             self.assertEqual(ordered.handle(1), "a")
             self.assertEqual(ordered.outcomes(1), [("a", RECORDED)])
+
+    def test_a_report_of_a_retry_without_any_header_gives_no_receipt(self):
+        member = self.member("headless", ["headless"])
+        member.send("a")
+        member.handle(1, failing="a")
+        member.handle(1, failing="a", report_headers=lambda *_: [])
+        member.send("b")
+        member.handle(1, failing="b")
+        member.handle(1)
+        self.assertEqual(member.outcomes(2), [("a", "rejected"), ("b", RECORDED)])
 
     def test_a_bare_report_of_a_replayed_letter_gives_no_receipt_in_an_ordered_group(self):
         member = self.member("stripped", ["stripped.events"], ordered=True, max_attempts=1)

@@ -168,6 +168,15 @@ func TestExpiredLettersAreReplayedInOrderAndFollowOneThatFailsAgain(t *testing.T
 	s.refused("has failed again", "dlq", "replay", s.dlq())
 	s.same("records done", done(), []int{0})
 	s.same("letters", s.reasons(), []string{"1 rejected", "2 expired", "3 expired"})
+
+	// Record 1 fails alone, so its letter lies behind those of 2 and 3.
+	s.millrace(new(job), "dlq", "replay", s.dlq(), "--limit", "1")
+	s.await("dead letters", func() any { return len(s.read(s.dlq())) }, 8)
+	failing.Store(3)
+	s.refused("has failed again", "dlq", "replay", s.dlq())
+	s.await("records done", done, []int{0, 1})
+	s.refused("has failed again", "dlq", "replay", s.dlq())
+	s.same("records done", done(), []int{0, 1, 2})
 	failing.Store(-1)
 	s.millrace(new(job), "dlq", "replay", s.dlq())
 	s.await("records done", done, []int{0, 1, 2, 3})

@@ -12,8 +12,8 @@ use operator_migrate::container::{self, Container, Files, Settings};
 
 struct Disk;
 
-pub(crate) fn is_described() -> bool {
-    container::is_described(&variables())
+pub(crate) fn has_broker_variables() -> bool {
+    container::has_broker_variables(&variables())
 }
 
 /// Logs each setting that is ignored.
@@ -35,10 +35,12 @@ pub(crate) fn config(overrides: &[String]) -> Result<broker::Config> {
     let config = broker::Config::from_settings(container.settings);
     let mut config = config
         .map_err(|invalid| anyhow!("{invalid} (the key a.b is set by the variable KAFKA_A_B)"))?;
+    tracing::info!(directory = %config.log_dir.display(), "configured by variables");
     config.container = Some(broker::config::Container {
         first_users: container
             .first_users
             .map(|all| Secret::new(all.to_string())),
+        users: container.users.map(|all| Secret::new(all.to_string())),
         definitions: container.definitions,
     });
     Ok(config)
@@ -73,7 +75,7 @@ fn read(overrides: &[String]) -> Result<Container> {
         settings.insert(key.trim().to_owned(), value.trim().to_owned());
     }
     container::configure(&variables(), settings, &Disk)
-        .map_err(|refusals| anyhow!(refusals.join("\n")))
+        .map_err(|refusals| anyhow!(refusals.join(". ")))
 }
 
 fn variables() -> BTreeMap<String, String> {

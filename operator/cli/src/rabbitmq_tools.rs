@@ -3,10 +3,12 @@
 use std::ffi::OsString;
 
 /// Each asks whether the node serves clients.
-const HEALTH_VERBS: [&str; 7] = [
+const HEALTH_VERBS: [&str; 9] = [
     "await_startup",
     "check_port_connectivity",
+    "check_port_listener",
     "check_running",
+    "cluster_status",
     "check_virtual_hosts",
     "is_running",
     "node_health_check",

@@ -16,15 +16,17 @@ mod tests;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use listeners::Listeners;
 
 /// Set in the image. Without it, no file is read that no variable names.
 const IMAGE: &str = "MILLRACE_IMAGE";
+/// The image's working directory.
+const OWN_VOLUME: &str = "/var/lib/millrace";
 /// Where the other images keep their data. The first one that is a mount gets the broker's data.
-const VOLUMES: [&str; 8] = [
-    "/var/lib/millrace",
+const VOLUMES: [&str; 11] = [
+    OWN_VOLUME,
     "/var/lib/kafka/data",
     "/var/lib/kafka",
     "/bitnami/kafka",
@@ -32,6 +34,9 @@ const VOLUMES: [&str; 8] = [
     "/var/lib/rabbitmq",
     "/bitnami/rabbitmq/mnesia",
     "/bitnami",
+    "/kafka",
+    "/tmp/kraft-combined-logs",
+    "/tmp/kafka-logs",
 ];
 /// Within a volume of another image, so that the other broker's files stay as they are.
 const FOLDER: &str = "millrace";
@@ -54,6 +59,8 @@ pub struct Container {
     pub settings: Settings,
     /// Definitions with the users of a new cluster. They hold passwords.
     pub first_users: Option<Value>,
+    /// Definitions with the users of Kafka's variables, for each start.
+    pub users: Option<Value>,
     pub definitions: Vec<PathBuf>,
     /// Each names a variable, a key or a file, and says why it is ignored.
     pub ignored: Vec<(String, &'static str)>,
@@ -66,12 +73,11 @@ struct Reading<'a> {
     files: &'a dyn Files,
     is_image: bool,
     container: Container,
-    users: Vec<Value>,
     refusals: Vec<String>,
 }
 
 /// Whether these variables describe a broker.
-pub fn is_described(variables: &BTreeMap<String, String>) -> bool {
+pub fn has_broker_variables(variables: &BTreeMap<String, String>) -> bool {
     let mut names = variables.keys();
     names.any(|name| name == IMAGE || name.starts_with("KAFKA_") || name.starts_with("RABBITMQ_"))
 }
@@ -92,7 +98,6 @@ pub fn configure(
         variables: given,
         files,
         container: Container::default(),
-        users: Vec::new(),
         refusals: Vec::new(),
     };
     let kafka = kafka::read(&mut reading, overrides);
@@ -109,10 +114,13 @@ pub fn configure(
         reading.note("Kafka and the schema registry ask for no login, so they listen on loopback only; set KAFKA_ADVERTISED_LISTENERS to open them");
     }
     if hides_amqp {
-        reading.note("AMQP, the console and the schema registry listen on loopback only, because Kafka is protected; set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS to open the first two");
+        reading.note("AMQP, the console and the schema registry listen on loopback only, because Kafka is protected; set RABBITMQ_DEFAULT_USER and RABBITMQ_DEFAULT_PASS to open AMQP and the console");
     }
     reading.choose_directory();
-    reading.finish(rabbitmq.first_definitions)
+    match reading.refusals.is_empty() {
+        true => Ok(reading.container),
+        false => Err(reading.refusals),
+    }
 }
 
 impl Reading<'_> {
@@ -160,7 +168,7 @@ impl Reading<'_> {
     }
 
     /// A key that is set already stays.
-    fn default(&mut self, key: &str, value: impl Into<String>) {
+    fn set_default(&mut self, key: &str, value: impl Into<String>) {
         let entry = self.container.settings.entry(key.to_owned());
         entry.or_insert_with(|| value.into());
     }
@@ -178,47 +186,43 @@ impl Reading<'_> {
             .push(format!("{name} cannot be obeyed: {why}"));
     }
 
+    /// A mounted volume wins over a directory of the variables that is on none.
     fn choose_directory(&mut self) {
         let given = ["log.dirs", "log.dir"].map(|key| self.container.settings.remove(key));
-        let mut mounts = VOLUMES
-            .into_iter()
-            .filter(|path| self.is_image && self.files.is_mount(Path::new(path)));
-        let mount = mounts.next();
-        let foreign = mount.filter(|mount| Some(mount) != VOLUMES.first());
-        let Some(parent) = given
-            .into_iter()
-            .flatten()
-            .next()
-            .or_else(|| foreign.map(str::to_owned))
-        else {
-            return self.default("log.dirs", "data");
+        let given = given.into_iter().flatten().next();
+        let given = given.as_deref().and_then(|all| all.split(',').next());
+        let is_mount =
+            |path: &Path| self.is_image && path.parent().is_some() && self.files.is_mount(path);
+        let on_volume = given.filter(|path| Path::new(path).ancestors().any(is_mount));
+        let volume =
+            on_volume.or_else(|| VOLUMES.into_iter().find(|path| is_mount(Path::new(path))));
+        if self.is_image && volume.is_none() {
+            self.note(format!("the data is on no volume, and is lost with the container; mount one at {OWN_VOLUME}"));
+        }
+        let Some(parent) = volume.or(given).filter(|parent| *parent != OWN_VOLUME) else {
+            return self.set_default("log.dirs", "data");
         };
-        let entries = self.files.entries(Path::new(&parent)).unwrap_or_default();
-        let is_own = |path: &PathBuf| {
-            [FOLDER, "lost+found", "config", "data", "mnesia"]
-                .iter()
-                .any(|name| path.ends_with(name))
-        };
-        if !entries.iter().all(is_own) {
+        let entries = self.files.entries(Path::new(parent)).unwrap_or_default();
+        let known = [
+            FOLDER,
+            "lost+found",
+            "config",
+            "data",
+            "mnesia",
+            "kafka",
+            "rabbitmq",
+        ];
+        if !entries
+            .iter()
+            .all(|path| known.iter().any(|name| path.ends_with(name)))
+        {
             self.note(format!(
                 "the files in {parent} are not read, so this broker starts without their messages"
             ));
         }
-        self.default(
+        self.set_default(
             "log.dirs",
             format!("{}/{FOLDER}", parent.trim_end_matches('/')),
         );
-    }
-
-    fn finish(mut self, definitions: Option<Value>) -> Result<Container, Vec<String>> {
-        if !self.refusals.is_empty() {
-            return Err(self.refusals);
-        }
-        if !self.users.is_empty() {
-            let mut all = definitions.unwrap_or_else(|| json!({}));
-            all["users"] = self.users.into();
-            self.container.first_users = Some(all);
-        }
-        Ok(self.container)
     }
 }

@@ -25,6 +25,7 @@ mod rabbitmq_cluster;
 mod remainder;
 mod resource;
 mod routing;
+mod shape;
 mod stated;
 mod strimzi;
 #[cfg(test)]
@@ -120,7 +121,7 @@ fn collect(documents: Vec<Document>, options: &Options) -> Result<Collected<'_>,
     // Users need their Secrets, permissions their users, queues the default type of their virtual host, and a Kafka its pools.
     resources.sort_by_key(|resource| match resource.kind() {
         (_, "Secret" | "KafkaNodePool") => 0,
-        (_, "User" | "Vhost" | "Kafka") => 1,
+        (_, "User" | "Vhost" | "Kafka" | "RabbitmqCluster" | rabbitmq_cluster::FILE_KIND) => 1,
         _ => 2,
     });
     let mut all = Collected::new(options, resource::common_namespace(&resources));

@@ -19,7 +19,7 @@ const WORDS: [&str; 14] = [
 
 pub(crate) const UNKNOWN: &str = "it seems to ask for protection, and has no counterpart here; correct its spelling, or remove it";
 
-pub(crate) fn may_ask(name: &str) -> bool {
+pub(crate) fn looks_like_security_setting(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let mut parts = name.split(|c: char| !c.is_ascii_alphanumeric());
     parts.any(|part| {
@@ -42,14 +42,14 @@ mod tests {
             "KAFKA_KEYSTORE",
             "RABBITMQ_PASSWORD",
         ] {
-            assert!(super::may_ask(name), "{name}");
+            assert!(super::looks_like_security_setting(name), "{name}");
         }
         for name in [
             "KAFKA_ORACLE_URL",
             "bypass_cache",
             "message_store_shutdown_timeout",
         ] {
-            assert!(!super::may_ask(name), "{name}");
+            assert!(!super::looks_like_security_setting(name), "{name}");
         }
     }
 }

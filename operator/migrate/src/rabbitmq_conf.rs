@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use super::protection;
 
 /// A lower limit would leave no room for the next file of the write-ahead log.
@@ -21,23 +23,40 @@ const SAME_VALUE: [(&str, &str); 8] = [
     ("max_message_size", "millrace.amqp.message.max.bytes"),
 ];
 
-/// Of the keys whose meaning depends on how the broker is run.
-const DEPLOYMENT_PREFIXES: [&str; 14] = [
+/// The keys whose meaning depends on how the broker is run. One with a dot at its end is a prefix.
+const DEPLOYMENT_KEYS: [&str; 21] = [
     "cluster_formation.classic_config.nodes.",
     "cluster_formation.peer_discovery_backend",
     "default_pass",
-    "default_permissions.",
+    "default_permissions.configure",
+    "default_permissions.read",
+    "default_permissions.write",
     "default_user",
+    "default_user_tags.",
     "default_vhost",
     "definitions.local.path",
-    "listeners.",
+    "listeners.ssl",
+    "listeners.ssl.",
+    "listeners.tcp",
+    "listeners.tcp.",
     "load_definitions",
     "loopback_users",
+    "loopback_users.",
     "management.load_definitions",
     "management.ssl.",
     "management.tcp.",
     "ssl_options.",
 ];
+/// A key that begins like one of those above is probably that key misspelt.
+const MISSPELT_PREFIXES: [&str; 5] = [
+    "default_perm",
+    "default_user",
+    "listeners",
+    "load_def",
+    "loopback",
+];
+pub(crate) const ERLANG_TERMS: &str =
+    "Erlang terms are not read, and may ask for protection; move the settings to rabbitmq.conf";
 
 pub(crate) type Keys = BTreeMap<String, String>;
 
@@ -58,7 +77,11 @@ pub(crate) enum Meaning {
 /// The number of the first line that is not `key = value`.
 pub(crate) fn parse(text: &str) -> Result<Keys, usize> {
     let mut keys = Keys::new();
-    let lines = text.trim_start_matches('\u{feff}').lines().map(str::trim);
+    let lines = text
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .flat_map(|line| line.split('\r'))
+        .map(str::trim);
     for (number, line) in (1_usize..).zip(lines) {
         if line.is_empty() || line.starts_with('#') {
             continue;
@@ -107,15 +130,27 @@ pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
     use Meaning::{Deployment, Ignored, Refused, Setting};
     let has = |prefix: &str| key.starts_with(prefix);
     let size = |key| {
-        bytes(value).map_or(Refused("it is no size, such as 2GB or 512MiB"), |bytes| {
-            Setting(key, bytes.to_string())
-        })
+        bytes(value).map_or(
+            Refused("the value must be a size, such as 2GB or 512MiB"),
+            |bytes| Setting(key, bytes.to_string()),
+        )
     };
     match (key, value) {
         ("channel_max", "0") => Setting("millrace.amqp.channel.max", u16::MAX.to_string()),
         ("channel_max", _) => Setting("millrace.amqp.channel.max", value.to_owned()),
         ("connection_max", "infinity") => {
             Setting("millrace.amqp.connections.max", i32::MAX.to_string())
+        }
+        ("consumer_timeout", "undefined" | "false" | "infinity") => {
+            Setting("millrace.amqp.consumer.timeout.ms", "0".to_owned())
+        }
+        ("frame_max", "0") => Ignored("a frame always has a limit here"),
+        ("listeners.tcp" | "listeners.ssl" | "loopback_users", _) if value != "none" => {
+            Refused("without a name after it, this key takes only none")
+        }
+        ("loopback_users.guest", _) => Deployment,
+        (_, "true") if has("loopback_users.") => {
+            Refused("only guest can be kept to loopback; remove the key, or that user")
         }
         ("consumer_timeout", _) => Setting("millrace.amqp.consumer.timeout.ms", value.to_owned()),
         ("disk_free_limit.absolute", _)
@@ -159,7 +194,7 @@ pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
         _ if has("auth_mechanisms.") => {
             Ignored("PLAIN and AMQPLAIN are always offered, and EXTERNAL with a client certificate")
         }
-        _ if has("default_users.") => Ignored("put these users into the definitions"),
+        _ if has("default_users.") => Refused("put these users into the definitions"),
         (_, "true") if has("management.restrictions.") => {
             Refused("the management API has no such restriction; withhold the tags that allow it")
         }
@@ -170,10 +205,16 @@ pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
             Ignored("this protocol is not served")
         }
         _ if ["log.", "prometheus."].into_iter().any(has) => Ignored("it has no counterpart"),
-        _ if DEPLOYMENT_PREFIXES.into_iter().any(has) => Deployment,
+        _ if DEPLOYMENT_KEYS
+            .into_iter()
+            .any(|known| known == key || (known.ends_with('.') && has(known))) =>
+        {
+            Deployment
+        }
+        _ if MISSPELT_PREFIXES.into_iter().any(has) => Refused(protection::UNKNOWN),
         _ => match SAME_VALUE.iter().find(|(theirs, _)| *theirs == key) {
             Some((_, ours)) => Setting(ours, value.to_owned()),
-            None if protection::may_ask(key)
+            None if protection::looks_like_security_setting(key)
                 && !matches!(value, "false" | "none")
                 && !key.ends_with("_timeout")
                 && !has("num_acceptors.") =>
@@ -193,6 +234,27 @@ pub(crate) fn refuses_passwords(keys: &Keys) -> bool {
 
 pub(crate) const NEEDS_PASSWORDS: &str =
     "logins by password cannot be turned off; add PLAIN, and give the users no password";
+
+/// Whether a listener on `HOST:PORT` or `PORT` leaves some addresses of the machine out.
+pub(crate) fn is_bound(address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or("", |(host, _)| host);
+    !matches!(host.trim_matches(['[', ']']), "" | "0.0.0.0" | "::")
+}
+
+pub(crate) fn has_tls(keys: &Keys) -> bool {
+    keys.keys()
+        .any(|key| key.starts_with("listeners.ssl.") || key == "management.ssl.port")
+}
+
+/// The virtual host of the default user, with its three patterns.
+pub(crate) fn default_permission(keys: &Keys) -> Value {
+    let get = |key: &str, default: &'static str| keys.get(key).map_or(default, String::as_str);
+    let mut permission = json!({ "vhost": get("default_vhost", "/") });
+    for action in ["configure", "write", "read"] {
+        permission[action] = get(&format!("default_permissions.{action}"), ".*").into();
+    }
+    permission
+}
 
 pub(crate) fn default_tags(keys: &Keys) -> Vec<&str> {
     let stated = Vec::from_iter(below(keys, "default_user_tags."));

@@ -170,7 +170,7 @@ impl Found {
     fn read(&mut self, sources: &Sources) -> Result<(), Error> {
         let mut judge = resource::Judge::default();
         let mut bytes = 0;
-        for file in sources.files(&mut self.warnings)? {
+        for file in sources.files(&[], &mut self.warnings)? {
             let text = source::text(&file, &mut self.warnings)?;
             let parsed = document::parse(source::name(&file), &text, &mut self.warnings);
             let documents = parsed.unwrap_or_else(|problem| {

@@ -13,6 +13,9 @@ use super::Effect::{Reads, Writes};
 use super::footprint::{exchange_target, group_uses, permission_use, queue_target, topic_target};
 use super::{Name, Use, check};
 
+/// No client can declare this name. Without an argument, a policy could name an exchange.
+const NO_EXCHANGE: &str = "amq.outside-tenant";
+
 /// The ACLs that a user of a tenant loses, and the change of its tags, permissions and bounds.
 pub(crate) fn of_user(
     cluster: &BrokerCluster,
@@ -119,24 +122,14 @@ pub(crate) fn of_queue(
     queue: &Queue,
 ) -> Option<Arguments> {
     let read = source_of(queue)?;
-    let in_effect = crate::plan::queue::effective(queue);
-    if check(cluster, namespace, &read).is_ok() || !in_effect.contains_key("x-dead-letter-exchange")
-    {
-        return None;
-    }
+    check(cluster, namespace, &read).err()?;
     let mut overrides = queue.overrides.clone();
-    let removed = [
-        "x-dead-letter-exchange",
-        "x-dead-letter-routing-key",
-        "x-dead-letter-strategy",
-        "x-message-ttl",
-    ];
-    let removed = removed
-        .into_iter()
-        .filter(|name| in_effect.contains_key(*name));
-    overrides.extend(removed.map(|name| (name.to_owned(), Value::Null)));
-    overrides.insert("x-overflow".to_owned(), "reject-publish".into());
-    Some(overrides)
+    overrides.extend([
+        ("x-dead-letter-exchange".to_owned(), NO_EXCHANGE.into()),
+        ("x-message-ttl".to_owned(), Value::Null),
+        ("x-overflow".to_owned(), "reject-publish".into()),
+    ]);
+    (overrides != queue.overrides).then_some(overrides)
 }
 
 /// The uses by which a contract affects other objects.

@@ -182,7 +182,7 @@ fn a_queue_passes_on_no_record_of_a_topic_outside_its_tenant() {
         let queue = serde_json::from_value(queue).unwrap();
         revocation::of_queue(&cluster(), "shop", &queue).map(|overrides| json!(overrides))
     };
-    let stopped = json!({ "x-dead-letter-exchange": null, "x-message-ttl": null, "x-overflow": "reject-publish" });
+    let stopped = json!({ "x-dead-letter-exchange": "amq.outside-tenant", "x-message-ttl": null, "x-overflow": "reject-publish" });
     assert_eq!(overrides("hr.public.a", json!({})), None);
     assert_eq!(overrides("hr.pay", json!({})), Some(stopped.clone()));
     assert_eq!(overrides("hr.pay", stopped), None);

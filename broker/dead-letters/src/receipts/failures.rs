@@ -35,27 +35,17 @@ impl Failures {
     }
 
     /// `source` is the delivery that the report names, `copied` are the facts that it has copied, and `moved` is its retry or its dead letter.
+    /// `delivered` is the record at `source`, if the report lacks that record's headers.
     pub(crate) async fn add(
         &mut self,
         letters: &DeadLetters,
         source: Option<&Origin>,
         copied: &Facts,
         moved: &Record,
+        delivered: Option<Record>,
     ) -> Result<(), Error> {
         let facts = Facts::of(moved);
         let is_unreadable = facts.cause == Some(Cause::Unreadable);
-        let of_retry = source.filter(|source| {
-            (self.retry_inbox.as_ref()).is_some_and(|retries| *retries.name == *source.topic)
-        });
-        // A report without the record's headers still names its delivery, and the delivered record has them.
-        let delivered = match of_retry.filter(|_| is_unreadable) {
-            Some(at) => {
-                letters
-                    .record_at(&at.topic, at.partition, at.offset)
-                    .await?
-            }
-            None => None,
-        };
         let of_delivered = delivered.as_ref().map(Facts::of);
         let copied = of_delivered.as_ref().unwrap_or(copied);
         // An ordered group delivers the record again.
@@ -66,12 +56,18 @@ impl Failures {
         let origin = of_delivered.as_ref().unwrap_or(&facts).origin.as_ref();
         let moved = delivered.as_ref().unwrap_or(moved);
         let attempt = match is_unreadable {
-            true => copied.attempts.unwrap_or(0),
-            false => facts.attempts.map_or(0, |failed| failed.max(1) - 1),
+            true => copied
+                .attempts
+                .map_or(Failure::ANY_ATTEMPT, i16::unsigned_abs),
+            false => facts
+                .attempts
+                .map_or(0, |failed| failed.max(1) - 1)
+                .unsigned_abs(),
         };
         // The first rejection has freed the key. A later copy of the event may hold it now.
         let holds_key = !origin.is_some_and(|origin| is_replayed(moved, origin));
-        let cause = facts.cause.filter(|_| holds_key);
+        let may_be_retried = is_unreadable && self.is_ordered;
+        let cause = facts.cause.filter(|_| holds_key && !may_be_retried);
         for (ledger, failures) in &mut self.ledgers {
             if origin.is_some_and(|origin| origin.topic != ledger.inbox()) {
                 continue;
@@ -98,7 +94,7 @@ impl Failures {
             failures.extend(event.map(|event| Failure {
                 event,
                 place,
-                attempt: attempt.unsigned_abs(),
+                attempt,
                 rejection: cause.map(|cause| cause.name().to_owned()),
             }));
         }

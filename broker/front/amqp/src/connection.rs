@@ -143,7 +143,7 @@ async fn open(
         replies: None,
         operations: FuturesUnordered::new(),
         declares: 0,
-        waiting_bytes: crate::share::Share::of(&front.waiting_bytes),
+        waiting_bytes: crate::memory_charge::MemoryCharge::of(&front.waiting_bytes),
         blocked: false,
         leaving: None,
         input_cut: false,
@@ -186,7 +186,7 @@ struct Connection {
     /// Operations that may make a queue of the connection's own.
     declares: usize,
     /// What waits behind operations, over all channels.
-    waiting_bytes: crate::share::Share,
+    waiting_bytes: crate::memory_charge::MemoryCharge,
     /// The client knows that it is blocked, or would if it wanted to.
     blocked: bool,
     /// The client has closed the connection.

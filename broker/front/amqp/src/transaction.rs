@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use broker_queue::{Outcome, Receipt};
 
 use super::Front;
+use super::memory_charge::MemoryCharge;
 use super::publish::Routed;
-use super::share::Share;
 
 /// Why a transaction cannot go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -33,7 +33,7 @@ pub(super) struct Transaction {
     pub(super) publishes: Vec<Routed>,
     pub(super) settles: Vec<(Vec<(u64, Receipt)>, Outcome)>,
     bytes: usize,
-    share: Option<Share>,
+    charge: Option<MemoryCharge>,
     /// Sequence numbers given to publishes so far; they go on over commits.
     last_seq: u64,
     /// Publishes of the commit under way that no queue has answered for yet.
@@ -62,10 +62,11 @@ impl Transaction {
         if bytes > max {
             return Err(Error::TooLarge { bytes, max });
         }
-        let share = (self.share).get_or_insert_with(|| Share::of(&front.uncommitted_bytes));
-        share.add(size_of::<Routed>() + publish.message.memory_bytes());
+        let charge =
+            (self.charge).get_or_insert_with(|| MemoryCharge::of(&front.uncommitted_bytes));
+        charge.add(size_of::<Routed>() + publish.message.memory_bytes());
         let max = (max + max / 2).max(front.queues.memory_bytes_max() / 2);
-        if share.total() > max {
+        if charge.total() > max {
             return Err(Error::BrokerFull { max });
         }
         self.bytes = bytes;
@@ -75,7 +76,7 @@ impl Transaction {
 
     /// Takes the publishes out for a commit.
     pub(super) fn begin_commit(&mut self) -> Vec<Routed> {
-        (self.bytes, self.share) = (0, None);
+        (self.bytes, self.charge) = (0, None);
         self.committing = true;
         self.refused = false;
         std::mem::take(&mut self.publishes)
@@ -111,7 +112,7 @@ impl Transaction {
     /// Forgets everything; the settlements go back to the channel.
     pub(super) fn roll_back(&mut self) -> Vec<(u64, Receipt)> {
         self.publishes.clear();
-        (self.bytes, self.share) = (0, None);
+        (self.bytes, self.charge) = (0, None);
         let settles = std::mem::take(&mut self.settles);
         settles.into_iter().flat_map(|(taken, _)| taken).collect()
     }

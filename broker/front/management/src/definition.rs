@@ -55,7 +55,7 @@ async fn export(_: Administrator, State(api): State<Api>) -> Json<Value> {
         }
     }
     let vhosts = image.vhosts.iter();
-    let vhosts = vhosts.map(|(name, vhost)| vhost::definition(name, vhost));
+    let vhosts = vhosts.map(|(name, vhost)| vhost::definition(&api, name, vhost));
     let users = user::known(&api).await;
     let cluster = json!({
         "rabbit_version": config.version,
@@ -80,7 +80,7 @@ async fn export_vhost(
 ) -> Result<Json<Value>, Failure> {
     let (_, vhost) = api.enter(&visitor, &name)?;
     let version = &api.front.config.version;
-    let definition = vhost::definition(&name, &vhost);
+    let definition = vhost::definition(&api, &name, &vhost);
     let about = json!({
         "product_name": api.front.config.product,
         "product_version": version,

@@ -106,7 +106,7 @@ async fn overview(scope: Scope, State(api): State<Api>) -> Json<Value> {
         "enable_queue_totals": false,
         "statistics_db_event_queue": 0,
         "exchange_types": exchange::types(),
-        "default_queue_type": "classic",
+        "default_queue_type": api.front.config.default_queue_type.as_deref().unwrap_or("classic"),
         "is_op_policy_updating_enabled": true,
         "listeners": listener::all(&api, image),
         "contexts": [],

@@ -82,15 +82,21 @@ fn shown(
         "message_stats": totals.traffic(),
         "protected_from_deletion": vhost.about.get(protection::MARK).is_some_and(|mark| json::of(mark) == true),
     });
-    merge(merge(definition(name, vhost), totals.messages()), activity)
+    merge(
+        merge(definition(api, name, vhost), totals.messages()),
+        activity,
+    )
 }
 
 /// What was said of it.
-pub(super) fn definition(name: &str, vhost: &Vhost) -> Value {
+pub(super) fn definition(api: &Api, name: &str, vhost: &Vhost) -> Value {
     let about = json::object(&vhost.about);
     let told = |name: &str, otherwise: Value| about.get(name).cloned().unwrap_or(otherwise);
     let (description, tags) = (told("description", json!("")), told("tags", json!([])));
-    let queues = told("default_queue_type", json!("classic"));
+    let queues = told(
+        "default_queue_type",
+        json!(api.front.config.queue_type_in(vhost).unwrap_or("classic")),
+    );
     let mut metadata =
         json!({ "description": description, "tags": tags, "default_queue_type": queues });
     if let Some(mark) = about.get(protection::MARK) {

@@ -44,6 +44,11 @@ pub struct Retry {
     pub event: Event,
 }
 
+impl Failure {
+    /// The attempt of a report that names neither its delivery nor its attempt. It stands for the next commit without another failure.
+    pub const ANY_ATTEMPT: u16 = u16::MAX - 2;
+}
+
 impl Place {
     /// The ledger's own inbox.
     pub const INBOX: [u8; 4] = *b"inbx";
@@ -181,7 +186,9 @@ impl Ledger {
     ) {
         let has_failures = store.get(&HAS_FAILURES).is_some();
         for (place, attempt, event) in deliveries {
-            let mut keys = [place.key(), attempt_key(event, attempt)].into_iter();
+            let of_attempts =
+                [attempt, Failure::ANY_ATTEMPT].map(|attempt| attempt_key(event, attempt));
+            let mut keys = [place.key()].into_iter().chain(of_attempts);
             match keys.find(|key| has_failures && store.get(key).is_some()) {
                 Some(key) => self.put(store, key, None),
                 None => self.record(store, event, now_ms),

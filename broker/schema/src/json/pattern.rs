@@ -25,6 +25,8 @@ pub(super) struct Pattern {
 #[derive(Default)]
 pub(super) struct Collector {
     indexes: BTreeMap<String, usize>,
+    /// The index of each use.
+    uses: Vec<usize>,
     set: Arc<Set>,
 }
 
@@ -32,6 +34,7 @@ pub(super) struct Collector {
 #[derive(Debug, Default)]
 pub(super) struct Set {
     texts: OnceLock<Vec<String>>,
+    uses: OnceLock<Vec<usize>>,
     compiled: OnceLock<Compiled>,
 }
 
@@ -61,9 +64,11 @@ pub(super) enum Unchecked {
 impl Collector {
     pub(super) fn pattern(&mut self, text: &str) -> Pattern {
         let next = self.indexes.len();
+        let index = *self.indexes.entry(text.to_owned()).or_insert(next);
+        self.uses.push(index);
         Pattern {
             text: text.to_owned(),
-            index: *self.indexes.entry(text.to_owned()).or_insert(next),
+            index,
             set: Arc::clone(&self.set),
         }
     }
@@ -73,6 +78,7 @@ impl Collector {
         texts.sort_unstable_by_key(|(_, index)| *index);
         let texts = texts.into_iter().map(|(text, _)| text);
         self.set.texts.get_or_init(|| texts.collect());
+        self.set.uses.get_or_init(|| self.uses);
         self.set
     }
 }
@@ -84,8 +90,9 @@ impl Set {
     }
 
     pub(super) fn weight(&self) -> usize {
-        let matchers = self.compiled().matchers.iter().flatten();
-        matchers.map(Matcher::weight).sum()
+        let uses = self.uses.get().into_iter().flatten();
+        let used = uses.filter_map(|index| self.compiled().matchers.get(*index));
+        used.flatten().map(Matcher::weight).sum()
     }
 
     /// The first pattern that gives no answer for any string, with the reason.

@@ -14,7 +14,7 @@ use crate::runtime;
 pub(crate) struct Args {
     /// Properties file: key=value lines, or any file in Java's properties format [default: the variables of
     /// Kafka's and RabbitMQ's images]
-    #[arg(long, required = !crate::container::is_described())]
+    #[arg(long, required = !crate::container::has_broker_variables())]
     config: Option<PathBuf>,
     /// A key=value that goes over the file's; may be given more than once
     #[arg(long = "override", value_name = "KEY=VALUE")]

@@ -130,7 +130,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
                 return show(format, &all, |all| table(all));
             }
             let found = registry.register(&source.subject, &source.body()?).await;
-            let found = found.map_err(with_flags)?;
+            let found = found.map_err(with_reference_hint)?;
             show(format, &found, |found| table(std::slice::from_ref(found)))
         }
         Verb::Check(source) => check(&registry, format, &source).await,
@@ -160,7 +160,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
 }
 
 /// The registry's advice does not know this command's flags.
-fn with_flags(error: anyhow::Error) -> anyhow::Error {
+fn with_reference_hint(error: anyhow::Error) -> anyhow::Error {
     match format!("{error:#}") {
         text if text.contains("add a reference") => {
             anyhow::anyhow!("{text} (give --root FOLDER to follow the imports, or --reference)")
@@ -190,7 +190,9 @@ async fn list(registry: &Registry, subject: Option<String>) -> Result<Vec<Versio
 async fn check(registry: &Registry, format: Format, source: &Source) -> Result<()> {
     match source.files()? {
         Some(files) => tree::check(registry, &files, source.language()?).await?,
-        None => check_one(registry, source).await.map_err(with_flags)?,
+        None => check_one(registry, source)
+            .await
+            .map_err(with_reference_hint)?,
     }
     let (file, subject) = (source.file.display(), &source.subject);
     done(

@@ -43,7 +43,7 @@ impl Variables {
             let voters = controllers
                 .split(',')
                 .map(|one| one.rsplit_once(':').map_or(one, |(voter, _)| voter));
-            reading.default("controller.quorum.voters", Vec::from_iter(voters).join(","));
+            reading.set_default("controller.quorum.voters", Vec::from_iter(voters).join(","));
         }
         let has_sasl = listeners
             .iter()
@@ -68,6 +68,18 @@ impl Variables {
     }
 
     fn add_users(&self, reading: &mut Reading<'_>) {
+        reading.set_default(
+            "sasl.enabled.mechanisms",
+            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        );
+        let mut keys = reading.container.settings.keys();
+        // The default user is only for a broker that would have no user at all.
+        if self.users.is_none()
+            && self.passwords.is_none()
+            && keys.any(|key| key.ends_with("sasl.jaas.config"))
+        {
+            return;
+        }
         let items = |list: &Option<String>, default: &str| {
             let items = list.as_deref().unwrap_or(default).split([',', ';', ' ']);
             Vec::from_iter(items.filter(|item| !item.is_empty()).map(str::to_owned))
@@ -82,15 +94,10 @@ impl Variables {
                 "KAFKA_CLIENT_PASSWORDS must have one password for each user",
             );
         }
-        for (name, password) in names.iter().zip(passwords) {
-            reading
-                .users
-                .push(json!({ "name": name, "password": password, "tags": [] }));
-        }
-        reading.default(
-            "sasl.enabled.mechanisms",
-            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-        );
+        let users = names.iter().zip(passwords);
+        let users =
+            users.map(|(name, password)| json!({ "name": name, "password": password, "tags": [] }));
+        reading.container.users = Some(json!({ "users": Vec::from_iter(users) }));
     }
 
     fn add_tls<'a>(&self, reading: &mut Reading<'_>, listeners: impl Iterator<Item = &'a str>) {
@@ -106,7 +113,7 @@ impl Variables {
                 .or_else(|| get("KAFKA_TLS_CLIENT_AUTH"))
                 .or_else(|| reading.get("ssl.client.auth"));
             let client_auth = client_auth.unwrap_or("required").to_owned();
-            reading.default(
+            reading.set_default(
                 &format!(
                     "listener.name.{}.ssl.client.auth",
                     name.to_ascii_lowercase()
@@ -115,7 +122,7 @@ impl Variables {
             );
         }
         if let Some(path) = get("KAFKA_TLS_TRUSTSTORE_FILE") {
-            reading.default("ssl.truststore.location", path);
+            reading.set_default("ssl.truststore.location", path);
         }
         if reading
             .get("ssl.keystore.location")
@@ -139,7 +146,7 @@ impl Variables {
                 .iter()
                 .map(|folder| format!("{folder}/{file}"));
             if let Some(path) = paths.find(|path| reading.files.text(Path::new(path)) != Ok(None)) {
-                reading.default(key, path);
+                reading.set_default(key, path);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The users of the JAAS file that `KAFKA_OPTS` names.
+//! The users of the JAAS file that `KAFKA_OPTS` names, or that is mounted for Bitnami's image.
 
 use std::path::Path;
 
@@ -6,21 +6,26 @@ use super::Reading;
 
 const VARIABLE: &str = "KAFKA_OPTS";
 const OPTION: &str = "-Djava.security.auth.login.config=";
+const MOUNTED: [&str; 2] = [
+    "/bitnami/kafka/config/kafka_jaas.conf",
+    "/opt/bitnami/kafka/config/kafka_jaas.conf",
+];
 
-pub(super) fn read(reading: &mut Reading<'_>, options: &str, has_sasl: bool) {
-    let words = options
-        .split_whitespace()
-        .map(|word| word.trim_matches(['"', '\'']));
-    let path = words
-        .filter_map(|word| word.strip_prefix(OPTION))
-        .next_back();
-    let Some(path) = path.filter(|_| has_sasl) else {
-        return reading.ignore(VARIABLE, "the broker runs no JVM");
+pub(super) fn read(reading: &mut Reading<'_>, options: Option<&str>, has_sasl: bool) {
+    let words = options.unwrap_or_default().split_whitespace();
+    let mut paths = words.filter_map(|word| word.trim_matches(['"', '\'']).strip_prefix(OPTION));
+    let text = match paths.next_back().filter(|_| has_sasl) {
+        Some(path) => reading.required_text(VARIABLE, Path::new(path.trim_start_matches('='))),
+        None => {
+            if options.is_some() {
+                reading.ignore(VARIABLE, "the broker runs no JVM");
+            }
+            let is_read = has_sasl && reading.is_image;
+            let mut mounted = MOUNTED.into_iter().filter(|_| is_read);
+            mounted.find_map(|path| reading.text(path, Path::new(path)))
+        }
     };
-    let Some(text) = reading.required_text(VARIABLE, Path::new(path.trim_start_matches('=')))
-    else {
-        return;
-    };
+    let text = text.unwrap_or_default();
     for (section, module) in modules(&text) {
         // A section LISTENER.KafkaServer holds for that listener alone.
         let key = match section.strip_suffix("KafkaServer") {
@@ -30,7 +35,7 @@ pub(super) fn read(reading: &mut Reading<'_>, options: &str, has_sasl: bool) {
         };
         let class = module.split_whitespace().next().unwrap_or_default();
         if class.ends_with("PlainLoginModule") {
-            reading.default(&key, module);
+            reading.set_default(&key, module);
         } else if !class.ends_with("ScramLoginModule") && !class.ends_with("OAuthBearerLoginModule")
         {
             reading.refuse(VARIABLE, "its JAAS file has a login module that is not provided; use PlainLoginModule or ScramLoginModule");

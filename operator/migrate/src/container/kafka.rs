@@ -6,7 +6,7 @@ use api::config::{Scope, catalogue, protection};
 
 use super::listeners::Listeners;
 use super::{Reading, Settings, bitnami, jaas};
-use crate::protection::{UNKNOWN, may_ask};
+use crate::protection::{UNKNOWN, looks_like_security_setting};
 
 const MOUNTED: [&str; 3] = [
     "/mnt/shared/config/server.properties",
@@ -69,18 +69,18 @@ pub(super) fn read(reading: &mut Reading<'_>, overrides: Settings) -> Kafka {
         read_variable(reading, &name, value.trim());
     }
     reading.container.settings.extend(overrides);
-    let listeners = Listeners::of(&reading.container.settings).of_kafka();
+    let all = Listeners::of(&reading.container.settings);
+    let listeners = all.of_kafka();
     let has_sasl = listeners
         .iter()
         .any(|(_, protocol)| protocol.starts_with("SASL_"));
+    jaas::read(reading, options.as_deref(), has_sasl);
     of_bitnami.apply(reading, &listeners, is_bitnami);
-    if let Some(options) = options {
-        jaas::read(reading, &options, has_sasl);
-    }
     let mut settings = reading.container.settings.iter();
     Kafka {
         has_listeners: !listeners.is_empty(),
-        is_protected: settings.any(|(key, value)| protection::asked_for(key, value).is_some()),
+        is_protected: all.keeps_kafka_on_loopback()
+            || settings.any(|(key, value)| protection::asked_for(key, value).is_some()),
     }
 }
 
@@ -108,7 +108,7 @@ fn read_variable(reading: &mut Reading<'_>, name: &str, value: &str) {
         .any(|prefix| name.starts_with(prefix));
     if is_known {
         reading.container.settings.insert(key, value.to_owned());
-    } else if may_ask(name) && !is_harmless {
+    } else if looks_like_security_setting(name) && !is_harmless {
         reading.refuse(name, UNKNOWN);
     } else {
         reading.ignore(name, "it has no counterpart");

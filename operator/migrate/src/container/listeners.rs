@@ -120,6 +120,20 @@ impl Listeners {
         with_protocol.collect()
     }
 
+    pub(super) fn keeps_kafka_on_loopback(&self) -> bool {
+        let mut kafka = self
+            .bound
+            .iter()
+            .filter(|one| self.kind(&one.name) == "KAFKA")
+            .peekable();
+        let is_loopback = |one: &Entry| {
+            ["127.", "localhost:", "[::1]:"]
+                .iter()
+                .any(|host| one.address.starts_with(host))
+        };
+        kafka.peek().is_some() && kafka.all(is_loopback)
+    }
+
     pub(super) fn add_kafka(&mut self, is_hidden: bool) {
         if self.first("KAFKA").is_none() {
             let host = if is_hidden { LOOPBACK } else { ANY };

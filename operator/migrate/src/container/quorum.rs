@@ -15,7 +15,7 @@ const BETWEEN_BROKERS: [&str; 5] = [
     "sasl.mechanism.inter.broker.protocol",
     "security.inter.broker.protocol",
 ];
-const NEEDS_VOTERS: &str = "each container would be a cluster of its own; give all of them KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, as in 1@a:9093,2@b:9093,3@c:9093";
+pub(super) const NEEDS_VOTERS: &str = "each container would be a cluster of its own; give all of them KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, as in 1@a:9093,2@b:9093,3@c:9093";
 
 pub(super) fn complete(reading: &mut Reading<'_>, listeners: &mut Listeners, is_protected: bool) {
     let older_id = reading.get("broker.id").filter(|id| *id != "-1");
@@ -24,8 +24,8 @@ pub(super) fn complete(reading: &mut Reading<'_>, listeners: &mut Listeners, is_
         .or(older_id)
         .unwrap_or("1")
         .to_owned();
-    reading.default("node.id", &id);
-    reading.default("cluster.id", CLUSTER_ID);
+    reading.set_default("node.id", &id);
+    reading.set_default("cluster.id", CLUSTER_ID);
     if reading
         .get("process.roles")
         .is_some_and(|roles| !roles.contains("broker"))
@@ -51,10 +51,21 @@ pub(super) fn complete(reading: &mut Reading<'_>, listeners: &mut Listeners, is_
         Some(voters) if is_protected && own_address.is_some() && !voters.contains(',') => {
             stay_alone(reading, listeners, &id);
         }
+        Some(_)
+            if own_address.is_none()
+                && reading
+                    .get("process.roles")
+                    .is_some_and(|roles| roles.contains("controller")) =>
+        {
+            reading.refuse(
+                VOTERS,
+                &format!("it lacks the id {id} of this controller; correct it or KAFKA_NODE_ID"),
+            );
+        }
         Some(voters) => {
             join(listeners, own_address.as_deref());
             if own_address.is_some() {
-                reading.default("millrace.cluster.brokers", voters);
+                reading.set_default("millrace.cluster.brokers", voters);
             }
         }
     }
@@ -81,7 +92,7 @@ fn names_others(reading: &Reading<'_>, id: &str) -> Option<&'static str> {
     has_others.then_some(bootstrap)
 }
 
-/// No traffic between brokers leaves the container, which obeys every key that protects it.
+/// Binds the peer listener to loopback, and drops the keys that secure traffic between brokers.
 fn stay_alone(reading: &mut Reading<'_>, listeners: &mut Listeners, id: &str) {
     let given = listeners
         .first("PEER")

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use api::config::{Scope, catalogue};
 use serde_json::{Value, json};
 
-use super::Reading;
-use crate::protection::{UNKNOWN, may_ask};
-use crate::rabbitmq_conf::{self, Keys, Meaning, below};
+use super::{Reading, quorum};
+use crate::protection::{UNKNOWN, looks_like_security_setting};
+use crate::rabbitmq_conf::{self, ERLANG_TERMS, Keys, Meaning, below, is_bound};
 
 const FOLDER: &str = "/etc/rabbitmq";
+const BITNAMI_FILE: &str = "/bitnami/rabbitmq/conf/custom.conf";
 /// Variables that stand for a key. Of two for one key, the later wins. The first three are Bitnami's.
 const VARIABLES: [(&str, &str); 11] = [
     ("RABBITMQ_USERNAME", "default_user"),
@@ -32,15 +34,11 @@ const DEFINITIONS: [&str; 3] = [
     "definitions.local.path",
     "management.load_definitions",
 ];
-const ERLANG_TERMS: &str =
-    "Erlang terms are not read, and may ask for protection; move the settings to rabbitmq.conf";
 
 pub(super) struct Rabbitmq {
     pub(super) keys: Keys,
     pub(super) is_configured: bool,
     pub(super) is_protected: bool,
-    /// The virtual host and the permissions of the default user.
-    pub(super) first_definitions: Option<Value>,
 }
 
 /// `environment` fills in each `$(NAME)` of a file.
@@ -53,8 +51,11 @@ pub(super) fn read(
     read_variables(reading, &mut keys, environment);
     for (key, value) in &keys {
         match rabbitmq_conf::meaning(key, value) {
-            Meaning::Setting(ours, value) => reading.default(ours, value),
-            Meaning::Deployment => check_deployment(reading, key, value),
+            Meaning::Setting(ours, value) => match catalogue(Scope::Broker).check(ours, &value) {
+                Ok(_) => reading.set_default(ours, value),
+                Err(refused) => reading.refuse(key, &refused.to_string()),
+            },
+            Meaning::Deployment => check_formation(reading, key),
             Meaning::Ignored(why) => reading.ignore(key, why),
             Meaning::Refused(why) => reading.refuse(key, why),
         }
@@ -66,32 +67,34 @@ pub(super) fn read(
     let is_guest_local = keys
         .get("loopback_users.guest")
         .is_some_and(|value| value == "true");
-    if !is_guest_local && !is_kafka_protected {
-        reading.default("millrace.amqp.guest.remote", "true");
+    let has_password = keys
+        .get("default_pass")
+        .is_some_and(|password| password != "guest");
+    let is_guest = has_definitions || keys.get("default_user").is_none_or(|name| name == "guest");
+    if is_guest && !is_guest_local && (has_password || !is_kafka_protected) {
+        reading.set_default("millrace.amqp.guest.remote", "true");
     }
-    let first_definitions = if has_definitions {
+    if has_definitions {
         for key in ["default_user", "default_pass", "default_vhost"]
             .into_iter()
             .filter(|key| keys.contains_key(*key))
         {
             reading.ignore(key, "as in RabbitMQ, the definitions take the place of the default user and virtual host");
         }
-        None
-    } else {
-        (!keys.is_empty() || !is_kafka_protected).then(|| default_user(reading, &keys))
-    };
-    let has_tls = keys
-        .keys()
-        .any(|key| key.starts_with("listeners.ssl.") || key == "management.ssl.port");
-    let is_bound = below(&keys, "listeners.tcp")
-        .any(|(_, address)| address == "none" || address.contains('.'));
-    let has_password = keys
-        .get("default_pass")
-        .is_some_and(|password| password != "guest");
+    } else if is_kafka_protected && !is_guest && !has_password {
+        reading.refuse("default_user", "its password guest would also open Kafka, which is protected; set RABBITMQ_DEFAULT_PASS");
+    } else if !keys.is_empty() || !is_kafka_protected {
+        reading.container.first_users = Some(default_user(&keys));
+    }
+    let is_confined =
+        below(&keys, "listeners.tcp").any(|(_, address)| address == "none" || is_bound(address));
     Rabbitmq {
         is_configured: !keys.is_empty(),
-        is_protected: has_definitions || is_guest_local || has_tls || is_bound || has_password,
-        first_definitions,
+        is_protected: has_definitions
+            || is_guest_local
+            || rabbitmq_conf::has_tls(&keys)
+            || is_confined
+            || has_password,
         keys,
     }
 }
@@ -110,6 +113,12 @@ fn read_files(reading: &mut Reading<'_>, environment: &BTreeMap<String, String>)
         reading.required_text("RABBITMQ_CONFIG_FILE", path);
     }
     let more = reading.take("RABBITMQ_CONFIG_FILES").map(PathBuf::from);
+    if let Some(path) = more
+        .as_ref()
+        .filter(|path| reading.files.entries(path).is_none())
+    {
+        reading.required_text("RABBITMQ_CONFIG_FILES", path);
+    }
     let more = more.or_else(|| folder.map(|folder| folder.join("conf.d")));
     let mut paths =
         Vec::from_iter(named.or_else(|| folder.map(|folder| folder.join("rabbitmq.conf"))));
@@ -117,6 +126,7 @@ fn read_files(reading: &mut Reading<'_>, environment: &BTreeMap<String, String>)
         more.into_iter()
             .flat_map(|more| with_extension(reading, more, "conf")),
     );
+    paths.extend(folder.map(|_| PathBuf::from(BITNAMI_FILE)));
     let mut keys = Keys::new();
     for path in paths {
         let name = path.display().to_string();
@@ -156,8 +166,16 @@ fn check_other_files(reading: &mut Reading<'_>, folder: Option<&Path>) {
         .filter_map(|name| Some(folder?.join(name)))
     {
         let name = path.display().to_string();
-        if reading.text(&name, &path).is_some() {
-            reading.ignore(&name, "this file is not read");
+        match reading.text(&name, &path) {
+            Some(text)
+                if ["IP_ADDRESS", "CONFIG_FILE"]
+                    .iter()
+                    .any(|word| text.contains(word)) =>
+            {
+                reading.refuse(&name, "this file is not read; set its variables in the environment, with the prefix RABBITMQ_");
+            }
+            Some(_) => reading.ignore(&name, "this file is not read"),
+            None => {}
         }
     }
 }
@@ -225,9 +243,14 @@ fn read_variables(
     }
     for (name, value) in reading.rest("RABBITMQ_") {
         let is_link = name.starts_with("RABBITMQ_PORT") || name.starts_with("RABBITMQ_SERVICE_");
-        if name.ends_with("_ERL_ARGS") && (may_ask(&value) || value.contains("definitions")) {
+        if name.ends_with("_ERL_ARGS")
+            && (looks_like_security_setting(&value)
+                || ["definitions", "listener"]
+                    .iter()
+                    .any(|word| value.contains(word)))
+        {
             reading.refuse(&name, ERLANG_TERMS);
-        } else if (may_ask(&name) || name.contains("DEFINITIONS")) && !is_link {
+        } else if (looks_like_security_setting(&name) || name.contains("DEFINITIONS")) && !is_link {
             reading.refuse(&name, UNKNOWN);
         } else {
             reading.ignore(&name, "it has no counterpart");
@@ -235,18 +258,14 @@ fn read_variables(
     }
 }
 
-/// [`super::rabbitmq_listeners`] judges the keys of listeners.
-fn check_deployment(reading: &mut Reading<'_>, key: &str, value: &str) {
-    let has_voters = reading.get("controller.quorum.voters").is_some();
-    if key.starts_with("loopback_users.") && key != "loopback_users.guest" && value == "true" {
-        reading.refuse(
-            key,
-            "only guest can be kept to loopback; remove the key, or that user",
-        );
-    } else if key.starts_with("cluster_formation.") && has_voters {
-        reading.ignore(key, "the voters form the cluster");
-    } else if key.starts_with("cluster_formation.") {
-        reading.refuse(key, "each container would be a cluster of its own; give all of them KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, as in 1@a:7644,2@b:7644,3@c:7644");
+fn check_formation(reading: &mut Reading<'_>, key: &str) {
+    match (
+        key.starts_with("cluster_formation."),
+        reading.get("controller.quorum.voters"),
+    ) {
+        (true, Some(_)) => reading.ignore(key, "the voters form the cluster"),
+        (true, None) => reading.refuse(key, quorum::NEEDS_VOTERS),
+        (false, _) => {}
     }
 }
 
@@ -258,16 +277,10 @@ fn find_definitions(reading: &mut Reading<'_>, keys: &Keys) -> bool {
     true
 }
 
-fn default_user(reading: &mut Reading<'_>, keys: &Keys) -> Value {
-    let get = |key: &str, default: &'static str| keys.get(key).map_or(default, String::as_str);
-    let (name, vhost) = (get("default_user", "guest"), get("default_vhost", "/"));
-    let tags = rabbitmq_conf::default_tags(keys);
-    reading
-        .users
-        .push(json!({ "name": name, "password": get("default_pass", "guest"), "tags": tags }));
-    let mut permission = json!({ "user": name, "vhost": vhost });
-    for action in ["configure", "write", "read"] {
-        permission[action] = get(&format!("default_permissions.{action}"), ".*").into();
-    }
-    json!({ "vhosts": [{ "name": vhost }], "permissions": [permission] })
+fn default_user(keys: &Keys) -> Value {
+    let get = |key: &str| keys.get(key).map_or("guest", String::as_str);
+    let user = json!({ "name": get("default_user"), "password": get("default_pass"), "tags": rabbitmq_conf::default_tags(keys) });
+    let mut permission = rabbitmq_conf::default_permission(keys);
+    permission["user"] = get("default_user").into();
+    json!({ "users": [user], "vhosts": [{ "name": permission["vhost"] }], "permissions": [permission] })
 }

@@ -6,6 +6,10 @@ use crate::rabbitmq_conf::{Keys, below};
 
 const AMQP_TLS: &str = "ssl_options.";
 const MANAGEMENT_TLS: &str = "management.ssl.";
+const KEY_FILES: [(&str, &str); 2] = [
+    ("certfile", "ssl.keystore.location"),
+    ("keyfile", "millrace.ssl.key.location"),
+];
 /// OpenSSL's names of the TLS 1.2 suites that the broker has, after `ECDHE-RSA-` or `ECDHE-ECDSA-`.
 const SUITES: [(&str, &str); 3] = [
     ("AES128-GCM-SHA256", "AES_128_GCM_SHA256"),
@@ -43,6 +47,20 @@ pub(super) fn add(
     let secured = get("management.ssl.port")
         .map(|port| listeners.add("MANAGEMENT", (host("management.ssl.ip"), port), true));
     add_tls(reading, keys, MANAGEMENT_TLS, secured.as_slice());
+    // Without a certificate of its own, the management API has that of AMQP.
+    for (name, (theirs, ours)) in secured
+        .iter()
+        .flat_map(|name| KEY_FILES.map(|file| (name, file)))
+    {
+        if let Some(path) =
+            get(&format!("{AMQP_TLS}{theirs}")).filter(|_| get("management.ssl.certfile").is_none())
+        {
+            reading.set_default(
+                &format!("listener.name.{}.{ours}", name.to_ascii_lowercase()),
+                path,
+            );
+        }
+    }
     for (rest, _) in
         below(keys, "management.tcp.").filter(|(rest, _)| !matches!(*rest, "port" | "ip"))
     {
@@ -93,7 +111,7 @@ fn add_tls(reading: &mut Reading<'_>, keys: &Keys, prefix: &str, listeners: &[St
         .iter()
         .flat_map(|name| own.iter().map(move |one| (name, one)))
     {
-        reading.default(
+        reading.set_default(
             &format!("listener.name.{}.{key}", name.to_ascii_lowercase()),
             value,
         );

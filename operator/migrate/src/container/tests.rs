@@ -68,6 +68,7 @@ fn users(container: &Container) -> Vec<String> {
     let users = container
         .first_users
         .iter()
+        .chain(&container.users)
         .flat_map(|all| all["users"].as_array().unwrap());
     users
         .map(|user| {
@@ -192,6 +193,15 @@ fn what_asks_for_protection_is_not_ignored() {
     for (text, key) in [
         ("default_pass = $(UNSET)", "default_pass"),
         ("loopback_users.ops = true", "loopback_users.ops"),
+        ("loopback_users = guest", "loopback_users"),
+        ("# a comment\rdefault_password = s3cret", "default_password"),
+        ("default_user_pass = s3cret", "default_user_pass"),
+        ("listeners.sll.default = 5671", "listeners.sll.default"),
+        (
+            "default_users.app.password = s3cret",
+            "default_users.app.password",
+        ),
+        ("heartbeat = often", "heartbeat"),
         ("auth_mechanisms.1 = EXTERNAL", "auth_mechanisms"),
         (
             "listeners.ssl.default = 5671\nssl_options.crl_check = peer",
@@ -256,8 +266,19 @@ fn the_data_goes_into_a_mounted_volume_beside_the_old_files() {
     check(
         "KAFKA_LOG_DIRS=/tmp/logs/",
         &[("/bitnami", "mount")],
+        "log.dirs=/bitnami/millrace",
+    );
+    check(
+        "KAFKA_LOG_DIRS=/a/logs,/b",
+        &[("/a", "mount"), ("/bitnami", "mount")],
+        "log.dirs=/a/logs/millrace",
+    );
+    let container = check(
+        "KAFKA_LOG_DIRS=/tmp/logs/",
+        &[],
         "log.dirs=/tmp/logs/millrace",
     );
+    assert!(container.notes[0].contains("on no volume"));
     check(
         "",
         &[("/bitnami", "mount"), ("/var/lib/millrace", "mount")],
@@ -277,4 +298,54 @@ fn outside_the_image_only_named_files_are_read() {
         ["data", "7"]
     );
     assert!(!container.settings.contains_key("millrace.amqp.heartbeat.s"));
+}
+
+#[test]
+fn a_bound_address_is_a_protection() {
+    let has =
+        |container: Container, listener: &str| container.settings["listeners"].contains(listener);
+    assert!(has(
+        check("KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:9092", &[], ""),
+        "AMQP://127.0.0.1:5672"
+    ));
+    for (address, kafka) in [
+        ("::1:5672", "127.0.0.1"),
+        ("localhost:5672", "127.0.0.1"),
+        ("0.0.0.0:5672", ""),
+        ("5672", ""),
+    ] {
+        let conf = format!("listeners.tcp.1 = {address}");
+        assert!(
+            has(
+                check("", &[(CONF, &conf)], ""),
+                &format!("PLAINTEXT://{kafka}:9092")
+            ),
+            "{address}"
+        );
+    }
+}
+
+#[test]
+fn no_default_password_opens_a_broker_with_sasl() {
+    let sasl = "KAFKA_CFG_LISTENERS=SASL_PLAINTEXT://:9092";
+    let jaas = [(
+        "/bitnami/kafka/config/kafka_jaas.conf",
+        "KafkaServer { PlainLoginModule required user_a=b; };",
+    )];
+    assert_eq!(users(&check(sasl, &jaas, "")), [""; 0]);
+    refused(
+        &format!("{sasl} RABBITMQ_DEFAULT_USER=admin"),
+        &jaas,
+        "default_user",
+    );
+    check(
+        &format!("{sasl} RABBITMQ_DEFAULT_PASS=s3cret"),
+        &jaas,
+        "millrace.amqp.guest.remote=true",
+    );
+    check(
+        "RABBITMQ_DEFAULT_USER=admin",
+        &[],
+        "millrace.amqp.guest.remote=",
+    );
 }

@@ -267,7 +267,7 @@ pub(super) fn permission(all: &mut Collected<'_>, resource: &Resource) -> Result
             Some(_) => {
                 return Err(origin.problem(
                     "",
-                    "another one gives this user other rights there; remove one of them",
+                    "another resource gives this user different permissions in this virtual host; remove one of them",
                 ));
             }
         }

@@ -26,8 +26,8 @@ pub(super) struct Collected<'a> {
     pub(super) installations: Vec<Installation>,
     /// The node pools that no `Kafka` has taken yet.
     pub(super) pools: Vec<Pool>,
-    /// Of the Secrets of each `Kafka`'s users.
-    pub(super) secret_prefixes: BTreeMap<ObjectKey, String>,
+    /// The spec of each `Kafka`, by which its users are judged.
+    pub(super) kafkas: BTreeMap<ObjectKey, serde_json::Value>,
     pub(super) users: Vec<User>,
     /// Each with its source exchange.
     pub(super) bindings: Vec<(Envelope, Scoped, Entry)>,
@@ -54,7 +54,7 @@ impl<'a> Collected<'a> {
             drafts: Vec::new(),
             installations: Vec::new(),
             pools: Vec::new(),
-            secret_prefixes: BTreeMap::new(),
+            kafkas: BTreeMap::new(),
             users: Vec::new(),
             bindings: Vec::new(),
             remainder: Vec::new(),

@@ -6,7 +6,7 @@ use crds::quantity::Bytes;
 use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
-use super::super::draft::Envelope;
+use super::super::draft::{Cluster, Envelope};
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::stated;
@@ -19,6 +19,7 @@ const VOLUME_BYTES_MIN: i64 = 300 << 20;
 pub(super) struct Installation {
     pub(super) origin: Origin,
     pub(super) envelope: Envelope,
+    pub(super) is_kafka: bool,
     pub(super) replicas: i64,
     pub(super) volume_bytes: i64,
     /// Without the replicas, the volume's size and `keepPlainListeners`.
@@ -32,6 +33,30 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
     let Some(first) = known.find(|known| known.envelope.cluster == new.envelope.cluster) else {
         return all.installations.push(new);
     };
+    let is_open = |one: &Installation| {
+        stated::items(&one.spec["listeners"]["external"])
+            .any(|listener| listener["access"] == "InsecurePlaintext")
+    };
+    let is_secured = |one: &Installation| one.spec.get("security").is_some();
+    // An absent key has a meaning too, so one side's key would change the other side's topics or rights.
+    let differs = first.is_kafka == new.is_kafka
+        && [
+            "config",
+            "defaults",
+            "listeners",
+            "networkPolicy",
+            "security",
+        ]
+        .iter()
+        .any(|field| first.spec[*field] != new.spec[*field]);
+    if differs || (is_open(first) && is_secured(&new)) || (is_open(&new) && is_secured(first)) {
+        let reason = format!(
+            "{} has other settings for data or access; convert them into two clusters",
+            first.origin
+        );
+        return all.problems.push(new.origin.problem("", reason));
+    }
+    first.is_kafka |= new.is_kafka;
     first.replicas = first.replicas.max(new.replicas);
     first.volume_bytes = first.volume_bytes.saturating_add(new.volume_bytes);
     first.keeps_plain_listeners &= new.keeps_plain_listeners;
@@ -53,6 +78,14 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
             false => all.remarks.push(new.origin.left_out("", reason)),
         }
     }
+}
+
+pub(super) fn default_queue_type<'a>(all: &'a Collected<'_>, cluster: &Cluster) -> Option<&'a str> {
+    let found = all
+        .installations
+        .iter()
+        .find(|one| one.envelope.cluster == *cluster)?;
+    found.spec["config"]["millrace.amqp.default.queue.type"].as_str()
 }
 
 /// Returns the fields for which `first` keeps another value.
@@ -106,6 +139,8 @@ pub(super) fn manifests(all: &mut Collected<'_>) -> Vec<String> {
         one.spec["storage"]["size"] = quantity(one.volume_bytes.max(VOLUME_BYTES_MIN)).into();
         if one.keeps_plain_listeners && one.spec.get("security").is_some() {
             one.spec["security"]["keepPlainListeners"] = true.into();
+            let text = "its plain listeners stay open by keepPlainListeners; remove that field to run it with millrace local";
+            all.remarks.push(one.origin.note("", text));
         }
         let name = &one.envelope.cluster.name;
         match stated::text("BrokerCluster", name, &one.envelope, one.spec) {

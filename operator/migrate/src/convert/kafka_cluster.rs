@@ -4,11 +4,13 @@ use api::config::{Scope, catalogue};
 use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
-use super::super::protection::{UNKNOWN, may_ask};
+use super::super::protection::{UNKNOWN, looks_like_security_setting};
 use super::super::remark::Origin;
 use super::collected::{Collected, ObjectKey};
 use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
 use super::resource::Resource;
+use super::shape::Shape::{Flag, List, Mapping, Number, Text};
+use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
 use super::{kafka_listeners, strimzi};
 
@@ -63,6 +65,28 @@ const NEEDLESS: [&str; 11] = [
     "version",
 ];
 
+const KAFKA: [(&str, Shape); 11] = [
+    ("spec", Mapping),
+    ("spec.kafka", Mapping),
+    ("spec.kafka.authorization|config|storage|template", Mapping),
+    ("spec.kafka.authorization.superUsers", List),
+    ("spec.kafka.authorization.superUsers.*", Text),
+    ("spec.kafka.listeners", List),
+    ("spec.kafka.listeners.*", Mapping),
+    (
+        "spec.kafka.listeners.*.authentication|configuration",
+        Mapping,
+    ),
+    ("spec.kafka.listeners.*.networkPolicyPeers", List),
+    ("spec.kafka.listeners.*.tls", Flag),
+    ("spec.kafka.replicas", Number),
+];
+const POOL: [(&str, Shape); 3] = [
+    ("spec", Mapping),
+    ("spec.roles", List),
+    ("spec.storage|template", Mapping),
+];
+
 pub(super) struct Pool {
     pub(super) origin: Origin,
     cluster: ObjectKey,
@@ -75,6 +99,7 @@ pub(super) fn pool(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
         .labels
         .remove(strimzi::CLUSTER_LABEL)
         .flatten();
+    shape::check(resource, &POOL)?;
     all.pools.push(Pool {
         origin: resource.origin.clone(),
         cluster: resource.key(all, &cluster.unwrap_or_default()),
@@ -91,12 +116,17 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
     );
     let (name, kafka) = (metadata.name.clone(), &spec["kafka"]);
     let key = resource.key(all, &name);
-    if let Some(prefix) = spec["entityOperator"]["userOperator"]["secretPrefix"].as_str() {
-        all.secret_prefixes.insert(key.clone(), prefix.to_owned());
+    shape::check(resource, &KAFKA)?;
+    all.kafkas.insert(key.clone(), spec.clone());
+    if !spec["entityOperator"]["userOperator"]["watchedNamespace"].is_null() {
+        let reason = "users in that namespace are converted without this cluster; set their clusterRef.namespace, and check their Secrets' names";
+        all.remarks
+            .push(origin.left_out("spec.entityOperator.userOperator.watchedNamespace", reason));
     }
     let mut new = Installation {
         origin: origin.clone(),
         envelope: metadata.into_envelope(all, Some(&name), None),
+        is_kafka: true,
         replicas: 0,
         volume_bytes: 0,
         spec: json!({}),
@@ -125,7 +155,7 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         "storage",
         "template",
     ];
-    own.name_others(all, &taken, &NEEDLESS);
+    own.report_unconverted(all, &taken, &NEEDLESS);
     let needless = [
         "clientsCa",
         "clusterCa",
@@ -140,7 +170,7 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         path: "spec",
         value: spec,
     }
-    .name_others(all, &["kafka"], &needless);
+    .report_unconverted(all, &["kafka"], &needless);
     let text = format!(
         "clients connect to the Service {} in place of {name}-kafka-bootstrap",
         new.envelope.cluster.name
@@ -182,7 +212,7 @@ fn read_nodes(
         );
         read_storage(all, new, pool)?;
         read_pods(all, new, pool);
-        pool.name_others(
+        pool.report_unconverted(
             all,
             &["replicas", "resources", "roles", "storage", "template"],
             &NEEDLESS,
@@ -233,7 +263,7 @@ fn read_storage(
             value: volume,
             ..of
         };
-        volume.name_others(
+        volume.report_unconverted(
             all,
             &["class", "id", "kraftMetadata", "size", "sizeLimit", "type"],
             &["deleteClaim"],
@@ -254,7 +284,8 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
     );
     let (pod, pod_path) = (&template["pod"], format!("{path}.pod"));
     let at = (of.origin, pod_path.as_str());
-    for field in ["priorityClassName", "securityContext", "tolerations"] {
+    copy_first(all, new, &["tolerations"], &pod["tolerations"], at);
+    for field in ["priorityClassName", "securityContext"] {
         copy_first(all, new, &["template", "pod", field], &pod[field], at);
     }
     for field in ["annotations", "labels"] {
@@ -279,7 +310,7 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
         value: &pod["affinity"],
         ..of
     }
-    .name_others(all, &["nodeAffinity"], &["podAntiAffinity"]);
+    .report_unconverted(all, &["nodeAffinity"], &["podAntiAffinity"]);
     let taken = [
         "affinity",
         "metadata",
@@ -292,7 +323,7 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
         value: pod,
         ..of
     }
-    .name_others(
+    .report_unconverted(
         all,
         &taken,
         &["imagePullSecrets", "topologySpreadConstraints"],
@@ -302,7 +333,7 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
         value: template,
         ..of
     }
-    .name_others(all, &["pod"], &["podDisruptionBudget"]);
+    .report_unconverted(all, &["pod"], &["podDisruptionBudget"]);
 }
 
 fn copy_first(
@@ -346,13 +377,21 @@ fn read_config(
             continue;
         }
         if catalogue(Scope::Broker).get(key).is_none() {
-            if may_ask(key) {
+            if looks_like_security_setting(key) {
                 return Err(origin.problem(&field, UNKNOWN));
             }
             all.remarks.push(origin.left_out(
                 &field,
                 "Millrace has no such broker config; check its spelling",
             ));
+            continue;
+        }
+        if catalogue(Scope::Broker)
+            .get(key)
+            .is_some_and(|known| known.is_sensitive())
+        {
+            all.remarks
+                .push(origin.left_out(&field, "a manifest holds no secret; see spec.security"));
             continue;
         }
         let ignored = catalogue(Scope::Broker).check_given(key, &text);
@@ -371,6 +410,12 @@ fn read_config(
                 value.clone()
             };
         }
+    }
+    let defaults = &mut new.spec["defaults"];
+    if defaults["minInSync"].as_i64() > defaults["replicationFactor"].as_i64() {
+        defaults["replicationFactor"] = defaults["minInSync"].clone();
+        let text = "a topic that states no replicas gets as many as min.insync.replicas";
+        all.remarks.push(new.origin.note("spec.kafka.config", text));
     }
     Ok(())
 }

@@ -30,12 +30,6 @@ pub(super) fn read(
         new.origin.clone(),
         Vec::from_iter(items(&kafka["listeners"])),
     );
-    if kafka["listeners"].is_object() {
-        return Err(origin.problem(
-            "spec.kafka.listeners",
-            "must be a list; this form is older than Strimzi 0.22",
-        ));
-    }
     let has_acls = read_authorization(new, &kafka["authorization"])?;
     let is_open =
         |listener: &&Value| listener["tls"] != true && listener["authentication"].is_null();
@@ -72,7 +66,7 @@ pub(super) fn read(
                 value: &value["configuration"],
                 ..listener
             }
-            .name_others(all, &[], &["useServiceDnsDomain"]);
+            .report_unconverted(all, &[], &["useServiceDnsDomain"]);
         }
         let taken = [
             "authentication",
@@ -83,9 +77,13 @@ pub(super) fn read(
             "tls",
             "type",
         ];
-        listener.name_others(all, &taken, &[]);
+        listener.report_unconverted(all, &taken, &[]);
     }
-    read_peers(all, new, &listeners);
+    read_peers(
+        all,
+        new,
+        &Vec::from_iter(listeners.into_iter().filter(is_internal)),
+    );
     Ok(())
 }
 
@@ -171,6 +169,7 @@ fn read_oauth(
     for field in [
         "customClaimCheck",
         "introspectionEndpointUri",
+        "maxSecondsWithoutReauthentication",
         "userNamePrefix",
         "validTokenType",
     ] {
@@ -211,7 +210,7 @@ fn read_oauth(
             .map(|(_, from)| *from)
             .chain(["checkAudience", "type"]),
     );
-    oauth.name_others(
+    oauth.report_unconverted(
         all,
         &taken,
         &["clientSecret", "jwksExpirySeconds", "jwksRefreshSeconds"],
@@ -242,6 +241,7 @@ fn read_external(
         .into_iter()
         .flat_map(|options| options.keys());
     let is_simple = !has_template
+        && items(&value["networkPolicyPeers"]).next().is_none()
         && options.all(|option| EXTERNAL_OPTIONS.iter().any(|(theirs, _)| theirs == option));
     let access = match (
         value["authentication"]["type"].as_str(),
@@ -252,7 +252,7 @@ fn read_external(
         (_, None) => "InsecurePlaintext",
     };
     let Some(kind) = kind.filter(|_| is_simple) else {
-        let reason = "its type, its configuration or its Services' template is not converted, so it is closed; write it in spec.listeners.external";
+        let reason = "its type, configuration, networkPolicyPeers or Services' template is not converted, so it is closed; write it in spec.listeners.external";
         return all.remarks.push(origin.left_out(path, reason));
     };
     if access == "Sasl" && value["tls"] != true && value["authentication"].is_null() {

@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::resource::Resource;
+use super::shape::Shape::{List, Mapping, Text};
+use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
 use super::users::{self, User};
 use super::{fields, strimzi};
@@ -15,6 +17,20 @@ const QUOTAS: [&str; 4] = [
     "controllerMutationRate",
     "producerByteRate",
     "requestPercentage",
+];
+
+const SHAPES: [(&str, Shape); 8] = [
+    ("spec", Mapping),
+    ("spec.authentication|authorization|quotas", Mapping),
+    ("spec.authentication.type", Text),
+    ("spec.authorization.acls", List),
+    ("spec.authorization.acls.*", Mapping),
+    ("spec.authorization.acls.*.operations", List),
+    ("spec.authorization.acls.*.host|operation|type", Text),
+    (
+        "spec.authorization.acls.*.resource.name|patternType|type",
+        Text,
+    ),
 ];
 
 /// A certificate's user is `CN=NAME` under Strimzi, and `NAME` here.
@@ -35,12 +51,21 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
         .flatten()
         .unwrap_or_default();
     let name = metadata.name.clone();
+    shape::check(resource, &SHAPES)?;
+    let kafka = all
+        .kafkas
+        .get(&resource.key(all, &cluster))
+        .cloned()
+        .unwrap_or_default();
+    if !kafka.is_null() && !has_same_access(all, resource, &name, &kafka["kafka"])? {
+        return Ok(());
+    }
     let mut spec = json!({});
     match theirs["authentication"]["type"].as_str() {
         Some("scram-sha-512") => {
             let given = &theirs["authentication"]["password"]["valueFrom"]["secretKeyRef"];
-            let prefix = all.secret_prefixes.get(&resource.key(all, &cluster));
-            let generated = format!("{}{name}", prefix.map_or("", String::as_str));
+            let prefix = kafka["entityOperator"]["userOperator"]["secretPrefix"].as_str();
+            let generated = format!("{}{name}", prefix.unwrap_or_default());
             let secret = &mut spec["password"]["secretKeyRef"];
             *secret = json!({ "name": given["name"].as_str().unwrap_or(&generated) });
             copy(secret, &["key"], &given["key"]);
@@ -88,7 +113,7 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
             path,
             value,
         }
-        .name_others(all, taken, &[]);
+        .report_unconverted(all, taken, &[]);
     }
     let envelope = metadata.into_envelope(all, fields::stated(&cluster), None);
     users::add(
@@ -101,6 +126,48 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
         },
     );
     Ok(())
+}
+
+/// False if the user could not log in to its Kafka, and would here.
+fn has_same_access(
+    all: &mut Collected<'_>,
+    resource: &Resource,
+    name: &str,
+    kafka: &Value,
+) -> Result<bool, Problem> {
+    let (origin, spec) = (&resource.origin, &resource.value["spec"]);
+    let login = spec["authentication"]["type"]
+        .as_str()
+        .map(|login| login.trim_end_matches("-external"));
+    let own = if login == Some("tls") {
+        format!("CN={name}")
+    } else {
+        name.to_owned()
+    };
+    let super_users = items(&kafka["authorization"]["superUsers"]).filter_map(Value::as_str);
+    let alike = Vec::from_iter(super_users.filter(|listed| principal(listed) == name));
+    if !alike.is_empty()
+        && alike
+            .iter()
+            .all(|listed| listed.trim_start_matches("User:") != own)
+    {
+        return Err(origin.problem("", "a super user with another kind of login has this name, and both would be one user here; rename one"));
+    }
+    if login.is_some_and(|login| {
+        items(&kafka["listeners"]).all(|listener| listener["authentication"]["type"] != login)
+    }) {
+        all.remarks.push(origin.left_out(
+            "",
+            "no listener of its Kafka takes its kind of login, so it has no access; remove it",
+        ));
+        return Ok(false);
+    }
+    if kafka["authorization"].is_null() && items(&spec["authorization"]["acls"]).next().is_some() {
+        let text = "its Kafka has no authorization, so these ACLs had no effect; here they close their resources to other users";
+        all.remarks
+            .push(origin.note("spec.authorization.acls", text));
+    }
+    Ok(true)
 }
 
 /// An unknown field fails the conversion, because a misspelt `type: deny` would allow.

@@ -7,12 +7,14 @@ use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;
-use super::super::protection::may_ask;
-use super::super::rabbitmq_conf::{self, Keys, Meaning, below};
+use super::super::protection::looks_like_security_setting;
+use super::super::rabbitmq_conf::{self, Keys, Meaning, below, is_bound};
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::installation::{self, Installation, VOLUME_BYTES_DEFAULT};
 use super::resource::Resource;
+use super::shape::Shape::{Flag, List, Mapping, Number, Text};
+use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
 use super::users::{self, User};
 
@@ -25,6 +27,15 @@ const BUILT_IN_PLUGINS: [&str; 5] = [
     "rabbitmq_management",
     "rabbitmq_peer_discovery_k8s",
     "rabbitmq_prometheus",
+];
+
+const SHAPES: [(&str, Shape); 6] = [
+    ("spec", Mapping),
+    ("spec.persistence|rabbitmq|service|tls", Mapping),
+    ("spec.rabbitmq.additionalConfig|advancedConfig", Text),
+    ("spec.rabbitmq.additionalPlugins", List),
+    ("spec.replicas", Number),
+    ("spec.tls.disableNonTLSListeners", Flag),
 ];
 
 /// The text of a file `*.conf`, as a document.
@@ -62,6 +73,7 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         resource.metadata()?,
         &resource.value["spec"],
     );
+    shape::check(resource, &SHAPES)?;
     let name = metadata.name.clone();
     let mut new = begin(origin, metadata.into_envelope(all, Some(&name), None));
     new.replicas = spec["replicas"].as_i64().unwrap_or(1);
@@ -80,11 +92,7 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         &spec["persistence"]["storageClassName"],
     );
     copy(&mut new.spec, &["resources"], &spec["resources"]);
-    copy(
-        &mut new.spec,
-        &["template", "pod", "tolerations"],
-        &spec["tolerations"],
-    );
+    copy(&mut new.spec, &["tolerations"], &spec["tolerations"]);
     copy(
         &mut new.spec,
         &["template", "pod", "affinity", "nodeAffinity"],
@@ -146,7 +154,7 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
             path,
             value,
         }
-        .name_others(all, taken, needless);
+        .report_unconverted(all, taken, needless);
     }
     let text = format!(
         "the user of the Secret {name}-default-user is not created; write a User that names this Secret in password.secretKeyRef"
@@ -160,6 +168,7 @@ fn begin(origin: &Origin, envelope: Envelope) -> Installation {
     Installation {
         origin: origin.clone(),
         envelope,
+        is_kafka: false,
         replicas: 1,
         volume_bytes: VOLUME_BYTES_DEFAULT,
         spec: json!({ "listeners": { "management": { "port": 15_672 } } }),
@@ -196,7 +205,7 @@ fn read_tls(all: &mut Collected<'_>, new: &mut Installation, tls: &Value) {
         path: "spec.tls",
         value: tls,
     };
-    fields.name_others(all, &["disableNonTLSListeners", "secretName"], &[]);
+    fields.report_unconverted(all, &["disableNonTLSListeners", "secretName"], &[]);
 }
 
 fn read_settings(
@@ -215,7 +224,7 @@ fn read_settings(
         .as_str()
         .is_some_and(|text| text.contains('{'))
     {
-        let reason = "Erlang terms are not read, and may ask for protection; move the settings to additionalConfig";
+        let reason = rabbitmq_conf::ERLANG_TERMS;
         return Err(origin.problem("spec.rabbitmq.advancedConfig", reason));
     }
     let plugins = items(&rabbitmq["additionalPlugins"]).filter_map(Value::as_str);
@@ -224,7 +233,7 @@ fn read_settings(
             "spec.rabbitmq.additionalPlugins",
             format!("{plugin} is not provided; remove it"),
         );
-        match may_ask(plugin) || plugin == "rabbitmq_trust_store" {
+        match looks_like_security_setting(plugin) || plugin == "rabbitmq_trust_store" {
             true => return Err(origin.problem(field, reason)),
             false => all.remarks.push(origin.left_out(field, reason)),
         }
@@ -234,7 +243,7 @@ fn read_settings(
         path: "spec.rabbitmq",
         value: rabbitmq,
     };
-    fields.name_others(
+    fields.report_unconverted(
         all,
         &["additionalConfig", "additionalPlugins", "advancedConfig"],
         &["erlangInetConfig"],
@@ -280,10 +289,7 @@ fn read_conf(
             Some(Meaning::Deployment) | None => {}
         }
     }
-    if keys
-        .keys()
-        .any(|key| key.starts_with("listeners.ssl.") || key == "management.ssl.port")
-    {
+    if rabbitmq_conf::has_tls(&keys) {
         new.spec["security"] = new
             .spec
             .get("security")
@@ -293,6 +299,12 @@ fn read_conf(
     new.keeps_plain_listeners &= keys
         .get("listeners.tcp")
         .is_none_or(|value| value != "none");
+    if !new.keeps_plain_listeners && new.spec.get("security").is_none() {
+        return Err(origin.problem(
+            field,
+            "listeners.tcp: it closes the plain listener, and there is none with TLS; add one",
+        ));
+    }
     add_default_user(all, new, &keys);
     Ok(keys)
 }
@@ -323,14 +335,18 @@ fn deployment(key: &str, value: &str) -> Option<Meaning> {
         ("loopback_users.guest", ..) | ("loopback_users", ..) => {
             Ignored("guest logs in from loopback only")
         }
-        _ if key.starts_with("loopback_users.") && value == "true" => {
-            Refused("only guest can be kept to loopback; remove the key, or that user")
-        }
         ("default_pass", ..) => Ignored(
             "a manifest holds no password, so the User gets a new one; to keep it, name a Secret in password.secretKeyRef",
         ),
         _ if key.contains("definitions") => Ignored("convert that file too, with another -f"),
         ("listeners.tcp", ..) => return None,
+        _ if (key.starts_with("listeners.") && is_bound(value))
+            || (key.ends_with(".ip") && is_bound(&format!("{value}:0"))) =>
+        {
+            Refused(
+                "a pod's listeners are bound to all its addresses; remove the address, and restrict the clients with spec.networkPolicy",
+            )
+        }
         _ if key.starts_with("default_") || key.starts_with("cluster_formation.") => return None,
         (_, _, "5671" | "5672" | "15672") => return None,
         _ => Ignored(
@@ -343,11 +359,7 @@ fn add_default_user(all: &mut Collected<'_>, new: &Installation, keys: &Keys) {
     let Some(name) = keys.get("default_user").cloned() else {
         return;
     };
-    let get = |key: &str, default: &'static str| keys.get(key).map_or(default, String::as_str);
-    let mut permission = json!({ "vhost": get("default_vhost", "/") });
-    for action in ["configure", "write", "read"] {
-        permission[action] = get(&format!("default_permissions.{action}"), ".*").into();
-    }
+    let permission = rabbitmq_conf::default_permission(keys);
     let spec = json!({ "tags": rabbitmq_conf::default_tags(keys), "permissions": [permission] });
     let envelope = Envelope {
         cluster: new.envelope.cluster.clone(),

@@ -91,7 +91,16 @@ pub(super) fn add_queue(
         "" | "undefined" => {
             let vhost = (envelope.cluster.clone(), queue.at.vhost.clone());
             let default = all.default_queue_types.get(&vhost);
-            default.copied().or(Some(QueueKind::Classic))
+            let of_cluster = || {
+                queue_kind(super::installation::default_queue_type(
+                    all,
+                    &envelope.cluster,
+                )?)
+            };
+            default
+                .copied()
+                .or_else(of_cluster)
+                .or(Some(QueueKind::Classic))
         }
         name => queue_kind(name),
     };

@@ -7,6 +7,7 @@ use operator::local::manifest::raw;
 use serde_json::{Value, json};
 
 use super::super::draft::Envelope;
+use super::super::protection::{UNKNOWN, looks_like_security_setting};
 use super::super::remark::Origin;
 use super::super::spec::mapping;
 use super::super::yaml;
@@ -22,7 +23,13 @@ pub(super) struct Fields<'a> {
 
 impl Fields<'_> {
     /// Names each field that is not `taken`. Those in `needless` serve only the other product, and get one note together.
-    pub(super) fn name_others(self, all: &mut Collected<'_>, taken: &[&str], needless: &[&str]) {
+    /// A field that may ask for protection fails the conversion.
+    pub(super) fn report_unconverted(
+        self,
+        all: &mut Collected<'_>,
+        taken: &[&str],
+        needless: &[&str],
+    ) {
         let stated = self.value.as_object().into_iter().flatten();
         let others =
             stated.filter(|(field, value)| !value.is_null() && !taken.contains(&field.as_str()));
@@ -30,12 +37,12 @@ impl Fields<'_> {
             .map(|(field, _)| field.as_str())
             .partition(|field| needless.contains(field));
         for field in lost {
-            let reason =
-                "it has no counterpart that is converted; check its spelling, or set it by hand";
-            all.remarks.push(
-                self.origin
-                    .left_out(&format!("{}.{field}", self.path), reason),
-            );
+            let reason = "this field is not converted; check its spelling, or set it in the output";
+            let path = format!("{}.{field}", self.path);
+            match looks_like_security_setting(field) {
+                true => all.problems.push(self.origin.problem(&path, UNKNOWN)),
+                false => all.remarks.push(self.origin.left_out(&path, reason)),
+            }
         }
         if !noted.is_empty() {
             let text = format!("not needed here: {}", noted.join(", "));

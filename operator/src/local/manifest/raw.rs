@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Document, Error, Problem, RESOURCES_BYTES_MAX, Sources, document, refuse, source};
 
-/// `wrap` turns the text of a file in another format into a document.
+/// `wrap` turns the text of a file in another format into a document. A directory yields its `rabbitmq.conf` too.
 ///
 /// # Errors
 /// The syntax errors of all files, or the first limit that is passed.
@@ -17,7 +17,7 @@ pub fn read(
     warnings: &mut Vec<Problem>,
 ) -> Result<Vec<Document>, Error> {
     let (mut documents, mut problems, mut bytes) = (Vec::new(), Vec::new(), 0);
-    for file in sources.files(warnings)? {
+    for file in sources.files(&["rabbitmq.conf"], warnings)? {
         let text = source::text_up_to(&file, file_bytes_max, warnings)?;
         let file = source::name(&file);
         let text = wrap(file, &text).unwrap_or(text);

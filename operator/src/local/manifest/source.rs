@@ -23,14 +23,18 @@ pub struct Sources {
 
 impl Sources {
     /// Each file once: in the order of `paths`, and by name within a directory.
-    pub(super) fn files(&self, warnings: &mut Vec<Problem>) -> Result<Vec<PathBuf>, Error> {
+    pub(super) fn files(
+        &self,
+        also: &[&str],
+        warnings: &mut Vec<Problem>,
+    ) -> Result<Vec<PathBuf>, Error> {
         let mut files = Vec::new();
         for path in self.paths.iter().flat_map(|path| split_at_commas(path)) {
             if path.starts_with("http:") || path.starts_with("https:") {
                 return Err(Error::Url { path });
             }
             if path != Path::new(STDIN) && path.is_dir() {
-                self.walk(&path, &mut files, warnings)?;
+                self.walk(&path, also, &mut files, warnings)?;
             } else {
                 files.push(path);
             }
@@ -44,6 +48,7 @@ impl Sources {
     fn walk(
         &self,
         directory: &Path,
+        also: &[&str],
         files: &mut Vec<PathBuf>,
         warnings: &mut Vec<Problem>,
     ) -> Result<(), Error> {
@@ -54,11 +59,14 @@ impl Sources {
             let path = entry.path();
             let extension = path.extension().and_then(|e| e.to_str());
             if !entry.file_type().map_err(unreadable(&path))?.is_dir() {
-                if matches!(extension, Some("yaml" | "yml" | "json")) && path.is_file() {
+                let is_named = also.iter().any(|name| path.ends_with(name));
+                if (is_named || matches!(extension, Some("yaml" | "yml" | "json")))
+                    && path.is_file()
+                {
                     files.push(path);
                 }
             } else if self.recursive {
-                self.walk(&path, files, warnings)?;
+                self.walk(&path, also, files, warnings)?;
             } else if !entry.file_name().as_encoded_bytes().starts_with(b".") {
                 let reason = "this subdirectory is not read; add -R to read it";
                 warnings.push(Problem::at(&path, 0, reason));

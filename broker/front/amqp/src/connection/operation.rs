@@ -108,7 +108,7 @@ impl Connection {
     pub(super) fn waits_too_much(&self) -> bool {
         let (config, waiting) = (&self.client.front.config, &self.waiting_bytes);
         let total_max = config.contents_bytes_max.max(config.waiting_bytes_max);
-        // The end of an operation wakes the connection, so only one with an operation stops for the others.
+        // The broker-wide bound pauses only a connection with a running operation, because the end of that operation wakes it.
         waiting.own() >= config.waiting_bytes_max
             || (!self.operations.is_empty() && waiting.total() >= total_max)
     }

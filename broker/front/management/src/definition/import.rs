@@ -239,8 +239,8 @@ async fn declare(direct: &Direct, kind: &str, body: &Body) -> Result<(), Failure
 }
 
 /// Takes over the definitions of a file (`millrace.definitions.file`), as each broker does when it starts. A file
-/// that cannot be used is told in the log and stops nobody.
-pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
+/// that cannot be used is told in the log. Returns false if that has cost a restriction, or the whole file.
+pub fn load(api: Api, file: &Path) -> BoxFuture<'_, bool> {
     Box::pin(async move {
         let read = File::open(file).map_err(InvalidDocument::from);
         let parsed = read.and_then(Document::read);
@@ -249,10 +249,10 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
             Ok(document) => document.into_fields(),
             Err(error) => {
                 tracing::error!(%file, %error, "definitions cannot be loaded");
-                return;
+                return false;
             }
         };
-        if !reaches_newest_level(&api).await {
+        if !await_newest_level(&api).await {
             tracing::warn!(%file, "definitions that need a newer level of the metadata are left out");
         }
         for policy in super::held_back::remove(&mut fields, api.image().level) {
@@ -261,10 +261,14 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
         match all(&api, "definitions", &Body::from(fields), None).await {
             Ok(Outcome { imported, skipped }) => {
                 tracing::info!(%file, imported, skipped = skipped.len(), "definitions loaded");
+                skipped
+                    .iter()
+                    .all(|entry| entry["kind"] != "topic_permissions")
             }
             Err(failure) => {
                 let error = failure.reason();
                 tracing::error!(%file, %error, "definitions cannot be loaded");
+                false
             }
         }
     })
@@ -276,7 +280,7 @@ pub fn load(api: Api, file: &Path) -> BoxFuture<'_, ()> {
 /// The first object that was left out, with the reason.
 pub fn load_whole(api: Api, document: Document) -> BoxFuture<'static, Result<(), String>> {
     Box::pin(async move {
-        reaches_newest_level(&api).await;
+        await_newest_level(&api).await;
         let body = Body::from(document.into_fields());
         let outcome = all(&api, "definitions", &body, None).await;
         let outcome = outcome.map_err(|failure| failure.reason().to_string())?;
@@ -285,7 +289,7 @@ pub fn load_whole(api: Api, document: Document) -> BoxFuture<'static, Result<(),
 }
 
 /// Only a new cluster raises its level by itself. An upgraded one stays at its level until an operator raises it.
-async fn reaches_newest_level(api: &Api) -> bool {
+async fn await_newest_level(api: &Api) -> bool {
     let mut images = api.metadata().watch();
     let newest = images.wait_for(|image| {
         let is_rising = image.brokers.is_empty() || image.begins_at(Levels::BUILD.max);

@@ -117,8 +117,9 @@ fn an_external_listener_keeps_its_restrictions_or_stays_closed() {
     let with = |configuration: Value| {
         let mut external = listener("loadbalancer", true, Some("scram-sha-512"));
         external["configuration"] = configuration;
-        external["networkPolicyPeers"] = json!([{ "ipBlock": { "cidr": "10.0.0.0/8" } }]);
-        spec(&[kafka(json!({ "listeners": [external] }))])
+        let mut internal = listener("internal", true, Some("scram-sha-512"));
+        internal["networkPolicyPeers"] = json!([{ "ipBlock": { "cidr": "10.0.0.0/8" } }]);
+        spec(&[kafka(json!({ "listeners": [external, internal] }))])
     };
     let ranges = with(json!({ "loadBalancerSourceRanges": ["10.0.0.0/8"] }));
     assert_eq!(
@@ -173,6 +174,31 @@ fn a_protection_that_would_be_lost_fails_the_conversion() {
             ),
             "unknown field typ",
         ),
+        (
+            kafka(json!({ "authorisation": { "type": "simple" } })),
+            "authorisation",
+        ),
+        (
+            kafka(json!({ "listeners": [{ "type": "loadbalancer", "tls": "true" }] })),
+            "listeners[0].tls: must be true or false",
+        ),
+        (
+            kafka(json!({ "config": ["log.retention.ms=-1"] })),
+            "config: must be a mapping",
+        ),
+        (
+            strimzi(
+                "KafkaUser",
+                "a",
+                json!({ "authorization": { "acls": [{ "type": ["deny"] }] } }),
+            ),
+            "acls[0].type: must be a string",
+        ),
+        (
+            conf("listeners.tcp.local = 127.0.0.1:5672"),
+            "listeners.tcp.local",
+        ),
+        (conf("listeners.tcp = none"), "listeners.tcp"),
         (conf("auth_backends.1 = ldap"), "auth_backends.1"),
         (
             conf("ssl_options.fail_if_no_peer_cert = true"),
@@ -198,7 +224,8 @@ fn a_kafka_user_keeps_its_password_acls_and_quotas() {
         { "resource": { "type": "cluster" }, "operations": ["Alter"], "type": "deny", "host": "10.0.0.1" },
     ]);
     let user = json!({ "authentication": { "type": "scram-sha-512" }, "authorization": { "acls": acls }, "quotas": { "producerByteRate": 1024 } });
-    let mut cluster = kafka(json!({}));
+    let mut cluster =
+        kafka(json!({ "listeners": [listener("internal", true, Some("scram-sha-512"))] }));
     cluster["spec"]["entityOperator"] = json!({ "userOperator": { "secretPrefix": "kafka-" } });
     let expected = json!({
         "clusterRef": { "name": "shop" }, "password": { "secretKeyRef": { "name": "kafka-billing" } }, "quotas": { "producerByteRate": 1024 },
@@ -258,4 +285,63 @@ fn a_kafka_and_a_rabbitmq_of_one_name_get_the_stricter_access_and_both_volumes()
     );
     let config = json!({ "millrace.amqp.consumer.timeout.ms": 3_600_000, "millrace.amqp.default.queue.type": "quorum" });
     assert_eq!(spec["config"], config);
+}
+
+#[test]
+fn a_user_gains_no_login_and_no_super_user_of_another_kind() {
+    let user = |login: &str| {
+        strimzi(
+            "KafkaUser",
+            "u",
+            json!({ "authentication": { "type": login } }),
+        )
+    };
+    let cluster = |super_user: &str| {
+        let authorization = json!({ "type": "simple", "superUsers": [super_user] });
+        kafka(
+            json!({ "listeners": [listener("internal", true, Some("tls"))], "authorization": authorization }),
+        )
+    };
+    assert!(
+        refusal(&[cluster("CN=u"), user("scram-sha-512")])
+            .contains("a super user with another kind of login")
+    );
+    assert!(
+        refusal(&[cluster("u"), user("tls")]).contains("a super user with another kind of login")
+    );
+    assert_eq!(converted(&[cluster("CN=u"), user("tls")]).resources, 2);
+    let output = converted(&[cluster("other"), user("scram-sha-512")]);
+    assert_eq!((output.resources, output.left_out()), (1, 1));
+}
+
+#[test]
+fn two_kafkas_of_one_name_need_the_same_settings() {
+    let short = kafka(json!({ "config": { "log.retention.hours": 1 } }));
+    assert!(refusal(&[kafka(json!({})), short.clone()]).contains("convert them into two clusters"));
+    assert_eq!(converted(&[short.clone(), short]).resources, 1);
+}
+
+#[test]
+fn a_queue_gets_the_default_type_of_its_cluster_and_a_pod_its_tolerations() {
+    let tolerations = json!([{ "key": "a", "operator": "Exists" }]);
+    let settings = json!({ "additionalConfig": "default_queue_type = quorum" });
+    let all = specs(&converted(&[
+        rabbitmq(
+            "Queue",
+            json!({ "name": "q", "durable": true, "rabbitmqClusterReference": { "name": "shop" } }),
+        ),
+        rabbitmq(
+            "RabbitmqCluster",
+            json!({ "rabbitmq": settings, "tolerations": tolerations }),
+        ),
+    ]));
+    assert_eq!(
+        (&all[0]["tolerations"], &all[1]["type"]),
+        (&tolerations, &json!("Quorum"))
+    );
+    let template = json!({ "pod": { "tolerations": tolerations } });
+    assert_eq!(
+        spec(&[kafka(json!({ "template": template }))])["tolerations"],
+        tolerations
+    );
 }

@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Leaves the total when it is dropped.
 #[derive(Debug)]
-pub(crate) struct Share {
+pub(crate) struct MemoryCharge {
     total: Arc<AtomicUsize>,
     bytes: usize,
 }
 
-impl Share {
+impl MemoryCharge {
     pub(crate) fn of(total: &Arc<AtomicUsize>) -> Self {
         Self {
             total: total.clone(),
@@ -37,7 +37,7 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for MemoryCharge {
     fn drop(&mut self) {
         self.remove(self.bytes);
     }
