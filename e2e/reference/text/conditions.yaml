@@ -37,7 +37,7 @@ BrokerCluster:
     # Words of Kubernetes and cert-manager
     Always, Bound, BrokerCluster, Certificate, ConfigMap, CrashLoopBackOff, CreateContainerConfigError, CreateContainerError,
     ErrImageNeverPull, ErrImagePull, ExternalDNS, ExternalIP, "False", FileSystemResizePending, ImagePullBackOff, In,
-    InternalDNS, InternalIP, InvalidImageName, Issuer, Lost, Platform, PodReadyToStartContainers, PodScheduled, ResizeError,
+    InternalDNS, InternalIP, InvalidImageName, Issuer, Lost, Millrace, Platform, PodReadyToStartContainers, PodScheduled, ResizeError,
     DoesNotExist, Exists, Gt, Lt, NotIn, PreferNoSchedule, Secret, StatefulSet, "True", Unschedulable, Ki, Mi, Gi, Ti, Pi, Ei]
   introduction: See also [Operating a cluster](../cluster.md).
   Ready:

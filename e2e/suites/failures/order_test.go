@@ -171,7 +171,7 @@ func TestExpiredLettersAreReplayedInOrderAndFollowOneThatFailsAgain(t *testing.T
 
 	// Record 1 fails alone, so its letter lies behind those of 2 and 3.
 	s.millrace(new(job), "dlq", "replay", s.dlq(), "--limit", "1")
-	s.await("dead letters", func() any { return len(s.read(s.dlq())) }, 8)
+	s.await("letters", func() any { return s.reasons() }, []string{"1 rejected", "2 expired", "3 expired"})
 	failing.Store(3)
 	s.refused("has failed again", "dlq", "replay", s.dlq())
 	s.await("records done", done, []int{0, 1})
