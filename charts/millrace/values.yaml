@@ -8,6 +8,8 @@ imagePullSecrets: []
 
 # Operators; one leads, the others wait.
 replicas: 1
+# A PodDisruptionBudget that lets node drains evict one operator at a time. Needs at least 2 replicas.
+disruptionBudget: false
 
 # Namespaces to watch. false: only the release's own, with a Role and no rights elsewhere but to read nodes and volumes.
 watchAllNamespaces: true

@@ -49,6 +49,7 @@ descriptions:
   chart imagePullSecrets: Secrets with registry credentials, for the operator's pods.
   chart imagePullSecrets[].name: Name of the Secret.
   chart replicas: Number of operator pods. One leads and the others stand by.
+  chart disruptionBudget: Whether a PodDisruptionBudget lets node drains evict only one operator at a time. It needs at least 2 `replicas`.
   chart watchAllNamespaces: Whether the operator watches all namespaces. With `false` it watches the release's namespace, and outside of that it may only read nodes, volumes and the namespace `kube-system`.
   chart crds.enabled: Whether the chart installs and upgrades the CustomResourceDefinitions.
   chart crds.keep: Whether the definitions, and all their resources, stay when the chart is uninstalled.
