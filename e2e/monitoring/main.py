@@ -7,6 +7,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+import autoscaling
 import dashboards
 import pages
 import queries
@@ -60,6 +61,7 @@ def main() -> None:
     ):
         servers.await_none(lambda: [problem for uid, board in installed.items() for problem in queries.problems(board, expected[uid])])
         # After the dashboards, whose figures do not count these groups and ledgers.
+        autoscaling.check()
         workload.hold_share_dead_letter()
         workload.fail_records()
         workload.lose_a_record()

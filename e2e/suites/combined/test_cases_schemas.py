@@ -9,7 +9,6 @@ import re
 import resource
 import select
 import struct
-import unittest
 from pathlib import Path
 from unittest import mock
 
