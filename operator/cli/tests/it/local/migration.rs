@@ -52,9 +52,9 @@ fn with_one_broker(manifests: &str) -> Place {
 fn converted_files_pass_the_check_alone_and_together() {
     for (input, resources) in [
         ("strimzi.yaml", 2),
-        ("topology.yaml", 2),
+        ("topology.yaml", 3),
         ("definitions.json", 13),
-        (".", 17),
+        (".", 18),
     ] {
         let (manifests, _) = succeeded(&mut millrace(&["convert", "-f", input]));
         assert_eq!(
