@@ -38,7 +38,7 @@ pub use security::{
     NetworkPolicy, OAuth, Security, TlsPorts,
 };
 pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
-pub use template::{PodTemplate, ServiceTemplate, Template, UserIds};
+pub use template::{Mount, PodTemplate, PodVolume, ServiceTemplate, Sidecar, Template, UserIds};
 pub use tenant::{Tenant, TenantQuotas};
 
 /// Ports that every broker uses for the admin API and for its peers.

@@ -12,7 +12,9 @@ from wording import Wording
 Schema = dict[str, Any]
 CONDITIONS = "status.conditions[]."
 # Kubernetes documents the fields below these.
-KUBERNETES_TYPES = {f"spec.template.pod.{name}" for name in ("affinity", "securityContext", "containerSecurityContext")}
+KUBERNETES_TYPES = {f"spec.template.pod.{name}" for name in (
+    "affinity", "securityContext", "containerSecurityContext", "env", "topologySpreadConstraints", "sidecars[].env", "sidecars[].ports",
+    "volumes[].secret", "volumes[].configMap", "volumes[].emptyDir", "volumes[].csi")}
 SIZES = {"Length": "characters", "Items": "items", "Properties": "keys"}
 
 

@@ -40,6 +40,7 @@ mod ownership;
 mod pass;
 mod peer_tls;
 mod pod_check;
+mod pod_template;
 mod pods;
 mod probe;
 mod quorum;
@@ -70,6 +71,7 @@ use view::View;
 pub use build::RESTART;
 pub use certificates::credentials::for_plugin as issue_plugin_credentials;
 pub(crate) use certificates::credentials::load as load_credentials;
+pub(crate) use pod_template::check as check_pod_template;
 pub use validated::check_cluster_name;
 pub(crate) use validated::{check_access, check_name, check_resources};
 

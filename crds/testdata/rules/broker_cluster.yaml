@@ -69,6 +69,11 @@ cases:
           containerSecurityContext: { readOnlyRootFilesystem: false }
           userIds: Platform
           terminationGracePeriodSeconds: 600
+          env: [{ name: RUST_LOG, valueFrom: { configMapKeyRef: { name: logging, key: filter } } }]
+          volumes: [{ name: shared, emptyDir: { sizeLimit: 1Gi } }]
+          volumeMounts: [{ name: shared, mountPath: /shared }]
+          sidecars: [{ name: shipper, image: "shipper:1", ports: [{ containerPort: 2020 }], resources: { limits: { cpu: 1 } } }]
+          topologySpreadConstraints: [{ topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: DoNotSchedule }]
         service: { labels: { team: shop }, annotations: { example.com/internal: "true" } }
         brokersService: { labels: { team: shop } }
   - { name: pod label of the selector, create: { template: { pod: { labels: { app.kubernetes.io/name: x } } } }, refused: the operator sets the labels }
@@ -76,6 +81,7 @@ cases:
   - { name: pod annotation of the operator, create: { template: { pod: { annotations: { millrace.dev/rack: x } } } }, refused: the operator sets the annotations }
   - { name: service annotation of the operator, create: { template: { brokersService: { annotations: { millrace.dev/x: x } } } }, refused: the operator sets the annotations }
   - { name: misspelt affinity, create: { template: { pod: { affinity: { nodeAfinity: {} } } } }, refused: unknown field }
+  - { name: volume of the node, create: { template: { pod: { volumes: [{ name: v, hostPath: { path: / } }] } } }, refused: unknown field }
   - { name: grace period without time to stop, create: { template: { pod: { terminationGracePeriodSeconds: 5 } } }, refused: at least 45 }
   - { name: secured from the start, create: { security: {} } }
   - name: every kind of login

@@ -102,6 +102,9 @@ BrokerCluster:
       InvalidResources:
         - "`spec.resources` has an amount that is no quantity, such as `2GB`."
         - Write `2Gi` or `2G`.
+      InvalidTemplate:
+        - A variable, volume, mount or sidecar of `spec.template.pod` is incomplete, or conflicts with the operator's own.
+        - Correct the entry that the message names.
       PlainListenersInUse:
         - A new `spec.security` would close the plain listeners of a running cluster.
         - Set `keepPlainListeners` to `true` while clients move, or to `false` to close the listeners now.

@@ -12,6 +12,8 @@ descriptions:
   BrokerCluster spec.listeners.registry.port: TCP port of the schema registry.
   BrokerCluster spec.resources.limits: Resource limits of the broker container. The broker scales its buffers to the memory limit.
   BrokerCluster spec.resources.requests: Resource requests of the broker container.
+  BrokerCluster spec.template.pod.sidecars[].resources.limits: Resource limits of the sidecar.
+  BrokerCluster spec.template.pod.sidecars[].resources.requests: Resource requests of the sidecar.
   BrokerCluster spec.security.certificate.issuerRef.name: *issuer
   BrokerCluster status.brokers: One entry for each broker.
   BrokerCluster status.brokers[].id: The broker's `node.id`.

@@ -9,6 +9,7 @@ use kube::{Resource, ResourceExt};
 use super::validated::Cluster;
 use crate::{CLUSTER_LABEL, MANAGER};
 
+mod additions;
 pub(super) mod config_map;
 pub(super) mod external;
 pub(super) mod fingerprint;

@@ -30,12 +30,23 @@ pub(super) fn of(pod: &Pod, users: Option<&str>) -> Option<Trouble> {
         let message = c.message.as_deref().unwrap_or_default();
         return Some(broken(format!("no node takes it: {message}")));
     }
+    let is_sidecar = |name: &str| {
+        let mut all = (pod.spec.iter()).flat_map(|spec| spec.init_containers.iter().flatten());
+        all.any(|c| c.name == name && c.restart_policy.is_some())
+    };
+    let named = |container: &ContainerStatus| {
+        let mut trouble = of_container(container)?;
+        if is_sidecar(&container.name) {
+            trouble.words = format!("its sidecar {}: {}", container.name, trouble.words);
+        }
+        Some(trouble)
+    };
     let containers = status
         .init_container_statuses
         .iter()
         .chain(&status.container_statuses)
         .flatten();
-    if let Some(trouble) = containers.filter(|c| !c.ready).find_map(of_container) {
+    if let Some(trouble) = containers.filter(|c| !c.ready).find_map(named) {
         return Some(trouble);
     }
     // A sandbox comes after the volumes.

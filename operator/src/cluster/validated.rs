@@ -14,7 +14,7 @@ use kube::ResourceExt;
 
 use super::listeners::{self, Listener};
 use super::made::Made;
-use super::{external, quorum, security_config, single_replica};
+use super::{external, pod_template, quorum, security_config, single_replica};
 use crate::plan::Refusal;
 
 #[cfg(test)]
@@ -89,6 +89,7 @@ pub(super) fn validate(
         check_config_key(key, value)?;
     }
     check_access(spec)?;
+    pod_template::check(spec)?;
     if let Some(resources) = &spec.resources {
         check_resources(resources)?;
     }

@@ -2164,6 +2164,120 @@ spec:
                                 type: string
                             type: object
                         type: object
+                      env:
+                        description: Variables of the broker's container, as in a PodSpec.
+                        items:
+                          description: EnvVar represents an environment variable present in a Container.
+                          properties:
+                            name:
+                              description: >-
+                                Name of the environment variable. May consist of any printable ASCII characters
+                                except '='.
+                              type: string
+                            value:
+                              description: "Variable references $(VAR_NAME) are expanded using the previously defined environment variables in the container and any service environment variables. If a variable cannot be resolved, the reference in the input string will be unchanged. Double $$ are reduced to a single $, which allows for escaping the $(VAR_NAME) syntax: i.e. \"$$(VAR_NAME)\" will produce the string literal \"$(VAR_NAME)\". Escaped references will never be expanded, regardless of whether the variable exists or not. Defaults to \"\"."
+                              type: string
+                            valueFrom:
+                              description: >-
+                                Source for the environment variable's value. Cannot be used if value is not
+                                empty.
+                              properties:
+                                configMapKeyRef:
+                                  description: Selects a key of a ConfigMap.
+                                  properties:
+                                    key:
+                                      description: The key to select.
+                                      type: string
+                                    name:
+                                      description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                      type: string
+                                    optional:
+                                      description: Specify whether the ConfigMap or its key must be defined
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  description: "Selects a field of the pod: supports metadata.name, metadata.namespace, `metadata.labels['<KEY>']`, `metadata.annotations['<KEY>']`, spec.nodeName, spec.serviceAccountName, status.hostIP, status.podIP, status.podIPs."
+                                  properties:
+                                    apiVersion:
+                                      description: Version of the schema the FieldPath is written in terms of, defaults to "v1".
+                                      type: string
+                                    fieldPath:
+                                      description: Path of the field to select in the specified API version.
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                fileKeyRef:
+                                  description: >-
+                                    FileKeyRef selects a key of the env file. Requires the EnvFiles feature gate to
+                                    be enabled.
+                                  properties:
+                                    key:
+                                      description: >-
+                                        The key within the env file. An invalid key will prevent the pod from starting.
+                                        The keys defined within a source may consist of any printable ASCII characters
+                                        except '='. During Alpha stage of the EnvFiles feature gate, the key size is
+                                        limited to 128 characters.
+                                      type: string
+                                    optional:
+                                      description: |-
+                                        Specify whether the file or its key must be defined. If the file or key does not exist, then the env var is not published. If optional is set to true and the specified key does not exist, the environment variable will not be set in the Pod's containers.
+
+                                        If optional is set to false and the specified key does not exist, an error will be returned during Pod creation.
+                                      type: boolean
+                                    path:
+                                      description: >-
+                                        The path within the volume from which to select the file. Must be relative and
+                                        may not contain the '..' path or start with '..'.
+                                      type: string
+                                    volumeName:
+                                      description: The name of the volume mount containing the env file.
+                                      type: string
+                                  required:
+                                  - key
+                                  - path
+                                  - volumeName
+                                  type: object
+                                resourceFieldRef:
+                                  description: "Selects a resource of the container: only resources limits and requests (limits.cpu, limits.memory, limits.ephemeral-storage, requests.cpu, requests.memory and requests.ephemeral-storage) are currently supported."
+                                  properties:
+                                    containerName:
+                                      description: "Container name: required for volumes, optional for env vars"
+                                      type: string
+                                    divisor:
+                                      description: Specifies the output format of the exposed resources, defaults to "1"
+                                      x-kubernetes-int-or-string: true
+                                    resource:
+                                      description: "Required: resource to select"
+                                      type: string
+                                  required:
+                                  - resource
+                                  type: object
+                                secretKeyRef:
+                                  description: Selects a key of a secret in the pod's namespace
+                                  properties:
+                                    key:
+                                      description: The key of the secret to select from.  Must be a valid secret key.
+                                      type: string
+                                    name:
+                                      description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                      type: string
+                                    optional:
+                                      description: Specify whether the Secret or its key must be defined
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
                       labels:
                         additionalProperties:
                           type: string
@@ -2375,6 +2489,231 @@ spec:
                                 type: string
                             type: object
                         type: object
+                      sidecars:
+                        description: Containers that start before the broker and stop after it.
+                        items:
+                          properties:
+                            args:
+                              description: Replaces the image's arguments.
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              description: Replaces the image's entry point.
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              description: Variables, as in a PodSpec.
+                              items:
+                                description: EnvVar represents an environment variable present in a Container.
+                                properties:
+                                  name:
+                                    description: >-
+                                      Name of the environment variable. May consist of any printable ASCII characters
+                                      except '='.
+                                    type: string
+                                  value:
+                                    description: "Variable references $(VAR_NAME) are expanded using the previously defined environment variables in the container and any service environment variables. If a variable cannot be resolved, the reference in the input string will be unchanged. Double $$ are reduced to a single $, which allows for escaping the $(VAR_NAME) syntax: i.e. \"$$(VAR_NAME)\" will produce the string literal \"$(VAR_NAME)\". Escaped references will never be expanded, regardless of whether the variable exists or not. Defaults to \"\"."
+                                    type: string
+                                  valueFrom:
+                                    description: >-
+                                      Source for the environment variable's value. Cannot be used if value is not
+                                      empty.
+                                    properties:
+                                      configMapKeyRef:
+                                        description: Selects a key of a ConfigMap.
+                                        properties:
+                                          key:
+                                            description: The key to select.
+                                            type: string
+                                          name:
+                                            description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                            type: string
+                                          optional:
+                                            description: Specify whether the ConfigMap or its key must be defined
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        description: "Selects a field of the pod: supports metadata.name, metadata.namespace, `metadata.labels['<KEY>']`, `metadata.annotations['<KEY>']`, spec.nodeName, spec.serviceAccountName, status.hostIP, status.podIP, status.podIPs."
+                                        properties:
+                                          apiVersion:
+                                            description: Version of the schema the FieldPath is written in terms of, defaults to "v1".
+                                            type: string
+                                          fieldPath:
+                                            description: Path of the field to select in the specified API version.
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      fileKeyRef:
+                                        description: >-
+                                          FileKeyRef selects a key of the env file. Requires the EnvFiles feature gate to
+                                          be enabled.
+                                        properties:
+                                          key:
+                                            description: >-
+                                              The key within the env file. An invalid key will prevent the pod from starting.
+                                              The keys defined within a source may consist of any printable ASCII characters
+                                              except '='. During Alpha stage of the EnvFiles feature gate, the key size is
+                                              limited to 128 characters.
+                                            type: string
+                                          optional:
+                                            description: |-
+                                              Specify whether the file or its key must be defined. If the file or key does not exist, then the env var is not published. If optional is set to true and the specified key does not exist, the environment variable will not be set in the Pod's containers.
+
+                                              If optional is set to false and the specified key does not exist, an error will be returned during Pod creation.
+                                            type: boolean
+                                          path:
+                                            description: >-
+                                              The path within the volume from which to select the file. Must be relative and
+                                              may not contain the '..' path or start with '..'.
+                                            type: string
+                                          volumeName:
+                                            description: The name of the volume mount containing the env file.
+                                            type: string
+                                        required:
+                                        - key
+                                        - path
+                                        - volumeName
+                                        type: object
+                                      resourceFieldRef:
+                                        description: "Selects a resource of the container: only resources limits and requests (limits.cpu, limits.memory, limits.ephemeral-storage, requests.cpu, requests.memory and requests.ephemeral-storage) are currently supported."
+                                        properties:
+                                          containerName:
+                                            description: "Container name: required for volumes, optional for env vars"
+                                            type: string
+                                          divisor:
+                                            description: Specifies the output format of the exposed resources, defaults to "1"
+                                            x-kubernetes-int-or-string: true
+                                          resource:
+                                            description: "Required: resource to select"
+                                            type: string
+                                        required:
+                                        - resource
+                                        type: object
+                                      secretKeyRef:
+                                        description: Selects a key of a secret in the pod's namespace
+                                        properties:
+                                          key:
+                                            description: The key of the secret to select from.  Must be a valid secret key.
+                                            type: string
+                                          name:
+                                            description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                            type: string
+                                          optional:
+                                            description: Specify whether the Secret or its key must be defined
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              description: The container's image. It is pulled by the cluster's `imagePullPolicy`.
+                              maxLength: 512
+                              minLength: 1
+                              type: string
+                            name:
+                              description: The container's name.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            ports:
+                              description: Ports, as in a PodSpec.
+                              items:
+                                description: ContainerPort represents a network port in a single container.
+                                properties:
+                                  containerPort:
+                                    description: >-
+                                      Number of port to expose on the pod's IP address. This must be a valid port
+                                      number, 0 < x < 65536.
+                                    format: int32
+                                    type: integer
+                                  hostIP:
+                                    description: What host IP to bind the external port to.
+                                    type: string
+                                  hostPort:
+                                    description: >-
+                                      Number of port to expose on the host. If specified, this must be a valid port
+                                      number, 0 < x < 65536. If HostNetwork is specified, this must match ContainerPort.
+                                      Most containers do not need this.
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    description: >-
+                                      If specified, this must be an IANA_SVC_NAME and unique within the pod. Each
+                                      named port in a pod must have a unique name. Name for the port that can be referred
+                                      to by services.
+                                    type: string
+                                  protocol:
+                                    description: Protocol for port. Must be UDP, TCP, or SCTP. Defaults to "TCP".
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 16
+                              type: array
+                            resources:
+                              description: Compute resources of the container.
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                              type: object
+                            volumeMounts:
+                              description: Where it mounts entries of `volumes`. It cannot mount the broker's data or keys.
+                              items:
+                                properties:
+                                  mountPath:
+                                    description: An absolute path in the container.
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                  name:
+                                    description: An entry of `volumes`.
+                                    maxLength: 63
+                                    minLength: 1
+                                    type: string
+                                  readOnly:
+                                    description: "Absent: false."
+                                    type: boolean
+                                  subPath:
+                                    description: Mounts only this path of the volume.
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 32
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
                       terminationGracePeriodSeconds:
                         description: |-
                           Seconds that a deleted pod has to stop. It waits for the brokers' verdict during all but the
@@ -2383,6 +2722,117 @@ spec:
                         maximum: 3600
                         minimum: 45
                         type: integer
+                      topologySpreadConstraints:
+                        description: |-
+                          As in a PodSpec. One replaces the operator's constraint for the same topology key. Without a
+                          label selector it counts this cluster's brokers.
+                        items:
+                          description: >-
+                            TopologySpreadConstraint specifies how to spread matching pods among the given
+                            topology.
+                          properties:
+                            labelSelector:
+                              description: >-
+                                LabelSelector is used to find matching pods. Pods that match this label
+                                selector are counted to determine the number of pods in their corresponding topology
+                                domain.
+                              properties:
+                                matchExpressions:
+                                  description: >-
+                                    matchExpressions is a list of label selector requirements. The requirements are
+                                    ANDed.
+                                  items:
+                                    description: >-
+                                      A label selector requirement is a selector that contains values, a key, and an
+                                      operator that relates the key and values.
+                                    properties:
+                                      key:
+                                        description: key is the label key that the selector applies to.
+                                        type: string
+                                      operator:
+                                        description: >-
+                                          operator represents a key's relationship to a set of values. Valid operators
+                                          are In, NotIn, Exists and DoesNotExist.
+                                        type: string
+                                      values:
+                                        description: >-
+                                          values is an array of string values. If the operator is In or NotIn, the values
+                                          array must be non-empty. If the operator is Exists or DoesNotExist, the values
+                                          array must be empty. This array is replaced during a strategic merge patch.
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  description: >-
+                                    matchLabels is a map of {key,value} pairs. A single {key,value} in the
+                                    matchLabels map is equivalent to an element of matchExpressions, whose key field is
+                                    "key", the operator is "In", and the values array contains only "value". The
+                                    requirements are ANDed.
+                                  type: object
+                              type: object
+                            matchLabelKeys:
+                              description: |-
+                                MatchLabelKeys is a set of pod label keys to select the pods over which spreading will be calculated. The keys are used to lookup values from the incoming pod labels, those key-value labels are ANDed with labelSelector to select the group of existing pods over which spreading will be calculated for the incoming pod. The same key is forbidden to exist in both MatchLabelKeys and LabelSelector. MatchLabelKeys cannot be set when LabelSelector isn't set. Keys that don't exist in the incoming pod labels will be ignored. A null or empty list means only match against labelSelector.
+
+                                This is a beta field and requires the MatchLabelKeysInPodTopologySpread feature gate to be enabled (enabled by default).
+                              items:
+                                type: string
+                              type: array
+                            maxSkew:
+                              description: "MaxSkew describes the degree to which pods may be unevenly distributed. When `whenUnsatisfiable=DoNotSchedule`, it is the maximum permitted difference between the number of matching pods in the target topology and the global minimum. The global minimum is the minimum number of matching pods in an eligible domain or zero if the number of eligible domains is less than MinDomains. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 2/2/1: In this case, the global minimum is 1. | zone1 | zone2 | zone3 | |  P P  |  P P  |   P   | - if MaxSkew is 1, incoming pod can only be scheduled to zone3 to become 2/2/2; scheduling it onto zone1(zone2) would make the ActualSkew(3-1) on zone1(zone2) violate MaxSkew(1). - if MaxSkew is 2, incoming pod can be scheduled onto any zone. When `whenUnsatisfiable=ScheduleAnyway`, it is used to give higher precedence to topologies that satisfy it. It's a required field. Default value is 1 and 0 is not allowed."
+                              format: int32
+                              type: integer
+                            minDomains:
+                              description: |-
+                                MinDomains indicates a minimum number of eligible domains. When the number of eligible domains with matching topology keys is less than minDomains, Pod Topology Spread treats "global minimum" as 0, and then the calculation of Skew is performed. And when the number of eligible domains with matching topology keys equals or greater than minDomains, this value has no effect on scheduling. As a result, when the number of eligible domains is less than minDomains, scheduler won't schedule more than maxSkew Pods to those domains. If value is nil, the constraint behaves as if MinDomains is equal to 1. Valid values are integers greater than 0. When value is not nil, WhenUnsatisfiable must be DoNotSchedule.
+
+                                For example, in a 3-zone cluster, MaxSkew is set to 2, MinDomains is set to 5 and pods with the same labelSelector spread as 2/2/2: | zone1 | zone2 | zone3 | |  P P  |  P P  |  P P  | The number of domains is less than 5(MinDomains), so "global minimum" is treated as 0. In this situation, new pod with the same labelSelector cannot be scheduled, because computed skew will be 3(3 - 0) if new Pod is scheduled to any of the three zones, it will violate MaxSkew.
+                              format: int32
+                              type: integer
+                            nodeAffinityPolicy:
+                              description: |-
+                                NodeAffinityPolicy indicates how we will treat Pod's nodeAffinity/nodeSelector when calculating pod topology spread skew. Options are: - Honor: only nodes matching nodeAffinity/nodeSelector are included in the calculations. - Ignore: nodeAffinity/nodeSelector are ignored. All nodes are included in the calculations.
+
+                                If this value is nil, the behavior is equivalent to the Honor policy.
+                              type: string
+                            nodeTaintsPolicy:
+                              description: |-
+                                NodeTaintsPolicy indicates how we will treat node taints when calculating pod topology spread skew. Options are: - Honor: nodes without taints, along with tainted nodes for which the incoming pod has a toleration, are included. - Ignore: node taints are ignored. All nodes are included.
+
+                                If this value is nil, the behavior is equivalent to the Ignore policy.
+                              type: string
+                            topologyKey:
+                              description: >-
+                                TopologyKey is the key of node labels. Nodes that have a label with this key
+                                and identical values are considered to be in the same topology. We consider each
+                                <key, value> as a "bucket", and try to put balanced number of pods into each
+                                bucket. We define a domain as a particular instance of a topology. Also, we define an
+                                eligible domain as a domain whose nodes meet the requirements of
+                                nodeAffinityPolicy and nodeTaintsPolicy. e.g. If TopologyKey is "kubernetes.io/hostname", each
+                                Node is a domain of that topology. And, if TopologyKey is
+                                "topology.kubernetes.io/zone", each zone is a domain of that topology. It's a required field.
+                              type: string
+                            whenUnsatisfiable:
+                              description: |-
+                                WhenUnsatisfiable indicates how to deal with a pod if it doesn't satisfy the spread constraint. - DoNotSchedule (default) tells the scheduler not to schedule it. - ScheduleAnyway tells the scheduler to schedule the pod in any location,
+                                  but giving higher precedence to topologies that would help reduce the
+                                  skew.
+                                A constraint is considered "Unsatisfiable" for an incoming pod if and only if every possible node assignment for that pod would violate "MaxSkew" on some topology. For example, in a 3-zone cluster, MaxSkew is set to 1, and pods with the same labelSelector spread as 3/1/1: | zone1 | zone2 | zone3 | | P P P |   P   |   P   | If WhenUnsatisfiable is set to DoNotSchedule, incoming pod can only be scheduled to zone2(zone3) to become 3/2/1(3/1/2) as ActualSkew(2-1) on zone2(zone3) satisfies MaxSkew(1). In other words, the cluster can still be imbalanced, but scheduler won't make it *more* imbalanced. It's a required field.
+                              type: string
+                          required:
+                          - maxSkew
+                          - topologyKey
+                          - whenUnsatisfiable
+                          type: object
+                        maxItems: 8
+                        type: array
                       userIds:
                         description: |-
                           Fixed: user and group 10001. Platform: the pods name no ids, and the platform assigns them.
@@ -2392,6 +2842,188 @@ spec:
                         - Platform
                         - null
                         type: string
+                      volumeMounts:
+                        description: Where the broker's container mounts those volumes.
+                        items:
+                          properties:
+                            mountPath:
+                              description: An absolute path in the container.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            name:
+                              description: An entry of `volumes`.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            readOnly:
+                              description: "Absent: false."
+                              type: boolean
+                            subPath:
+                              description: Mounts only this path of the volume.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
+                      volumes:
+                        description: Volumes beside the operator's own. Each has one source.
+                        items:
+                          properties:
+                            configMap:
+                              description: The files of a ConfigMap, as in a PodSpec.
+                              properties:
+                                defaultMode:
+                                  description: "defaultMode is optional: mode bits used to set permissions on created files by default. Must be an octal value between 0000 and 0777 or a decimal value between 0 and 511. YAML accepts both octal and decimal values, JSON requires decimal values for mode bits. Defaults to 0644. Directories within the path are not affected by this setting. This might be in conflict with other options that affect the file mode, like fsGroup, and the result can be other mode bits set."
+                                  format: int32
+                                  type: integer
+                                items:
+                                  description: >-
+                                    items if unspecified, each key-value pair in the Data field of the referenced
+                                    ConfigMap will be projected into the volume as a file whose name is the key and
+                                    content is the value. If specified, the listed keys will be projected into the
+                                    specified paths, and unlisted keys will not be present. If a key is specified which
+                                    is not present in the ConfigMap, the volume setup will error unless it is marked
+                                    optional. Paths must be relative and may not contain the '..' path or start with
+                                    '..'.
+                                  items:
+                                    description: Maps a string key to a path within a volume.
+                                    properties:
+                                      key:
+                                        description: key is the key to project.
+                                        type: string
+                                      mode:
+                                        description: "mode is Optional: mode bits used to set permissions on this file. Must be an octal value between 0000 and 0777 or a decimal value between 0 and 511. YAML accepts both octal and decimal values, JSON requires decimal values for mode bits. If not specified, the volume defaultMode will be used. This might be in conflict with other options that affect the file mode, like fsGroup, and the result can be other mode bits set."
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        description: >-
+                                          path is the relative path of the file to map the key to. May not be an absolute
+                                          path. May not contain the path element '..'. May not start with the string '..'.
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                name:
+                                  description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                  type: string
+                                optional:
+                                  description: optional specify whether the ConfigMap or its keys must be defined
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            csi:
+                              description: An inline volume of a CSI driver, as in a PodSpec.
+                              properties:
+                                driver:
+                                  description: >-
+                                    driver is the name of the CSI driver that handles this volume. Consult with
+                                    your admin for the correct name as registered in the cluster.
+                                  type: string
+                                fsType:
+                                  description: >-
+                                    fsType to mount. Ex. "ext4", "xfs", "ntfs". If not provided, the empty value is
+                                    passed to the associated CSI driver which will determine the default filesystem
+                                    to apply.
+                                  type: string
+                                nodePublishSecretRef:
+                                  description: >-
+                                    nodePublishSecretRef is a reference to the secret object containing sensitive
+                                    information to pass to the CSI driver to complete the CSI NodePublishVolume and
+                                    NodeUnpublishVolume calls. This field is optional, and  may be empty if no secret
+                                    is required. If the secret object contains more than one secret, all secret
+                                    references are passed.
+                                  properties:
+                                    name:
+                                      description: "Name of the referent. This field is effectively required, but due to backwards compatibility is allowed to be empty. Instances of this type with an empty value here are almost certainly wrong. More info: https://kubernetes.io/docs/concepts/overview/working-with-objects/names/#names"
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                readOnly:
+                                  description: >-
+                                    readOnly specifies a read-only configuration for the volume. Defaults to false
+                                    (read/write).
+                                  type: boolean
+                                volumeAttributes:
+                                  additionalProperties:
+                                    type: string
+                                  description: >-
+                                    volumeAttributes stores driver-specific properties that are passed to the CSI
+                                    driver. Consult your driver's documentation for supported values.
+                                  type: object
+                              required:
+                              - driver
+                              type: object
+                            emptyDir:
+                              description: A directory that lasts as long as the pod, as in a PodSpec.
+                              properties:
+                                medium:
+                                  description: "medium represents what type of storage medium should back this directory. The default is \"\" which means to use the node's default medium. Must be an empty string (default) or Memory. More info: https://kubernetes.io/docs/concepts/storage/volumes#emptydir"
+                                  type: string
+                                sizeLimit:
+                                  description: "sizeLimit is the total amount of local storage required for this EmptyDir volume. The size limit is also applicable for memory medium. The maximum usage on memory medium EmptyDir would be the minimum value between the SizeLimit specified here and the sum of memory limits of all containers in a pod. The default is nil which means that the limit is undefined. More info: https://kubernetes.io/docs/concepts/storage/volumes#emptydir"
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            name:
+                              description: The name by which mounts refer to it.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            secret:
+                              description: The files of a Secret, as in a PodSpec.
+                              properties:
+                                defaultMode:
+                                  description: "defaultMode is Optional: mode bits used to set permissions on created files by default. Must be an octal value between 0000 and 0777 or a decimal value between 0 and 511. YAML accepts both octal and decimal values, JSON requires decimal values for mode bits. Defaults to 0644. Directories within the path are not affected by this setting. This might be in conflict with other options that affect the file mode, like fsGroup, and the result can be other mode bits set."
+                                  format: int32
+                                  type: integer
+                                items:
+                                  description: >-
+                                    items If unspecified, each key-value pair in the Data field of the referenced
+                                    Secret will be projected into the volume as a file whose name is the key and
+                                    content is the value. If specified, the listed keys will be projected into the
+                                    specified paths, and unlisted keys will not be present. If a key is specified which is
+                                    not present in the Secret, the volume setup will error unless it is marked
+                                    optional. Paths must be relative and may not contain the '..' path or start with '..'.
+                                  items:
+                                    description: Maps a string key to a path within a volume.
+                                    properties:
+                                      key:
+                                        description: key is the key to project.
+                                        type: string
+                                      mode:
+                                        description: "mode is Optional: mode bits used to set permissions on this file. Must be an octal value between 0000 and 0777 or a decimal value between 0 and 511. YAML accepts both octal and decimal values, JSON requires decimal values for mode bits. If not specified, the volume defaultMode will be used. This might be in conflict with other options that affect the file mode, like fsGroup, and the result can be other mode bits set."
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        description: >-
+                                          path is the relative path of the file to map the key to. May not be an absolute
+                                          path. May not contain the path element '..'. May not start with the string '..'.
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                optional:
+                                  description: optional field specify whether the Secret or its keys must be defined
+                                  type: boolean
+                                secretName:
+                                  description: "secretName is the name of the secret in the pod's namespace to use. More info: https://kubernetes.io/docs/concepts/storage/volumes#secret"
+                                  type: string
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
                     type: object
                   service:
                     description: The Service NAME, which clients connect to.

@@ -33,7 +33,8 @@ use super::super::validated::USERS_DIR;
 use super::super::{listeners, scheduling_gate};
 use super::{
     CANDIDATES, Cluster, EQUIVALENT_TARGETS, PLACED, RACK, RESOURCES, RESTART, TARGET, USER_IDS,
-    config_map, fingerprint, label_selector, labels, made, metadata, security, selector, tls,
+    additions, config_map, fingerprint, label_selector, labels, made, metadata, security, selector,
+    tls,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
@@ -45,13 +46,16 @@ const BROKERS_VARIABLE: &str = "MILLRACE_CLUSTER_BROKERS";
 /// A broker answers `/healthz` as soon as it listens, before it reads its logs or waits for its peers:
 /// this is for an image or a node that is slow to start anything.
 const START_SECONDS: i32 = 900;
-const CONFIG_DIR: &str = "/etc/millrace";
-const POD_DIR: &str = "/etc/pod";
-const DATA_DIR: &str = "/var/lib/millrace";
-const BINARY: &str = "/millrace";
+pub(in crate::cluster) const CONFIG_DIR: &str = "/etc/millrace";
+pub(in crate::cluster) const POD_DIR: &str = "/etc/pod";
+pub(in crate::cluster) const DATA_DIR: &str = "/var/lib/millrace";
+pub(in crate::cluster) const BINARY: &str = "/millrace";
 
 pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_json::Error> {
     let mut template = template(cluster);
+    if let Some(pod) = &mut template.spec {
+        additions::add(cluster, pod);
+    }
     // All that a restart would change: the template names the configuration by its content.
     let target = fingerprint::of(&serde_json::to_vec(&template)?);
     if let Some(meta) = &mut template.metadata {
@@ -194,7 +198,7 @@ fn save_rack(pod: &mut PodSpec) {
         value: Some(format!("{DATA_DIR}/rack")),
         value_from: None,
     };
-    for init in pod.init_containers.iter_mut().flatten() {
+    if let Some(init) = pod.init_containers.iter_mut().flatten().next() {
         init.env.get_or_insert_default().push(file.clone());
         let mounts = init.volume_mounts.get_or_insert_default();
         mounts.push(mount("data", DATA_DIR, false));
@@ -467,7 +471,7 @@ pub(super) fn mount(name: &str, path: &str, read_only: bool) -> VolumeMount {
     }
 }
 
-fn resources(given: &Resources) -> ResourceRequirements {
+pub(super) fn resources(given: &Resources) -> ResourceRequirements {
     let quantities = |map: &BTreeMap<String, crds::quantity::Amount>| {
         (!map.is_empty()).then(|| {
             map.iter()

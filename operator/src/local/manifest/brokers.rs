@@ -34,6 +34,10 @@ pub(super) fn judge_cluster(cluster: &Located<BrokerCluster>) -> Verdict {
         let problem = document.problem("spec.resources", refusal.message);
         verdict.refused.push(problem);
     }
+    if let Err(refusal) = crate::cluster::check_pod_template(&resource.spec) {
+        let problem = document.problem("spec.template.pod", refusal.message);
+        verdict.refused.push(problem);
+    }
     for (key, value) in &resource.spec.config {
         let field = format!("spec.config.{key}");
         if let Err(rule) = check_property(key, value) {
