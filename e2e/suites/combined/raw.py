@@ -102,9 +102,15 @@ class Kafka(Connection):
 
     def produce(self, topic: str, batches: Iterable[tuple[str | None, bytes]]) -> list[tuple[int, int]]:
         """Takes transactional ids with batches for partition 0. Returns error codes with offsets."""
+        self.await_leader(topic)
         head = struct.pack(">hii", -1, 30_000, 1) + string(topic) + struct.pack(">ii", 1, 0)
         bodies = ((string(name) if name else b"\xff\xff") + head + struct.pack(">i", len(data)) + data for name, data in batches)
         return [struct.unpack_from(">hq", answer, 14 + len(topic)) for answer in self.calls(0, 3, bodies)]
+
+    def await_leader(self, topic: str) -> None:
+        """The replica of a new topic opens after the creation is answered. This client does not retry."""
+        latest = struct.pack(">i", -1) + array([string(topic) + array([struct.pack(">iq", 0, -1)])])
+        until("the leader", lambda: code(self.call(2, 1, latest), 14 + len(topic)) == 0)
 
     def await_coordinator(self, is_transactional: bool = False) -> None:
         """FindCoordinator creates the internal topic. An EndTxn or a Heartbeat for many names reaches all its partitions."""

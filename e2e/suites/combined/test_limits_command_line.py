@@ -118,8 +118,8 @@ class Input(CommandLine):
     def test_4_mib_and_2000_keys_of_a_configuration(self):
         broker = self.start()
         required = broker.config.read_text()
-        # The broker adds 8 keys that follow from its memory and its volume.
-        text = required + "".join(f"listener.name.other{n}.max.connections=1\n" for n in range(2000 - 8 - required.count("\n")))
+        # The broker adds 9 keys that follow from its memory and its volume.
+        text = required + "".join(f"listener.name.other{n}.max.connections=1\n" for n in range(2000 - 9 - required.count("\n")))
         broker.config.write_text(padded(text, 4 * MIB))
         broker.restart(is_killed=True)
         for cause, larger in (("4 MiB", padded(text, 4 * MIB + 1)), ("2001 keys", text + "num.partitions=1\n")):
