@@ -8,7 +8,7 @@ use api::identity::Role;
 use api::secret::Secret;
 use broker_config::listener::Protocol;
 use broker_net::tls::{Tls, Unusable};
-use broker_net::{Certificate, Transport, http};
+use broker_net::{Certificate, Proxies, Transport, http};
 use machine::metadata::image::Listener as Kind;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -31,6 +31,7 @@ pub struct Listener {
     reauth_after: Vec<(Mechanism, Duration)>,
     pub checks_acls: bool,
     pub routes_by_sni: bool,
+    pub proxies: Proxies,
     pub(crate) rules: Rules,
     pub(crate) jaas_users: Vec<(String, Secret)>,
     pub(crate) provider: Option<Arc<Provider>>,
@@ -81,6 +82,7 @@ impl Listener {
             reauth_after: Vec::new(),
             checks_acls: false,
             routes_by_sni: false,
+            proxies: Proxies::default(),
             rules: Rules::default(),
             jaas_users: Vec::new(),
             provider: None,
@@ -133,6 +135,7 @@ impl Listeners {
                 reauth_after: own.reauth_after,
                 checks_acls: own.checks_acls,
                 routes_by_sni: own.routes_by_sni,
+                proxies: own.proxies,
                 rules: own.rules,
                 jaas_users: own.jaas_users,
                 provider,

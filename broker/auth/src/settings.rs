@@ -191,6 +191,7 @@ fn check_names(config: &Config, problems: &mut Vec<Problem>) {
     for key in [
         "listener.security.protocol.map",
         "millrace.authorizer.exempt.listeners",
+        "millrace.proxy.listeners",
         "millrace.sni.listeners",
     ] {
         for item in config

@@ -9,6 +9,7 @@ mod connections;
 pub mod http;
 mod listener;
 mod pending;
+mod proxy;
 mod room;
 mod stream;
 #[cfg(any(test, feature = "testing"))]
@@ -20,6 +21,7 @@ pub use certificate::Certificate;
 pub use connections::{Bounds, Connections, Permit};
 pub use listener::{BindError, accept, bind};
 pub use pending::{PendingLogin, PendingLogins};
+pub use proxy::Proxies;
 pub use room::{Claim, Progress, Room};
 pub use stream::{Reader, Stream, Writer};
 pub use transport::Transport;

@@ -6,18 +6,22 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::time::Duration;
 
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use super::{Connections, Permit};
+use super::{Connections, Permit, Proxies};
 
 /// Connections that wait to be accepted, per listener.
 const BACKLOG: i32 = 1024;
 /// Pause after an accept that failed for want of descriptors or memory.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// Connections of proxies whose header is awaited, per socket. Further ones wait in the backlog.
+const HEADERS_MAX: usize = 256;
 /// Ports tried until one is free on every address.
 const PORT_TRIES: usize = 16;
 
@@ -125,8 +129,10 @@ fn bind_one(address: SocketAddr) -> io::Result<TcpListener> {
 
 /// Accepts until `stop`, then returns once every connection has ended; `serve` must heed `stop`
 /// itself. A connection over a limit is closed, after a wait for evictions that are under way.
+/// For a connection from one of `proxies`, the limits and `serve` get the address in its header.
 pub async fn accept<F>(
     listener: TcpListener,
+    proxies: Proxies,
     connections: Connections,
     stop: CancellationToken,
     serve: impl Fn(TcpStream, SocketAddr) -> F,
@@ -134,33 +140,63 @@ pub async fn accept<F>(
     F: Future<Output = ()> + Send + 'static,
 {
     let tasks = TaskTracker::new();
-    loop {
-        let accepted = tokio::select! {
-            () = stop.cancelled() => break,
-            accepted = listener.accept() => accepted,
-        };
-        match accepted {
-            Ok((stream, peer)) => {
-                let admitting = connections.admit_after_evictions(peer.ip());
-                let Some(admitted) = stop.run_until_cancelled(admitting).await else {
-                    break;
-                };
-                let Some(permit) = admitted else {
-                    tracing::debug!(%peer, "connection limit reached");
-                    continue;
-                };
-                let starting = connections.may_free_room();
-                tasks.spawn(hold(permit, starting, serve(stream, peer)));
-            }
-            Err(error) => {
-                tracing::warn!(%error, "accept failed");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
+    let (mut headers, mut has_warned) = (FuturesUnordered::new(), false);
+    let read_header = |mut stream: TcpStream, proxy: SocketAddr| {
+        let proxies = &proxies;
+        async move {
+            let client = proxies.client_of(&mut stream, proxy).await;
+            (stream, proxy, client)
         }
+    };
+    loop {
+        let (stream, peer) = tokio::select! {
+            () = stop.cancelled() => break,
+            accepted = listener.accept(), if headers.len() < HEADERS_MAX => match accepted {
+                Ok((stream, peer)) if proxies.contains(peer.ip()) => {
+                    headers.push(read_header(stream, peer));
+                    continue;
+                }
+                Ok(direct) => direct,
+                Err(error) => {
+                    tracing::warn!(%error, "accept failed");
+                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                    continue;
+                }
+            },
+            Some((stream, proxy, client)) = headers.next() => match client {
+                Ok(client) => (stream, client),
+                Err(error) => {
+                    report_header(proxy, &error, &mut has_warned);
+                    continue;
+                }
+            },
+        };
+        let admitting = connections.admit_after_evictions(peer.ip());
+        let Some(admitted) = stop.run_until_cancelled(admitting).await else {
+            break;
+        };
+        let Some(permit) = admitted else {
+            tracing::debug!(%peer, "connection limit reached");
+            continue;
+        };
+        let starting = connections.may_free_room();
+        tasks.spawn(hold(permit, starting, serve(stream, peer)));
     }
+    drop(headers);
     drop(listener);
     tasks.close();
     tasks.wait().await;
+}
+
+/// Warns once for each socket. A health check that only connects is no reason to.
+fn report_header(proxy: SocketAddr, error: &io::Error, has_warned: &mut bool) {
+    let kind = error.kind();
+    let is_missing = matches!(kind, io::ErrorKind::InvalidData | io::ErrorKind::TimedOut);
+    if is_missing && !std::mem::replace(has_warned, true) {
+        tracing::warn!(%proxy, %error, "closed a proxy's connection that has no valid PROXY header; turn the PROXY protocol on in the proxy, or remove its address from millrace.proxy.sources");
+    } else {
+        tracing::debug!(%proxy, %error, "no PROXY header");
+    }
 }
 
 /// Keeps `starting` until the first poll has ended. By then `serve` has entered the pending logins.

@@ -179,9 +179,9 @@ pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
         ("definitions.import_backend", _) => {
             Refused("definitions are read from files only; mount the file")
         }
-        ("proxy_protocol", "true") => {
-            Refused("the PROXY protocol is not provided; turn it off in the proxy")
-        }
+        ("proxy_protocol", "true") => Refused(
+            "it names no proxy; set millrace.proxy.listeners and millrace.proxy.sources instead",
+        ),
         ("password_hashing_module", _) => Ignored(
             "new passwords are hashed with SHA-256, and imported hashes keep their algorithm",
         ),

@@ -7,6 +7,7 @@ use api::identity::Role;
 use api::secret::Secret;
 use broker_config::Problem;
 use broker_config::listener::{NamedEndpoint, Protocol};
+use broker_net::Proxies;
 use broker_net::tls::{self, ClientAuth, Source};
 use machine::metadata::image::Listener as Kind;
 
@@ -30,6 +31,7 @@ pub(crate) struct ListenerSettings {
     pub(crate) reauth_after: Vec<(Mechanism, Duration)>,
     pub(crate) checks_acls: bool,
     pub(crate) routes_by_sni: bool,
+    pub(crate) proxies: Proxies,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -115,7 +117,33 @@ impl ListenerSettings {
             checks_acls: has_authorizer
                 && !keys.lists("millrace.authorizer.exempt.listeners", name),
             routes_by_sni,
+            proxies: proxies(keys, endpoint)?,
         })
+    }
+}
+
+fn proxies(keys: &Keys<'_>, endpoint: &NamedEndpoint) -> Result<Proxies, Problem> {
+    let (listeners, sources) = ("millrace.proxy.listeners", "millrace.proxy.sources");
+    let proxies = Proxies::parse(items(keys.get(sources))).map_err(|entry| {
+        let reason = format!("{entry:?} is no IP address or CIDR range; write it like 10.0.0.0/24");
+        refused(sources, reason)
+    })?;
+    match (proxies.is_empty(), items(keys.get(listeners)).next()) {
+        (true, Some(_)) => {
+            let reason = format!("no proxy may send a header; name their addresses in {sources}");
+            Err(refused(listeners, reason))
+        }
+        (false, None) => {
+            let reason = format!("no listener takes the PROXY protocol; name one in {listeners}");
+            Err(refused(sources, reason))
+        }
+        _ if !keys.lists(listeners, &endpoint.name) => Ok(Proxies::default()),
+        _ if endpoint.listener == Kind::Peer => {
+            let name = &endpoint.name;
+            let reason = format!("brokers send no PROXY header to each other; remove {name} here");
+            Err(refused(listeners, reason))
+        }
+        _ => Ok(proxies),
     }
 }
 

@@ -82,6 +82,31 @@ fn a_protection_that_would_not_hold_is_refused_with_its_key() {
         ),
         (
             "KAFKA",
+            "millrace.proxy.listeners=KAFKA".into(),
+            "no proxy may send a header",
+        ),
+        (
+            "KAFKA",
+            "millrace.proxy.sources=::1".into(),
+            "no listener takes the PROXY protocol",
+        ),
+        (
+            "KAFKA",
+            "millrace.proxy.listeners=KAFKA|millrace.proxy.sources=10.0.0.0/33".into(),
+            "is no IP address or CIDR range",
+        ),
+        (
+            "KAFKA",
+            "millrace.proxy.listeners=PEER|millrace.proxy.sources=::1".into(),
+            "remove PEER here",
+        ),
+        (
+            "KAFKA",
+            "millrace.proxy.listeners=KAFAK|millrace.proxy.sources=::1".into(),
+            "no listener is named KAFAK",
+        ),
+        (
+            "KAFKA",
             "authorizer.class.name=AclAuthorizer|super.users=admin".into(),
             "write User:admin",
         ),

@@ -141,9 +141,11 @@ pub fn serve(
                 idle_timeout: IDLE_TIMEOUT,
                 stop: stop.clone(),
             };
+            let proxies = listener.proxies.clone();
             let router = opening.clone().router().layer(axum::Extension(listener));
             net::accept(
                 socket,
+                proxies,
                 connections.clone(),
                 stop.clone(),
                 move |stream, peer| server.clone().run(stream, peer, router.clone()),

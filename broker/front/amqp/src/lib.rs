@@ -117,6 +117,7 @@ pub fn serve(
             let (front, stop, pending) = (front.clone(), stop.clone(), pending.clone());
             net::accept(
                 socket,
+                listener.proxies.clone(),
                 connections.clone(),
                 stop.clone(),
                 move |stream, address| {

@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 /// Comes before a ticket. No TLS record begins with it.
-const TICKET_MARK: u8 = 0xfe;
+pub(crate) const TICKET_MARK: u8 = 0xfe;
 const TICKET_LIFETIME: Duration = Duration::from_secs(10);
 const TICKETS_MAX: usize = 4_096;
 const COPY_BYTES: usize = 32 << 10;

@@ -231,7 +231,12 @@ pub fn serve((socket, listener): Bound, front: Arc<Front>) -> BoxFuture<'static,
     Box::pin(async move {
         let connections = front.connections.clone();
         let stop = front.stop.clone();
-        net::accept(socket, connections, stop, |stream, address| {
+        let mut proxies = listener.proxies.clone();
+        // Another broker may have an address among the proxies'.
+        if listener.routes_by_sni {
+            proxies = proxies.except_after(forwarding::TICKET_MARK);
+        }
+        net::accept(socket, proxies, connections, stop, |stream, address| {
             let origin = broker_auth::Origin {
                 listener: listener.clone(),
                 address,

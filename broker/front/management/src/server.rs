@@ -71,9 +71,11 @@ pub(super) async fn serve(
             idle_timeout: config.idle_timeout,
             stop: stop.clone(),
         };
+        let proxies = listener.proxies.clone();
         let router = router.clone().layer(Extension(listener));
         net::accept(
             socket,
+            proxies,
             connections.clone(),
             stop.clone(),
             move |stream, peer| server.clone().run(stream, peer, router.clone()),

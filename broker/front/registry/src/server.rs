@@ -45,9 +45,10 @@ pub fn serve(listeners: Vec<Bound>, api: Api, stop: CancellationToken) -> BoxFut
             };
             let routes = super::routes().with_state(api.clone());
             let router = Router::new().fallback(move |request| answer(routes.clone(), request));
+            let proxies = listener.proxies.clone();
             let router = router.layer(Extension(listener));
             let serve = move |stream, peer| server.clone().run(stream, peer, router.clone());
-            net::accept(socket, connections.clone(), stop.clone(), serve)
+            net::accept(socket, proxies, connections.clone(), stop.clone(), serve)
         });
         join_all(accepting).await;
     })

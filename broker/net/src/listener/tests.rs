@@ -31,6 +31,7 @@ async fn a_connection_over_the_limit_is_closed_and_draining_waits_for_the_rest()
     let end = stop.child_token();
     let accepting = tokio::spawn(accept(
         listener,
+        Proxies::default(),
         Connections::new(crate::Bounds {
             total_max: 1,
             per_address_max: 1,
@@ -65,10 +66,16 @@ async fn a_stop_ends_the_wait_for_evictions() {
     });
     let _eviction = connections.may_free_room();
     let (stop, served) = (CancellationToken::new(), CancellationToken::new());
-    let mut accepting = pin!(accept(listener, connections, stop.clone(), |_, _| {
-        served.cancel();
-        std::future::pending()
-    }));
+    let mut accepting = pin!(accept(
+        listener,
+        Proxies::default(),
+        connections,
+        stop.clone(),
+        |_, _| {
+            served.cancel();
+            std::future::pending()
+        }
+    ));
     // The poll that serves the first connection also begins the wait for the second.
     tokio::select! {
         () = served.cancelled() => {}
@@ -106,6 +113,7 @@ async fn a_burst_of_silent_connections_keeps_no_client_out() {
         };
         tokio::spawn(accept(
             listener,
+            Proxies::default(),
             connections,
             CancellationToken::new(),
             serve,
