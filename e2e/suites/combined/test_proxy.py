@@ -2,14 +2,18 @@
 
 import base64
 import contextlib
+import re
 import socket
+import ssl
 import struct
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pika
-from broker import DEADLINE_S, Refused, free_port, send, until
+from broker import DEADLINE_S, Broker, Refused, free_port, send, until
 from confluent_kafka import Producer
 from test_cases_logins import Audited
+from test_limits_cluster import Member
 
 # Clients reach HAProxy from 127.0.0.1, and HAProxy reaches the broker from PROXY.
 PROXY, OTHER_CLIENT = "127.0.0.9", "127.0.0.7"
@@ -47,17 +51,17 @@ class Proxied(Audited):
         until("HAProxy", lambda: all(map(listens, fronts.values())))
         return broker, fronts
 
+    def sasl_ssl(self):
+        self.authority("ca")
+        self.certificate("broker", "ca")
+        return {"listener.security.protocol.map": "KAFKA:SASL_SSL", "sasl.enabled.mechanisms": "PLAIN", "ssl.keystore.type": "PEM",
+                "ssl.keystore.location": self.folder / "broker.crt", "millrace.ssl.key.location": self.folder / "broker.key"}
+
     def hosts(self, mechanism):
         return {(line["listener"], line["audit"], line["address"].split(":")[0]) for line in self.audit(mechanism)}
 
     def test_the_audit_log_and_an_acl_have_the_clients_address_with_tls_after_either_version(self):
-        self.authority("ca")
-        self.certificate("broker", "ca")
-        secured = {
-            "listener.security.protocol.map": "KAFKA:SASL_SSL", "sasl.enabled.mechanisms": "PLAIN", "ssl.keystore.type": "PEM",
-            "ssl.keystore.location": self.folder / "broker.crt", "millrace.ssl.key.location": self.folder / "broker.key",
-            "authorizer.class.name": "StandardAuthorizer",
-        }
+        secured = self.sasl_ssl() | {"authorizer.class.name": "StandardAuthorizer"}
         for sends in "send-proxy", "send-proxy-v2":
             with self.subTest(sends):
                 broker, fronts = self.start_behind(sends, secured)
@@ -98,3 +102,30 @@ class Proxied(Audited):
             with self.subTest(source=source, prefix=prefix), connect(broker.ports["KAFKA"], source) as connection:
                 self.assertEqual(is_answered(connection, prefix + API_VERSIONS), is_served)
         until("the warning", lambda: "no valid PROXY header" in broker.log.read_text())
+
+    def test_the_address_survives_routing_by_sni_between_brokers_that_are_sources_too(self):
+        settings = self.sasl_ssl() | {"millrace.sni.listeners": "KAFKA", "millrace.proxy.listeners": "KAFKA", "millrace.proxy.sources": "127.0.0.0/8"}
+        members = [Member(settings | {"node.id": n, "millrace.audit.log": self.write("audit" if n else "other", "")}) for n in range(2)]
+        brokers = ",".join(f"{n}@127.0.0.1:{member.ports['PEER']}" for n, member in enumerate(members))
+        for n, member in enumerate(members):
+            own = f"voters={brokers.split(',')[0]}\nmillrace.cluster.brokers={brokers}\nadvertised.listeners=KAFKA://b{n}.localhost:9092"
+            member.config.write_text(re.sub(r"voters=.*", own, member.config.read_text()))
+            self.addCleanup(member.close)
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(Broker.start, members))
+        context = ssl.create_default_context(cafile=self.folder / "ca.crt")
+        context.check_hostname = False
+
+        def has_reached_the_second_broker():
+            """The first broker serves the connection itself until it knows the other's address."""
+            with connect(members[0].ports["KAFKA"], PROXY) as plain:
+                plain.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 4711 9092\r\n")
+                with context.wrap_socket(plain, server_hostname="b1.localhost") as connection:
+                    # SaslHandshake 0, and then a bare token.
+                    connection.sendall(struct.pack(">ihhihh5si10s", 17, 17, 0, 1, -1, 5, b"PLAIN", 10, b"\0ann\0wrong"))
+                    with contextlib.suppress(OSError):
+                        while connection.recv(1024):
+                            pass
+            return self.hosts("password")
+
+        self.assertEqual(until("a login at the second broker", has_reached_the_second_broker), {("KAFKA", "login_failed", "192.0.2.7")})
