@@ -18,7 +18,11 @@ fn largest(folder: &Path, extension: &str) -> Option<PathBuf> {
 /// Flips a bit in the middle of the written part.
 fn flip(path: &Path) {
     let mut bytes = std::fs::read(path).unwrap();
-    let middle = bytes.iter().rposition(|byte| *byte != 0).unwrap() / 2;
+    let mut middle = bytes.iter().rposition(|byte| *byte != 0).unwrap() / 2;
+    // A record is padded to 8 bytes, and no checksum covers the padding.
+    if path.extension().is_some_and(|found| found == "wal") {
+        middle -= middle % 8;
+    }
     bytes[middle] ^= 4;
     std::fs::write(path, bytes).unwrap();
 }
