@@ -28,7 +28,7 @@ pub struct Config {
     pub container: Option<Container>,
 }
 
-/// What a broker imports before it accepts clients.
+/// The users and definitions that a broker imports before it accepts clients.
 #[derive(Clone, Debug)]
 pub struct Container {
     /// Definitions as JSON, for the first start of a cluster.

@@ -24,7 +24,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(crate) const EARLIER_RECORD_FAILED: &str = "a record of an ordered key has failed again, and the later ones are dead letters behind it; remove the cause, and replay them";
 pub(crate) const AWAITS_MEMBERS: &str = "waits until the group's members have finished the earlier records of a key, and no retry waits";
 
-/// What one job knows of the keys in one partition of the dead-letter topic.
+/// The state of each key in one partition of the dead-letter topic, during one replay job.
 #[derive(Default)]
 pub(crate) struct KeyOrder {
     hasher: RandomState,

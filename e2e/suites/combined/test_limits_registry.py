@@ -5,7 +5,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from broker import DEADLINE_S, send
-from capped import CAP_BYTES, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register
+from capped import CAP_BYTES, MIB, SCHEMA_COST_BYTES, Capped, checked, compact, filled, fresh, peak, register, slow
 from raw import in_parallel, varint
 
 
@@ -38,6 +38,13 @@ class Registry(Capped):
         whole = peaks[0] + 9 * (peaks[1] - peaks[0])
         print(f"extrapolated {whole // MIB} MiB, ", end="")
         self.assertLess(whole, CAP_BYTES)
+
+    @slow
+    def test_100000_versions(self):
+        broker = self.start()
+        in_parallel(broker, "REGISTRY", 100_000, lambda n: registration(f"{n:0512}", compact({"title": f"{n:0600}"})))
+        with self.refused("full at 100000 versions"):
+            register(broker, "{}")
 
     def test_1000_contexts(self):
         broker = self.start()
