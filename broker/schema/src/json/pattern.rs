@@ -1,5 +1,6 @@
 //! The patterns of one schema, which are ECMA-262 regular expressions. They share one memory budget.
 
+mod answers;
 mod dialect;
 mod matcher;
 #[cfg(test)]
@@ -8,6 +9,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+pub(super) use answers::Answers;
 pub(super) use dialect::is_valid;
 use matcher::Matcher;
 

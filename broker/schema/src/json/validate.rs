@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use super::Schema;
 use super::evaluate::{is_same, measure};
-use super::pattern::Pattern;
+use super::pattern::{Answers, Pattern};
 use super::rule::{self, Id, Properties, Rule, Types};
 use crate::payload::{JSON_BYTES_MAX, Mismatch, Steps};
 
@@ -18,6 +18,7 @@ const DEPTH_MAX: usize = 300;
 pub(super) struct Validation<'a> {
     pub(super) schema: &'a Schema,
     steps: Steps,
+    answers: Answers,
     depth: usize,
     /// While an alternative is tried, a failure needs no description.
     is_trying: bool,
@@ -44,6 +45,7 @@ impl Schema {
         let mut validation = Validation {
             schema: self,
             steps: Steps::of(payload),
+            answers: Answers::default(),
             depth: 0,
             is_trying: false,
         };
@@ -116,7 +118,7 @@ impl Validation<'_> {
 
     pub(super) fn matches(&mut self, pattern: &Pattern, text: &str) -> Result<bool, Failure> {
         self.spend(pattern.cost(text))?;
-        pattern.matches(text).map_err(|cause| {
+        self.answers.matches(pattern, text).map_err(|cause| {
             let detail = format!("a pattern cannot be checked: {cause}: {}", pattern.text);
             Failure::Stopped(Mismatch::new(detail))
         })
