@@ -259,3 +259,14 @@ class LongChecks(Case):
         broker.channel().basic_publish("amq.fanout", "", json.dumps(end))
         # Almost every byte leads the automaton into a new state.
         self.overtake(broker, "".join(random.Random(1).choices("ab", k=60_000)) + end)
+
+    def test_a_pattern_that_references_apply_many_times_is_matched_once(self):
+        levels = {f"d{n + 1}": {"allOf": [{"$ref": f"#/$defs/d{n}"}] * 2} for n in range(15)}
+        broker = self.with_queues([{"$ref": "#/$defs/d15", "$defs": levels | {"d0": {"not": {"pattern": "a[ab]{2000}c"}}}}])
+        # The white space pays for the steps of 32,768 matches. Together they would take far longer than the deadline of the answer.
+        body = json.dumps("".join(random.Random(1).choices("ab", k=6000))).encode().ljust(MIB)
+        head = method(1, 60, 40, b"\0\0" + short("amq.fanout") + short("") + b"\0") + frame(2, 1, struct.pack(">HHQH", 60, 0, len(body), 0))
+        publisher = self.connect(broker)
+        publisher.call(method(1, 85, 10, b"\0"))
+        answer = publisher.call(head + b"".join(frame(3, 1, body[at : at + 65_536]) for at in range(0, len(body), 65_536)))
+        self.assertEqual(answer[:4], struct.pack(">HH", 60, 80), "no basic.ack")

@@ -19,8 +19,14 @@ def referring(broker, names, padding=0):
     return register(broker, text[:-2] + "x" * (padding - len(text)) + text[-2:], subject=subject, references=names)
 
 
+def properties(size):
+    """The shortest names cost the most. A debug build on a busy machine does not parse that many within the registry's 30 seconds."""
+    digits = 100 if os.environ.get("PROFILE") == "dev" else 1
+    return filled(size, '{"properties":{', (f'"{n:0{digits}x}":{{}}' for n in itertools.count()), "}}")
+
+
 def json_bytes(broker, size):
-    register(broker, filled(size, '{"properties":{', (f'"{n:x}":{{}}' for n in itertools.count()), "}}"))
+    register(broker, properties(size))
 
 
 def json_values(broker, weight, keyword, part, each, references=()):
@@ -35,8 +41,8 @@ def referred_values(broker, weight):
 
 
 def comparison(broker, size):
-    text = filled(size, '{"properties":{', (f'"{n:x}":{{}}' for n in itertools.count()), "}}")
-    broker.http("REGISTRY", "POST", f"/compatibility/subjects/{register(broker, text)}/versions/latest", {"schemaType": "JSON", "schema": text.replace('"0"', '"_"')})
+    candidate = {"schemaType": "JSON", "schema": properties(size).replace('0":', '_":', 1)}
+    broker.http("REGISTRY", "POST", f"/compatibility/subjects/{register(broker, properties(MIB))}/versions/latest", candidate)
 
 
 def avro_bytes(broker, size):

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import signal
 import struct
@@ -24,6 +25,8 @@ class Member(Broker):
 def paused(*brokers):
     for broker in brokers:
         broker.process.send_signal(signal.SIGSTOP)
+        # The other threads go on until one thread gets a processor and takes the signal.
+        os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
     try:
         yield
     finally:
@@ -152,7 +155,7 @@ class Replication(Cluster):
         self.assertEqual(errors, [None] * 640)
         await_copies(first)
 
-    def test_twice_the_65536_waiting_commands_of_a_raft_group(self):
+    def test_131072_unconfirmed_messages_while_a_broker_is_paused(self):
         first, _, third = self.cluster()
         channel = first.channel()
         channel.queue_declare("q", durable=True, arguments=QUORUM)
@@ -219,7 +222,7 @@ class Waiting(Cluster):
 
     def test_32_mib_of_a_journal_that_takes_no_writes(self):
         def claim(number):
-            return "POST", "/ledger/v1/billing@1/claim", {"event": json.loads(event(f"{number:04}")), "token": "t"}
+            return "POST", "/ledger/v1/billing@1/claim", {"event": json.loads(event(f"{number:04}")), "token": "t", "leaseSeconds": 3600}
 
         def confirm(number):
             return "POST", "/ledger/v1/billing@1/confirm", {"source": "shop", "id": f"{number:04}", "token": "t", "result": "x" * (4 * KIB - 2)}

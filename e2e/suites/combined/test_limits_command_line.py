@@ -1,12 +1,15 @@
 """The limits on the files and the input of the command line. Each command runs under the memory cap too."""
 
 import json
+import re
 import subprocess
 import tempfile
 from pathlib import Path
 
-from broker import DEADLINE_S, Refused
+import yaml
+from broker import DEADLINE_S, Refused, until
 from capped import MIB, Capped, compact, slow
+from confluent_kafka import Consumer, TopicPartition
 
 
 def topic(name, metadata=""):
@@ -107,6 +110,62 @@ class Manifests(CommandLine):
             with self.assertRaises(Refused) as refusal:
                 self.check("".join(topic(f"t{n}").replace("partitions: 1", "partitions: many") for n in range(count)))
             self.assertEqual(str(refusal.exception).count("spec.partitions"), 1000)
+
+    def test_about_500_characters_of_a_problem(self):
+        with self.assertRaises(Refused) as refusal:
+            self.check(topic("t").replace("partitions: 1", f"{'x' * 512}: 1"))
+        self.assertIn(max(map(len, re.findall("spec.x.*", str(refusal.exception)))), range(400, 520))
+
+
+class Export(CommandLine):
+    def export(self, broker, kind):
+        printed = self.millrace("export", "--strict", "--kind", kind, "--admin", f"127.0.0.1:{broker.ports['ADMIN']}")
+        return [resource for resource in yaml.safe_load_all(printed) if resource]
+
+    def test_63_characters_of_a_derived_name(self):
+        broker = self.start()
+        broker.channel().queue_declare("Q" * 255, durable=True)
+        (queue,) = self.export(broker, "queue")
+        self.assertEqual((len(queue["metadata"]["name"]), queue["spec"]["name"]), (63, "Q" * 255))
+
+    def test_256_bindings_of_an_exchange(self):
+        broker = self.start()
+        channel = broker.channel()
+        channel.exchange_declare("e", durable=True)
+        channel.queue_declare("q", durable=True)
+        for n in range(256):
+            channel.queue_bind("q", "e", str(n))
+        (exchange,) = self.export(broker, "exchange")
+        self.assertEqual(len(exchange["spec"]["bindings"]), 256)
+        channel.queue_bind("q", "e", "further")
+        with self.refused("left out.*256"):
+            self.export(broker, "exchange")
+
+    def test_200_topics_of_a_group(self):
+        def commit(numbers):
+            for n in numbers:
+                broker.topic(f"t{n}")
+            consumer = Consumer(broker.kafka | {"group.id": "g"})
+            consumer.commit(offsets=[TopicPartition(f"t{n}", 0, 0) for n in numbers], asynchronous=False)
+            consumer.close()
+            until("the commit", lambda: len(broker.admin("GET", "groups/g")["partitions"]) == numbers[-1] + 1)
+
+        broker = self.start({"millrace.lag.interval.ms": 50})
+        commit(range(200))
+        (group,) = self.export(broker, "group")
+        self.assertEqual(len(group["spec"]["topics"]), 200)
+        commit([200])
+        with self.refused("left out.*200"):
+            self.export(broker, "group")
+
+    def test_1_second_to_292_years_of_retention(self):
+        broker, most_ms = self.start(), 2_562_047 * 3_600_000
+        for admitted, refused in ((1000, 999), (most_ms, most_ms + 1)):
+            broker.topic("orders", {"retention.ms": admitted})
+            self.assertEqual(len(self.export(broker, "topic")), 1)
+            broker.topic("orders", {"retention.ms": refused})
+            with self.refused("left out"):
+                self.export(broker, "topic")
 
 
 class Input(CommandLine):

@@ -3,9 +3,9 @@
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
-from broker import until
+from broker import DEADLINE_S, send, until
 from capped import KIB, MIB, Capped
-from confluent_kafka import KafkaException
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from raw import Kafka, array, code, compact_array, compact_string, member_id, string
 
 COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, GROUP_MAX_SIZE_REACHED = 15, 24, 26, 81
@@ -119,6 +119,49 @@ class Groups(Capped):
             self.assertEqual((code(answer, 5), refusal in answer), (0, False))
         self.assertEqual(join_share(kafka, [("last", member_id(0))], "orders"), [0])
         self.assertIn(refusal, share_fetch(kafka, "last", 0, topic_id, [0]))
+
+    def test_32768_records_of_a_batch_beyond_4000_locks(self):
+        broker, most = self.start(PATIENT), 4000 + 32_768
+        kafka = self.connect(broker)
+        for count in (most, most + 1):
+            broker.topic(name := f"n{count}")
+            broker.configure_group(name, {"share.auto.offset.reset": "earliest", "share.partition.max.record.locks": "4000"})
+            # A full batch ends the wait.
+            producer = broker.producer({"batch.num.messages": count, "linger.ms": 100_000})
+            producer.list_topics(name)
+            for _ in range(count):
+                producer.produce(name, b"", partition=0)
+            self.assertEqual(producer.flush(DEADLINE_S), 0)
+            until("the member", lambda name=name: join_share(kafka, [(name, member_id(0))], name) == [0])
+
+            def fetched(name=name):
+                answer = share_fetch(kafka, name, 0, kafka.topic_id(name), [0])
+                return len(answer) > KIB and answer
+
+            # The answer ends with the acquired range: its first and last offset, and its count of deliveries.
+            self.assertEqual(struct.unpack(">qqh", until("the records", fetched)[-23:-5]), (0, most - 1, 1))
+
+    def test_63_batches_without_a_record_count_as_no_lag(self):
+        def has_lag(offset, lag):
+            return [(one["committed"], one["lag_records"]) for one in broker.admin("GET", "groups/g")["partitions"]] == [(offset, lag)]
+
+        def abort():
+            producer.begin_transaction()
+            send(producer, "orders", b"")
+            producer.abort_transaction()
+
+        broker = self.start({"millrace.lag.interval.ms": 50})
+        broker.topic("orders")
+        producer = broker.producer({"transactional.id": "writer", "retry.backoff.ms": 5})
+        producer.init_transactions()
+        for _ in range(32):
+            abort()
+        # Each transaction is a batch and a marker.
+        for offset, lag in ((0, 64), (1, 0)):
+            consumer = Consumer(broker.kafka | {"group.id": "g"})
+            consumer.commit(offsets=[TopicPartition("orders", 0, offset)], asynchronous=False)
+            consumer.close()
+            until(f"a lag of {lag}", lambda offset=offset, lag=lag: has_lag(offset, lag))
 
     def test_the_bounds_of_a_groups_settings(self):
         broker = self.start()

@@ -100,6 +100,19 @@ class Tls(InFolder):
         self.assertEqual(ended.returncode, 1)
         self.assertRegex(ended.stderr, "4,?096")
 
+    def test_10_audit_lines_a_second_for_failed_handshakes(self):
+        audit, began = self.folder / "audit", time.monotonic()
+        broker = self.start(self.keystore("ec -pkeyopt ec_paramgen_curve:P-256") | {"listener.security.protocol.map": "AMQP:SSL", "millrace.audit.log": audit})
+        for _ in range(500):
+            with Amqp(broker) as plain, contextlib.suppress(ssl.SSLCertVerificationError):
+                # This client trusts no certificate.
+                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_socket(plain.socket, server_hostname="localhost")
+        until("the count", lambda: metric(broker, "millrace_logins_failed_total") == 500)
+        seconds = int(time.monotonic() - began) + 1
+        broker.topic("last")
+        until("the line", lambda: "last" in audit.read_text())
+        self.assertIn(audit.read_text().count('"TLS"'), range(10, 10 * seconds + 1))
+
     def test_256_pending_logins_of_the_admin_listener(self):
         settings = {"listener.security.protocol.map": "ADMIN:SSL", "millrace.admin.plaintext": "probes", "millrace.login.timeout.ms": 600_000}
         broker, ended = self.start(self.keystore("ec -pkeyopt ec_paramgen_curve:P-256") | settings, cost_max=64 * MIB), select.poll()

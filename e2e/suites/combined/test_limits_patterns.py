@@ -63,6 +63,15 @@ class RabbitPatterns(Capped):
         with self.refused("400.*steps"):
             self.listing(broker, pattern)
 
+    def test_a_pattern_with_a_verb_has_1_in_256_of_the_steps(self):
+        broker, pattern = self.start(), "^(a|aa)+(?!a|$)"
+        broker.http("MANAGEMENT", "PUT", f"/api/queues/%2F/{'a' * 11}", {"durable": True}, GUEST)
+        self.assertEqual(self.listing(broker, pattern + "(*COMMIT)"), 0)
+        broker.http("MANAGEMENT", "PUT", f"/api/queues/%2F/{'a' * 18}", {"durable": True}, GUEST)
+        self.assertEqual(self.listing(broker, pattern), 0)
+        with self.refused("400.*steps"):
+            self.listing(broker, pattern + "(*COMMIT)")
+
     def test_4_mib_of_a_match(self):
         broker = self.start()
         broker.http("MANAGEMENT", "PUT", f"/api/queues/%2F/{'a' * 255}", {"durable": True}, GUEST)

@@ -1,15 +1,18 @@
 """The limits of producers, transactions, partitions and other Kafka clients, under the memory cap."""
 
 import hashlib
+import itertools
 import os
 import struct
 import time
 
-from broker import DEADLINE_S, send
-from capped import MIB, Capped, fresh
+from broker import DEADLINE_S, send, until
+from capped import MIB, Capped, fresh, slow
 from cases import metric
+from kafka.record.default_records import DefaultRecordBatchBuilder
 from raw import Kafka, array, batch, code, compact_array, compact_string, string, varint
 
+DAY_MS = 86_400_000
 INVALID_REQUEST, POLICY_VIOLATION, INVALID_TRANSACTION_TIMEOUT, KAFKA_STORAGE_ERROR = 42, 44, 50, 56
 THROTTLING_QUOTA_EXCEEDED, TELEMETRY_TOO_LARGE = 89, 118
 
@@ -17,6 +20,13 @@ THROTTLING_QUOTA_EXCEEDED, TELEMETRY_TOO_LARGE = 89, 118
 def initialize(kafka, names):
     """Returns error codes with producer ids and epochs."""
     return [struct.unpack_from(">hqh", answer, 4) for answer in kafka.calls(22, 0, (string(name) + struct.pack(">i", 900_000) for name in names))]
+
+
+def delayed(ahead_ms, size):
+    """A batch of one record that counts with `size` bytes while it waits, 32 of them for its header. A large batch has 74 bytes more."""
+    builder, now_ms = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, 2 * MIB), time.time_ns() // 10**6
+    builder.append(0, now_ms, None, bytes(size - 32), [("millrace-deliver-at", str(now_ms + ahead_ms).encode())])
+    return None, bytes(builder.build())
 
 
 class Producers(Capped):
@@ -143,19 +153,47 @@ class Producers(Capped):
         has_session = [self.enterContext(Kafka(broker)).call(1, 7, request)[6:10] != bytes(4) for _ in range(1001)]
         self.assertEqual((set(has_session[:-1]), has_session[-1]), ({True}, False))
 
-    def test_the_time_and_the_bytes_of_delayed_records_with_1_mib_in_place_of_4_gib(self):
-        def delayed(days, size):
-            header = {"millrace-deliver-at": str(int((time.time() + days * 86_400) * 1000))}
-            send(broker.producer({"enable.idempotence": False, "retries": 0}), "orders", bytes(size), headers=header)
+    def test_7_days_of_a_delayed_record_and_365_with_the_highest_setting(self):
+        broker = self.start()
+        kafka = self.enterContext(Kafka(broker))
+        for days, configs in ((7, {}), (365, {"millrace.delivery.at.max.ms": 365 * DAY_MS})):
+            broker.topic(name := fresh(), configs)
+            # The broker reads its clock later than the test does.
+            answers = kafka.produce(name, [delayed(days * DAY_MS + beyond_ms, 32) for beyond_ms in (0, int(DEADLINE_S * 1000))])
+            self.assertEqual([bool(error) for error, _ in answers], [False, True])
+
+    @slow
+    def test_4_gib_of_delayed_records(self):
+        def codes(*batches):
+            return [error for error, _ in self.enterContext(Kafka(broker)).produce("orders", batches)]
 
         broker = self.start()
-        broker.topic("orders", {"millrace.delivery.delay.ms": 365 * 86_400_000})
-        with self.refused("millrace.delivery.delay.ms"):
-            broker.topic("orders", {"millrace.delivery.delay.ms": 365 * 86_400_000 + 1})
-        broker.topic("orders", {"millrace.delivery.held.bytes": MIB})
-        with self.refused("INVALID"):
-            delayed(7.1, 0)
-        for _ in range(4):
-            delayed(7, MIB // 4 - 200)
-        with self.refused("KafkaError"):
-            delayed(7, 1000)
+        broker.topic("orders")
+        size, count = MIB // 2, 8191
+        self.assertEqual(set(codes(*itertools.repeat(delayed(7 * DAY_MS, size), count))), {0})
+        # A due record is delivered from behind all others, and gives its room back.
+        self.assertEqual(codes(delayed(10_000, size - 74)), [0])
+        (due,) = until("the due record", lambda: broker.read("orders", count))
+        self.assertEqual(dict(due.headers())["millrace-held-offset"], str(count).encode())
+        past, last = (delayed(7 * DAY_MS, size - 74 + more) for more in (1, 0))
+        self.assertEqual(count * size + len(last[1]), 4096 * MIB)
+        self.assertEqual(codes(past, last), [KAFKA_STORAGE_ERROR, 0])
+        broker.restart(is_killed=True)
+        self.assertEqual(codes(delayed(7 * DAY_MS, 32)), [KAFKA_STORAGE_ERROR])
+
+    def test_1_mib_of_an_uncompressed_delayed_batch(self):
+        broker = self.start()
+        broker.topic("orders")
+        producer = broker.producer({"compression.type": "zstd", "message.max.bytes": 2 * MIB})
+        header = {"millrace-deliver-at": str(time.time_ns() // 10**6 + DAY_MS)}
+        send(producer, "orders", bytes(1_048_588 - 74 - 32), headers=header)
+        with self.refused("INVALID_RECORD|MSG_SIZE_TOO_LARGE"):
+            send(producer, "orders", bytes(1_048_588 - 74 - 31), headers=header)
+
+    def test_1_hour_by_which_a_timestamp_is_ahead(self):
+        broker = self.start()
+        broker.topic("orders")
+        latest_ms = time.time_ns() // 10**6 + 3_600_000
+        send(broker.producer(), "orders", b"", timestamp=latest_ms)
+        with self.refused("INVALID_TIMESTAMP"):
+            send(broker.producer(), "orders", b"", timestamp=latest_ms + int(DEADLINE_S * 1000))

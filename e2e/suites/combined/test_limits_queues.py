@@ -4,7 +4,7 @@ import struct
 
 import pika
 from broker import send, until
-from capped import MIB, Capped
+from capped import KIB, MIB, Capped
 from raw import Amqp, open_channel, publish, qos, short
 
 QUORUM = {"x-queue-type": "quorum"}
@@ -53,6 +53,28 @@ class Queues(Capped):
             fill(broker, channel, name, count + 1, b"\x20\0" + struct.pack(">I", 10) + short("key") + b"S" + struct.pack(">I", 1) + b"a")
             channel.basic_publish("", name, b"free", pika.BasicProperties(headers={"key": "b"}))
             self.assertEqual([channel.basic_get(name)[2] for _ in range(2)], [b"", b"free" if count < 10_000 else None])
+
+    def test_32_mib_of_a_retained_message(self):
+        broker = self.start({"millrace.amqp.message.max.bytes": 33 * MIB, "millrace.wal.file.bytes": 68 * MIB})
+        channel = broker.channel()
+        channel.queue_declare("q", durable=True, arguments=QUORUM | {"x-retain": "1h", "x-retain-bytes": 100 * MIB})
+        # A segment also holds the message's properties and the batch's header.
+        for size in (32 * MIB - KIB, 32 * MIB + 1, 1):
+            channel.basic_publish("", "q", bytes(size))
+            channel.basic_ack(channel.basic_get("q")[0].delivery_tag)
+        (topic,) = (name for name in broker.producer().list_topics().topics if name.startswith("retained-"))
+        sizes = until("the last message", lambda: (read := [len(one.value()) for one in broker.read(topic)])[-1:] == [1] and read)
+        self.assertEqual(sizes, [32 * MIB - KIB, 1])
+
+    def test_255_priorities_of_a_classic_queue_and_32_of_a_quorum_queue(self):
+        channel = self.start().channel()
+        for name, arguments, order in (("classic", {"x-max-priority": 255}, [255, 254, 32, 31, 30]), ("quorum", QUORUM, [31, 32, 254, 255, 30])):
+            channel.queue_declare(name, durable=True, arguments=arguments)
+            for priority in sorted(order):
+                channel.basic_publish("", name, b"", pika.BasicProperties(priority=priority))
+            self.assertEqual([channel.basic_get(name, auto_ack=True)[1].priority for _ in order], order)
+        with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "x-max-priority"):
+            channel.queue_declare("further", durable=True, arguments={"x-max-priority": 256})
 
     def test_100_percent_of_jitter(self):
         channel = self.start().channel()

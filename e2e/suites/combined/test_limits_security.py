@@ -11,7 +11,7 @@ from pathlib import Path
 from broker import DEADLINE_S, Refused
 from capped import KIB, MIB, Capped, slow
 from cases import metric
-from raw import CLOSED, Amqp, Kafka, array, code, compact_string, frame, string
+from raw import CLOSED, Amqp, Connection, Kafka, array, code, compact_string, frame, string
 
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 SASL = {"listener.security.protocol.map": "KAFKA:SASL_PLAINTEXT", "sasl.enabled.mechanisms": "PLAIN"}
@@ -107,6 +107,32 @@ class Security(Capped):
             self.assertEqual(set().union(*codes), {0})
         self.assertNotEqual(code(clients[0].call(38, 1, request), 0), 0)
         self.assertEqual(clients[0].call(41, 1, b"\xff" * 4)[:6], struct.pack(">hi", 0, 10_000))
+
+    def test_7_days_of_a_delegation_token(self):
+        kafka, most_ms = self.enterContext(Kafka(self.with_ann({"delegation.token.secret.key": "key"}))), 7 * 86_400_000
+        self.assertEqual(log_in(kafka), 0)
+        for asked_ms in (most_ms - 1, most_ms, most_ms + 1):
+            answer = kafka.call(38, 1, array([]) + struct.pack(">q", asked_ms))
+            issued_ms, _, last_ms = struct.unpack_from(">qqq", answer, 2 + len(string("User") + string("ann")))
+            self.assertEqual(last_ms - issued_ms, min(asked_ms, most_ms))
+
+    def test_a_silent_connection_is_closed_before_its_login(self):
+        broker = self.start(self.with_tls() | {"millrace.proxy.listeners": "MANAGEMENT", "millrace.proxy.sources": "127.0.0.2"})
+        silent = [Kafka(broker), Amqp(broker), Connection(broker, "MANAGEMENT", "127.0.0.2")]
+        self.assertEqual([self.enterContext(connection).reader.read() for connection in silent], [b""] * 3)
+
+    def test_4096_bytes_of_a_proxy_header(self):
+        def versions(size):
+            # An extension of type NOOP fills the header.
+            addresses = bytes([192, 0, 2, 7, 192, 0, 2, 1]) + struct.pack(">HHBH", 4711, 9092, 4, size - 31)
+            with Kafka(broker, "127.0.0.2") as kafka:
+                kafka.write((b"\r\n\r\n\0\r\nQUIT\n\x21\x11" + struct.pack(">H", size - 16) + addresses).ljust(size, b"\0"))
+                return code(kafka.call(18, 0, b""), 0)
+
+        broker = self.start({"millrace.proxy.listeners": "KAFKA", "millrace.proxy.sources": "127.0.0.2"})
+        self.assertEqual(versions(4096), 0)
+        with self.refused(CLOSED):
+            versions(4097)
 
     def test_16_kib_of_a_kafka_request_before_the_login(self):
         def versions(size):

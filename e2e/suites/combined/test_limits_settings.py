@@ -18,6 +18,13 @@ def ranges(*sections):
     return {key: (int(low), int(high)) for key, low, high in re.findall(r"^\| `(\S+)` \|.*?\| (-?\d+) to (\d+) \|", text, re.MULTILINE)}
 
 
+def times(section):
+    """The keys of times that only their type bounds, with the highest value of that type."""
+    text = "".join(part for part in REFERENCE.read_text().split("\n## ") if part.startswith(section))
+    rows = re.findall(r"^\| `(\S+\.(?:ms|seconds|minutes|hours))` \| (int|long) \|[^|]*\|([^|]*)\|", text, re.MULTILINE)
+    return {key: 2 ** (31 if kind == "int" else 63) - 1 for key, kind, values in rows if " to " not in values}
+
+
 class Settings(Capped):
     def problems(self, broker, settings):
         """What a second broker says of these settings. It ends before it opens a port."""
@@ -48,6 +55,35 @@ class Settings(Capped):
                 broker.topic(key, {key: admitted})
                 with self.refused(key):
                     broker.topic(key, {key: refused})
+
+    def test_the_longest_time_of_each_broker_key_at_once(self):
+        keys = times("Broker")
+        self.assertGreater(len(keys), 70)
+        # A start waits for the whole discovery. A peer is suspected after more than two heartbeats.
+        broker = self.start(keys | {"millrace.cluster.discovery.ms": 0, "millrace.peer.heartbeat.ms": keys["millrace.peer.suspect.ms"] // 2})
+        self.pass_a_record(broker, {})
+        channel = broker.channel()
+        for kind in ("classic", "quorum"):
+            channel.queue_declare(kind, durable=True, arguments={"x-queue-type": kind})
+            channel.basic_publish("", kind, b"body")
+            self.assertEqual(channel.basic_get(kind)[2], b"body")
+        self.assertNotIn("panic", broker.log.read_text())
+        for key, high in keys.items():
+            with self.subTest(key):
+                self.assertIn(f"{high + 1} for configuration {key}", self.problems(broker, {key: high + 1}))
+
+    def test_the_longest_time_of_each_topic_key_at_once(self):
+        broker, keys = self.start(), times("Topic")
+        self.assertGreater(len(keys), 8)
+        self.pass_a_record(broker, keys | {"cleanup.policy": "compact,delete"})
+        for key, high in keys.items():
+            with self.subTest(key), self.refused(key):
+                broker.topic("orders", {key: high + 1})
+
+    def pass_a_record(self, broker, configs):
+        broker.topic("orders", configs)
+        send(broker.producer(), "orders", b"", key="key")
+        self.assertEqual(len(broker.read("orders")), 1)
 
     def test_a_raft_entry_of_half_a_file_and_half_a_peer_frame(self):
         broker = self.start({"millrace.raft.entry.bytes": 32 * MIB, "millrace.peer.frame.bytes": 64 * MIB})
