@@ -27,7 +27,7 @@ class Tab:
     def __init__(self, browser: Any, base: str) -> None:
         self.base = base
         self.faults: list[str] = []
-        self.page = browser.new_page(viewport={"width": 1360, "height": 860})
+        self.page = browser.new_page(viewport={"width": 1360, "height": 860}, ignore_https_errors=True)
         self.page.set_default_timeout(DEADLINE_S * 1000)
         self.page.on("pageerror", lambda error: self.faults.append(f"{self.page.url}: {error}"))
         self.page.on("console", self.check_message)

@@ -56,6 +56,7 @@ RIGHTS = [
     (f"unbind?{EXCHANGE}&binding=gone", "rwqa", "rwqa"),
     (f"replay?{QUEUE}", "rwqa", "wa"),
     (f"replay?{QUEUE}&source=origin", "rwqa", "wa"),
+    (f"replay?{QUEUE}&move=1", "rwqa", "wa"),
     (f"replay?{TOPIC}&source=origin&group=secret-group", "rwa", "wa"),
     (f"replay?{TOPIC}&drop=1", "rwa", "wa"),
     (f"job?{QUEUE}&id=first", "rwqa", "wa"),
@@ -134,12 +135,8 @@ def test_every_route_with_every_role(cluster):
     assert sessions["a"].request("user-edit?name=reader", {"tags": "administrator"}).status == 409
 
 
-def test_forms_reach_neither_a_move_between_queues_nor_an_internal_topic(cluster):
-    session = session_of(cluster, "writer")
-    cluster.run("queue", "put", "elsewhere")
-    assert session.request(f"replay?{QUEUE}&to=elsewhere", {"id": "move", "counted": "1"}).status == 303
-    assert {job["spec"]["action"] for job in cluster.json("dlq", "jobs", "secret-queue")} == {"replay"}
-    assert session.request("topic-new", {"name": "__transaction_state"}).status == 403
+def test_a_form_creates_no_internal_topic(cluster):
+    assert session_of(cluster, "writer").request("topic-new", {"name": "__transaction_state"}).status == 403
 
 
 def test_each_post_needs_its_token_and_our_origin(cluster):

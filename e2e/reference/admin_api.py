@@ -20,7 +20,7 @@ TITLES = {
     "Virtual hosts and exchanges": r"/v1/vhosts",
     "Dead letters": r"/v1/dead-letters",
     "Schemas, contracts and ledgers": r"/v1/(schemas|contracts|ledgers)",
-    "Users, ACLs and quotas": r"/v1/(users|acls|quotas)",
+    "Users, ACLs and quotas": r"/v1/(users|access|acls|quotas)",
     "Ownership": r"/v1/(owners|applied)",
     "Other routes": r"",
 }

@@ -27,6 +27,7 @@
 //! | `GET /v1/vhosts/{vhost}/queues/{name}` | | [`Queue`] |
 //! | `PUT /v1/vhosts/{vhost}/queues/{name}` | [`QueueSpec`] | [`Put`]`<`[`Queue`]`>` |
 //! | `DELETE /v1/vhosts/{vhost}/queues/{name}?if_unused&if_empty` | | 204 |
+//! | `GET /v1/vhosts/{vhost}/queues/{name}/details` | | [`QueueDetails`] |
 //! | `PUT /v1/vhosts/{vhost}/queues/{name}/overrides` | [`QueueOverrides`] | [`Queue`] |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/browse` | [`Browse`] | `[`[`Browsed`]`]`; changes nothing |
 //! | `POST /v1/vhosts/{vhost}/queues/{name}/rewind` | [`Rewind`] | 204 |
@@ -50,6 +51,7 @@
 //! | `DELETE /v1/groups/{id}/failures?delete_topics` | | 204; without the parameter, 409 while records wait or are parked |
 //! | `GET`, `POST /v1/parked/{group}` | [`GroupResolve`] | [`GroupParked`]; [`Resolved`] |
 //! | `GET /v1/dead-letters` | | `[`[`DeadLetterTopic`]`]` |
+//! | `GET /v1/dead-letters/queues` | | `[`[`DeadLetterQueue`]`]` |
 //! | `POST /v1/dead-letters/{name}/search?vhost` | [`LetterSearch`] | [`LetterPage`]; changes nothing. With `vhost`, of a queue |
 //! | `GET /v1/dead-letters/{name}/jobs?vhost` | | `[`[`LetterJob`]`]` |
 //! | `PUT`, `DELETE /v1/dead-letters/{name}/jobs/{id}?vhost` | [`LetterJobSpec`] | [`LetterJob`]; starts a job once for each id, or cancels it |
@@ -93,6 +95,7 @@
 //! | `POST /v1/partitions/moves` | [`PartitionMoves`] | `[`[`PartitionChange`]`]` |
 //! | `POST /v1/partitions/elections` | [`Elections`] | `[`[`PartitionChange`]`]` |
 //! | `GET`, `PATCH /v1/quotas` | [`QuotaChange`] | `[`[`Quota`]`]`; [`Quota`] |
+//! | `GET /v1/access` | | [`AccessReport`]; the query is an [`AccessQuery`] |
 //! | `GET /v1/acls` | | `[`[`AclBinding`]`]`; the query is an [`AclFilter`] |
 //! | `POST`, `DELETE /v1/acls` | `[`[`AclBinding`]`]` | 204; both are idempotent |
 //! | `PATCH /v1/users/{name}` | [`UserChange`] | [`Put`]`<`[`User`]`>` |
@@ -110,6 +113,7 @@
 //!
 //! Every path answers from any broker. A failure is [`ErrorBody`] with a 4xx or 5xx status.
 
+mod access;
 mod acl;
 mod browse;
 mod changes;
@@ -117,6 +121,7 @@ mod cluster;
 mod commit;
 mod connection;
 mod contract;
+mod details;
 mod error;
 mod failure;
 mod feature;
@@ -146,6 +151,7 @@ mod user;
 mod user_change;
 mod vhost;
 
+pub use access::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdict};
 pub use acl::{ACL_CHANGES_MAX, AclBinding, AclFilter, AclPattern};
 pub use browse::{Browse, BrowseFrom, Browsed, Payload};
 pub use changes::{CHANGES_TIMEOUT_MS_MAX, Changes};
@@ -155,6 +161,7 @@ pub use cluster::{
 pub use commit::{GroupOffset, GroupOffsets, OffsetDeletion, ShareSeek};
 pub use connection::{KafkaConnection, KafkaConnections};
 pub use contract::{ConsumerGroupSpec, ConsumerSpec, Contract, ContractSpec};
+pub use details::{QueueBinding, QueueDetails, QueueSetting};
 pub use error::{ErrorBody, ErrorCode};
 pub use failure::{
     DeadLetterCount, FailureCounts, FailurePolicy, GroupFailures, GroupParked, GroupParkedKey,
@@ -171,16 +178,18 @@ pub use group::{
 pub use health::{Health, Named, QueueName};
 pub use ledger::{Ledger, LedgerReplay, LedgerReplayed, LedgerResolve, Receipt, UncertainEffect};
 pub use letter::{
-    DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec, LetterJobState,
-    LetterPage, LetterPosition, LetterSearch, LetterStore,
+    DeadLetterQueue, DeadLetterTopic, Letter, LetterAction, LetterFilter, LetterJob, LetterJobSpec,
+    LetterJobState, LetterPage, LetterPosition, LetterSearch, LetterStore,
 };
 pub use log_dir::{LogDir, LogDirs, ReplicaSize};
 pub use message::{
     AmqpDetails, Decoded, Message, MessageFilter, MessagePage, MessageSearch, MessagesFrom,
-    NewRecord, PartitionOffsets, Produce, ProduceFailure, Produced, RecordPosition, Trim,
-    TrimBefore, Trimmed,
+    NewRecord, PartitionOffsets, Produce, ProduceFailure, Produced, RecordPosition, SchemaChoice,
+    Trim, TrimBefore, Trimmed,
 };
-pub use offsets::{GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget};
+pub use offsets::{
+    ChosenPartition, GroupReset, GroupSettings, ResetPartition, ResetPhase, ResetPlan, ResetTarget,
+};
 pub use owner::{AppliedManifest, Owned, OwnedKind, Owner, OwnerSwap, Ownership};
 pub use partition::{
     Elections, PartitionChange, PartitionMove, PartitionMoves, PartitionState, PartitionStates,
@@ -210,9 +219,9 @@ pub use user::{
 };
 pub use user_change::UserChange;
 pub use vhost::{
-    Arguments, Binding, DeadLetter, Destination, Exchange, ExchangeKind, ExchangeSpec,
-    OVERRIDABLE_ARGUMENTS, Parked, ParkedKey, Queue, QueueKind, QueueOverrides, QueueSpec, Replay,
-    Replayed, Resolution, Resolve, Resolved, Rewind, RewindFrom,
+    Arguments, Binding, CLASSIC_HINTS, DeadLetter, Destination, Exchange, ExchangeKind,
+    ExchangeSpec, FORMER_TYPE, OVERRIDABLE_ARGUMENTS, Parked, ParkedKey, Queue, QueueKind,
+    QueueOverrides, QueueSpec, Replay, Replayed, Resolution, Resolve, Resolved, Rewind, RewindFrom,
 };
 
 use serde::{Deserialize, Serialize};

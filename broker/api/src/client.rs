@@ -23,6 +23,7 @@ use crate::http::{self, InvalidTls, Trust};
 mod access;
 mod cluster;
 mod contract;
+mod details;
 mod failure;
 mod figures;
 mod kafka;
@@ -350,6 +351,22 @@ impl Admin {
         let sent = self.send(Method::POST, &path, &[], replay, REPLAY_TIMEOUT);
         let (url, response) = sent.await?;
         decode(&url, response).await
+    }
+
+    /// Begins to convert a classic queue into a quorum queue, or cancels that.
+    pub async fn convert_queue(
+        &self,
+        vhost: &str,
+        name: &str,
+        is_wanted: bool,
+    ) -> Result<Queue, Error> {
+        let path = ["v1", "vhosts", vhost, "queues", name, "conversion"];
+        let method = if is_wanted {
+            Method::PUT
+        } else {
+            Method::DELETE
+        };
+        self.json(method, &path, &[], &()).await
     }
 
     /// Puts a classic queue with a damaged log back into service, without the messages that cannot be read.

@@ -21,6 +21,7 @@ pub use definition::{Definition, Kind, UpdateMode};
 pub use effect::BROKER_KEYS_READ;
 pub use effective::{Effective, Layers, Source, Synonym};
 pub use given::Unknown;
+pub(crate) use given::distance;
 pub use rule::Rule;
 pub use throttled::ThrottledReplicas;
 

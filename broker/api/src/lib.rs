@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 pub mod admin;
+pub mod arguments;
 pub mod client;
 pub mod config;
 pub mod escape;
@@ -15,3 +16,4 @@ pub mod manifest;
 pub mod metric;
 pub mod port;
 pub mod secret;
+pub mod time;

@@ -18,6 +18,21 @@ impl Checks {
     /// `None` if the value names no schema. Ids count in the context of `subject`. No failure is counted.
     pub fn decode(&self, registry: &Registry, subject: &str, parts: &Parts<'_>) -> Option<Framed> {
         let frame = Frame::of(parts.header(frame::VALUE_HEADER), parts.value?)?;
+        Some(self.decode_frame(registry, subject, frame))
+    }
+
+    /// As [`Self::decode`], for the key.
+    pub fn decode_key(
+        &self,
+        registry: &Registry,
+        subject: &str,
+        parts: &Parts<'_>,
+    ) -> Option<Framed> {
+        let frame = Frame::of(parts.header(frame::KEY_HEADER), parts.key?)?;
+        Some(self.decode_frame(registry, subject, frame))
+    }
+
+    fn decode_frame(&self, registry: &Registry, subject: &str, frame: Frame<'_>) -> Framed {
         let schema_id = match frame.id {
             SchemaId::Number(number) => Some(number),
             SchemaId::Guid(guid) => {
@@ -38,6 +53,6 @@ impl Checks {
                 Err(mismatch) => Err(Fault::new(INVALID_PAYLOAD, mismatch.to_string())),
             }
         });
-        Some(Framed { schema_id, json })
+        Framed { schema_id, json }
     }
 }

@@ -15,6 +15,7 @@ mod blocking;
 mod budget;
 mod decode;
 mod dropped;
+mod encode;
 mod enforced;
 mod envelope;
 mod fault;
@@ -42,6 +43,7 @@ use prometheus_client::registry::Registry;
 
 pub use blocking::run_blocking;
 pub use decode::Framed;
+pub use encode::Encoder;
 pub use envelope::cloud_event_prefix;
 pub use fault::Fault;
 pub use gate::{Gate, Inspection, Verdict};

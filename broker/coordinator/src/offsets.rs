@@ -1,16 +1,17 @@
 //! Finds the offsets for a reset, or for the start of a group, at the partitions' leaders.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::admin::{self, ErrorCode, GroupReset, ResetTarget};
+use api::admin::{self, ChosenPartition, ErrorCode, GroupReset, ResetTarget};
 use broker_coordinator_machine::{
     Command, Goal, GroupId, OffsetReset, Reply, ResetPhase, ResetPlan, State, Target, share,
 };
 use broker_partition::leaders::Leaders;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use machine::metadata::group;
-use machine::metadata::image::Topic;
+use machine::metadata::image::{Image, Topic};
 use model::TopicPartition;
 
 use super::clock::wall_ms;
@@ -23,6 +24,9 @@ const LEADERS_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A code of the admin API, and its message.
 pub type ResetError = (ErrorCode, String);
+
+/// A partition, and where the group is to go in it.
+type Aim = (Arc<Topic>, i32, ResetTarget);
 
 /// Whether `millrace.group.start.from` may have this value.
 pub fn is_start_from(text: &str) -> bool {
@@ -92,8 +96,11 @@ impl Coordinators {
         };
         let uncommitted = self.query(group, look).await?;
         if !uncommitted.is_empty() {
+            let aims = uncommitted
+                .into_iter()
+                .map(|(topic, partition)| (topic, partition, target));
             let goals = self
-                .goals(uncommitted, target)
+                .goals(aims.collect())
                 .await
                 .ok_or(Unavailable::Loading)?;
             self.submit(group, Command::Start(goals)).await?;
@@ -158,7 +165,10 @@ impl Coordinators {
         }
         let goals = match asked.to {
             ResetTarget::Undo => None,
-            target => Some(self.goals_in(&group, asked.topics, target).await?),
+            target => Some(
+                self.goals_in(&group, asked.topics, asked.partitions, target)
+                    .await?,
+            ),
         };
         let reset = OffsetReset {
             request_id: asked.request_id.into(),
@@ -178,22 +188,47 @@ impl Coordinators {
         }
     }
 
-    /// The place of `target` in each partition of the topics. Without topics, this broker must coordinate the group.
+    /// The place of `target` in the partitions of `topics`, and in `chosen`. Without either, this broker must coordinate the group.
     pub async fn goals_in(
         &self,
         group: &GroupId,
         topics: Vec<String>,
+        chosen: Vec<ChosenPartition>,
         target: ResetTarget,
     ) -> Result<Vec<Goal>, ResetError> {
-        let goals = self
-            .goals(self.partitions(group, topics).await?, target)
-            .await;
-        goals.ok_or_else(|| {
+        let mut aims = BTreeMap::new();
+        if chosen.is_empty() || !topics.is_empty() {
+            for (topic, partition) in self.partitions(group, topics).await? {
+                aims.insert((topic.name.clone(), partition), (topic, partition, target));
+            }
+        }
+        let image = self.0.metadata.image();
+        for one in chosen {
+            let topic = holder(&image, &one)?;
+            let target = one.offset.map_or(target, ResetTarget::Offset);
+            aims.insert(
+                (topic.name.clone(), one.partition),
+                (topic, one.partition, target),
+            );
+        }
+        if aims.len() > PARTITIONS_MAX {
+            return Err((
+                ErrorCode::Invalid,
+                format!("a reset has at most {PARTITIONS_MAX} partitions; name fewer"),
+            ));
+        }
+        let aims: Vec<Aim> = aims.into_values().collect();
+        let goals = self.goals(aims.clone()).await;
+        let goals = goals.ok_or_else(|| {
             (
                 ErrorCode::Unavailable,
                 "a partition has no leader; try again".to_owned(),
             )
-        })
+        })?;
+        aims.iter()
+            .zip(&goals)
+            .try_for_each(|((.., target), goal)| check_offset(*target, goal))?;
+        Ok(goals)
     }
 
     /// Of the named topics, or else of those with a commit. A reset of the group's inbox would skip or repeat retries.
@@ -239,18 +274,52 @@ impl Coordinators {
     }
 
     /// `None` if a leader does not answer in time.
-    async fn goals(
-        &self,
-        partitions: Vec<(Arc<Topic>, i32)>,
-        target: ResetTarget,
-    ) -> Option<Vec<Goal>> {
+    async fn goals(&self, aims: Vec<Aim>) -> Option<Vec<Goal>> {
         let leaders = self.0.leaders.get()?;
-        let asked: Vec<_> = partitions
+        let asked: Vec<_> = aims
             .into_iter()
-            .map(|(topic, partition)| goal(leaders.clone(), topic, partition, target))
+            .map(|(topic, partition, target)| goal(leaders.clone(), topic, partition, target))
             .collect();
         let all = stream::iter(asked).buffered(ASKED_AT_ONCE).try_collect();
         tokio::time::timeout(LEADERS_TIMEOUT, all).await.ok()?.ok()
+    }
+}
+
+fn holder(image: &Image, chosen: &ChosenPartition) -> Result<Arc<Topic>, ResetError> {
+    let ChosenPartition {
+        topic: name,
+        partition,
+        ..
+    } = chosen;
+    let topic = image
+        .topic_names
+        .get(name.as_str())
+        .and_then(|id| image.topics.get(id));
+    let topic = topic.ok_or_else(|| (ErrorCode::NotFound, format!("no topic '{name}'")))?;
+    let count = topic.partitions.len();
+    if usize::try_from(*partition).is_ok_and(|number| number < count) {
+        return Ok(topic.clone());
+    }
+    Err((
+        ErrorCode::Invalid,
+        format!(
+            "the topic '{name}' has no partition {partition}; the last one is {}",
+            count.saturating_sub(1)
+        ),
+    ))
+}
+
+/// An offset beyond the end is a mistake that would skip every record. One before the start has only expired.
+fn check_offset(target: ResetTarget, goal: &Goal) -> Result<(), ResetError> {
+    match target {
+        ResetTarget::Offset(offset) if !(0..=goal.bounds.1).contains(&offset) => Err((
+            ErrorCode::Invalid,
+            format!(
+                "{}-{} has no offset {offset}; choose one from {} to {}",
+                goal.topic, goal.partition, goal.bounds.0, goal.bounds.1
+            ),
+        )),
+        _ => Ok(()),
     }
 }
 
@@ -272,6 +341,7 @@ async fn goal(
             Target::Offset(leaders.offset_for_time(place, time_ms.max(0)).await?.0)
         }
         ResetTarget::Shift(records) => Target::Shift(records),
+        ResetTarget::Offset(offset) => Target::Offset(offset),
         ResetTarget::Undo => Target::Shift(0),
     };
     Ok(Goal {

@@ -1,7 +1,8 @@
 //! The dead letters of a queue. A message that is replayed or dropped leaves the queue, so a job needs no offsets.
 //!
-//! [`LetterAction::ReplayTo`] is a move: it takes every ready message, and ends at the first refusal.
+//! [`LetterAction::ReplayTo`] is a move: it also takes messages that are no dead letters, and ends at the first refusal.
 
+mod chosen;
 mod moving;
 
 use std::pin::pin;
@@ -16,16 +17,20 @@ use broker_queue::Message;
 use broker_queue::browse::BrowseError;
 use broker_queue::browse::page::{MESSAGES_MAX, SKIP_MAX};
 use broker_queue::replay::{Report, Selection, Supervisor};
+use machine::metadata::feature::Level;
 use machine::metadata::image::Queue;
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
+use self::chosen::Chosen;
 use crate::search::PageBudget;
 use crate::state::{Change, Job, Session};
 use crate::view::{self, Detail};
 use crate::{DeadLetters, Error};
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(500);
+/// An older broker cannot read a stored job with ids, and fails a move with a filter.
+const CHOICE_LEVEL: Level = Level(10);
 
 struct Running<'a> {
     service: &'a DeadLetters,
@@ -33,6 +38,7 @@ struct Running<'a> {
     /// Why a check of `moves_to` has refused a message.
     fault: OnceLock<String>,
     filter: LetterFilter,
+    chosen: Mutex<Chosen>,
     drops: bool,
     chosen_max: u64,
     is_cancelled: AtomicBool,
@@ -50,26 +56,28 @@ impl Supervisor for Running<'_> {
     }
 
     fn chooses(&self, letter: &Message) -> bool {
-        if let Some(to) = &self.moves_to {
-            let Some(fault) = self.service.fault(to, letter) else {
-                return true;
-            };
-            self.fault.get_or_init(|| fault);
+        let detail = Detail {
+            headers: !self.filter.headers.is_empty(),
+            body: false,
+        };
+        if !self.filter.selects(&view::of_message(0, letter, detail))
+            || !self.chosen.lock().takes(letter)
+        {
             return false;
         }
-        self.filter.selects(&view::of_message(
-            0,
-            letter,
-            Detail {
-                headers: !self.filter.headers.is_empty(),
-                body: false,
-            },
-        ))
+        let fault = self
+            .moves_to
+            .as_ref()
+            .and_then(|to| self.service.fault(to, letter));
+        fault
+            .map(|fault| self.fault.get_or_init(|| fault))
+            .is_none()
     }
 
     fn goes_on(&self, report: &Report, chosen: u64) -> bool {
         *self.counts.lock() = [report.examined, report.replayed, report.refused];
         chosen < self.chosen_max
+            && !self.chosen.lock().is_complete()
             && !self.is_cancelled.load(Ordering::Relaxed)
             && self.check_refusals(report).is_ok()
     }
@@ -108,8 +116,17 @@ impl DeadLetters {
     ) -> Result<Option<Arc<Queue>>, Error> {
         if filter.at.is_some() {
             return Err(Error::Invalid(
-                "positions in a queue change; select its letters by key, header or time".to_owned(),
+                "positions in a queue change; select its letters by id, key, header or time"
+                    .to_owned(),
             ));
+        }
+        let is_narrow_move =
+            matches!(action, LetterAction::ReplayTo(_)) && *filter != LetterFilter::default();
+        if (is_narrow_move || !filter.ids.is_empty()) && self.image().level < CHOICE_LEVEL {
+            return Err(Error::Invalid(format!(
+                "a choice of letters by id, or a move with a filter, needs feature level {} of millrace.version; upgrade the brokers, then raise the level",
+                CHOICE_LEVEL.0
+            )));
         }
         let LetterAction::ReplayTo(name) = action else {
             return Ok(None);
@@ -119,7 +136,7 @@ impl DeadLetters {
             name: name.clone(),
             ..store.clone()
         })?;
-        self.check_move(&from, &to, filter)?;
+        self.check_move(&from, &to)?;
         Ok(Some(to))
     }
 
@@ -143,6 +160,7 @@ impl DeadLetters {
             filter.at.unwrap_or(search.from).offset,
             LetterPage::default(),
         );
+        let mut chosen = Chosen::of(filter);
         loop {
             let skip = u32::try_from(next).ok().filter(|skip| *skip <= SKIP_MAX);
             let skip = skip.ok_or_else(|| {
@@ -176,9 +194,11 @@ impl DeadLetters {
                 }
                 next = shown.place + 1;
                 let mut letter = view::of_message(shown.place, &shown.message, detail);
-                if !filter.selects(&letter) {
+                if !filter.selects(&letter) || !chosen.takes(&shown.message) {
                     continue;
                 }
+                letter.id = Some(view::id(&shown.message));
+                letter.excerpt = Some(view::excerpt(&shown.message.body));
                 let exists = |name: &str| {
                     self.queue(&LetterStore {
                         name: name.to_owned(),
@@ -211,7 +231,7 @@ impl DeadLetters {
                 });
                 page.letters.push(letter);
             }
-            if messages.is_empty() || filter.at.is_some() {
+            if messages.is_empty() || filter.at.is_some() || chosen.is_complete() {
                 return Ok(page);
             }
         }
@@ -242,20 +262,29 @@ impl DeadLetters {
             },
         ) = (self.queue(&job.store)?, job.shown.clone());
         let moves_to = self.check_action(&job.store, &spec.action, &spec.filter)?;
+        let is_whole_move = moves_to.is_some() && spec.filter == LetterFilter::default();
         let mut filter = spec.filter;
         // The stored progress may be behind, so the count alone would reach letters that came after the job.
-        if is_resumed {
+        if is_resumed && !is_whole_move {
             filter.until_ms = Some(
                 filter
                     .until_ms
                     .map_or(created_ms, |until_ms| until_ms.min(created_ms)),
             );
         }
-        let chosen_max = spec.limit.unwrap_or(u64::MAX).saturating_sub(done);
+        let named = (!filter.ids.is_empty()).then_some(filter.ids.len() as u64);
+        let chosen_max = spec
+            .limit
+            .into_iter()
+            .chain(named)
+            .min()
+            .unwrap_or(u64::MAX)
+            .saturating_sub(done);
         let running = Running {
             service: self,
             moves_to,
             fault: OnceLock::new(),
+            chosen: Mutex::new(Chosen::of(&filter)),
             filter,
             drops: spec.action == LetterAction::Drop,
             chosen_max,
@@ -263,11 +292,12 @@ impl DeadLetters {
             counts: Mutex::default(),
         };
         let selection = Selection {
-            // A move reads ahead, and chooses all that it reads.
-            limit: match running.moves_to {
-                Some(_) => total.saturating_sub(done).min(chosen_max),
-                None => total.saturating_sub(done),
-            },
+            // A move reads ahead. Without a filter it chooses all that it reads.
+            limit: total.saturating_sub(done).min(if is_whole_move {
+                chosen_max
+            } else {
+                u64::MAX
+            }),
             rate: spec.rate,
             ..Selection::default()
         };

@@ -50,6 +50,8 @@ pub(crate) fn check_filter(store: &LetterStore, filter: &LetterFilter) -> Result
         format!("the reason is one of {}", reasons.join(", "))
     } else if store.vhost.is_some() && (filter.group.is_some() || filter.error.is_some()) {
         "the dead letters of a queue have no group and no error text".to_owned()
+    } else if store.vhost.is_none() && !filter.ids.is_empty() {
+        "the dead letters of a topic have no ids; select one by its position".to_owned()
     } else if filter
         .at
         .is_some_and(|at| at.partition < 0 || !(0..i64::MAX).contains(&at.offset))
@@ -155,6 +157,7 @@ impl DeadLetters {
                     if !filter.selects(&letter) {
                         continue;
                     }
+                    letter.excerpt = record.value.as_deref().map(view::excerpt);
                     if let Some(router) = &mut router {
                         match router.destination(number, &record).await? {
                             Destination::Refused(why) => letter.refusal = Some(why),

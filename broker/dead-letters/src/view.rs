@@ -1,5 +1,7 @@
 //! A record or a message as a dead letter of the admin API.
 
+use std::hash::Hasher as _;
+
 use api::admin::{Letter, LetterPosition, Payload};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -7,6 +9,9 @@ use broker_coordinator_machine::letter::Facts;
 use broker_queue::Message;
 use broker_queue_store::values::json;
 use model::batch::Record;
+use siphasher::sip::SipHasher13;
+
+const EXCERPT_BYTES: usize = 200;
 
 /// The parts of a letter that cost a copy.
 #[derive(Clone, Copy)]
@@ -81,6 +86,45 @@ pub(crate) fn of_message(place: i64, message: &Message, detail: Detail) -> Lette
         headers,
         body: detail.body.then(|| payload(&message.body)),
         ..Letter::default()
+    }
+}
+
+/// Covers only what a queue never changes, so a listing and a delivery of one message give the same id.
+pub(crate) fn id(message: &Message) -> String {
+    let mut hasher = SipHasher13::new();
+    let mut add = |part: &[u8]| {
+        hasher.write(&(part.len() as u64).to_be_bytes());
+        hasher.write(part);
+    };
+    for part in [
+        message.exchange.as_bytes(),
+        message.routing_key.as_bytes(),
+        &message.properties,
+        &message.body,
+    ] {
+        add(part);
+    }
+    for death in message.deaths.iter().flat_map(|deaths| &deaths.entries) {
+        add(death.queue.as_bytes());
+        add(death.reason.as_str().as_bytes());
+        add(&death.count.to_be_bytes());
+        add(&death.time_ms.to_be_bytes());
+        death
+            .routing_keys
+            .iter()
+            .for_each(|key| add(key.as_bytes()));
+    }
+    format!("{:016x}", hasher.finish())
+}
+
+pub(crate) fn excerpt(body: &[u8]) -> Payload {
+    let start = body.get(..EXCERPT_BYTES).unwrap_or(body);
+    match std::str::from_utf8(start) {
+        // The cut has split a character.
+        Err(error) if error.error_len().is_none() && start.len() < body.len() => {
+            payload(start.split_at(error.valid_up_to()).0)
+        }
+        _ => payload(start),
     }
 }
 

@@ -67,6 +67,25 @@ pub struct Held {
     pub operator: Option<Arc<Policy>>,
 }
 
+impl Held {
+    /// The policy that has given an argument this value, with the name of its kind.
+    pub fn source_of(
+        &self,
+        argument: &str,
+        value: &crate::value::Value,
+    ) -> Option<(&'static str, &Policy)> {
+        let policies = || {
+            let both = [("policy", &self.user), ("operator policy", &self.operator)];
+            both.into_iter()
+                .filter_map(|(kind, policy)| Some((kind, policy.as_deref()?)))
+        };
+        let key = argument.trim_start_matches("x-");
+        policies()
+            .find(|(_, policy)| policy.definition.get(key) == Some(value))
+            .or_else(|| policies().next())
+    }
+}
+
 impl Matcher {
     pub fn new(vhost: &Vhost) -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! A body as text: by its schema, as a CloudEvent, as JSON, as plain text, or in hex.
+//! A body as text: by its schema, as a CloudEvent, as JSON, as plain text, or in hex. A key is decoded only by its schema.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -83,6 +83,26 @@ impl Decoder {
             body.content = Content::Json("cloudevent", event);
         }
         Some(body)
+    }
+
+    /// `None` unless a schema decodes the key. Many plain keys, such as numbers of 8 bytes, begin like a schema id.
+    pub(crate) fn decode_key(&self, parts: &Parts<'_>) -> Option<Decoded> {
+        parts.key.filter(|key| key.len() <= PARSED_BYTES_MAX)?;
+        let framed = self
+            .checks
+            .decode_key(&self.image.registry, &self.subject, parts)?;
+        let schema_id = framed.schema_id.filter(|id| !self.is_hidden(*id))?;
+        let (format, text) = match framed.json.ok()? {
+            (Format::Avro, json) => ("avro", json),
+            (Format::Protobuf, json) => ("protobuf", json),
+            (Format::Json, json) => ("json-schema", json::compact(&json)?),
+        };
+        Some(Decoded {
+            format: format.to_owned(),
+            schema_id: Some(schema_id),
+            text,
+            problem: None,
+        })
     }
 
     fn is_hidden(&self, id: i32) -> bool {

@@ -38,6 +38,17 @@ pub(crate) fn field(json: &str, path: &str) -> Option<String> {
     Some(serde_json::from_str(value).unwrap_or_else(|_| value.to_owned()))
 }
 
+/// Whether `wanted` is this JSON in any layout, or the content of this string.
+pub(crate) fn equals(json: &str, wanted: &str) -> bool {
+    let parsed = |text| serde_json::from_str::<serde_json::Value>(text).ok();
+    match json.as_bytes().first() {
+        _ if json == wanted => true,
+        Some(b'"') => parsed(json).is_some_and(|text| text == wanted),
+        Some(b'{' | b'[') => parsed(wanted).is_some_and(|wanted| parsed(json) == Some(wanted)),
+        _ => false,
+    }
+}
+
 fn child<'a>(json: &'a str, name: &str) -> Option<&'a str> {
     let child = match json.starts_with('[') {
         true => *serde_json::from_str::<Vec<&RawValue>>(json)

@@ -1,6 +1,7 @@
 //! Writes records as an idempotent producer with `acks=all`, so an election during a request repeats none.
 
 mod admission;
+mod encoding;
 mod producers;
 
 use std::convert::Infallible;
@@ -19,6 +20,7 @@ use model::{Offset, TopicPartition};
 use tokio::time::Instant;
 
 use self::admission::{Admission, Admitted};
+use self::encoding::Encoding;
 use self::producers::Producer;
 pub(crate) use self::producers::Producers;
 use crate::{Browser, error, topic};
@@ -33,13 +35,27 @@ impl Browser {
     pub async fn produce(
         &self,
         name: &str,
-        Produce { records }: Produce,
+        Produce {
+            records,
+            key_schema,
+            body_schema,
+        }: Produce,
         is_partial: bool,
     ) -> Result<Produced, ErrorBody> {
         // A registration is answered when every broker with a lease has it, so the lease is looked at before the image.
         let is_stale = self.metadata.freshness(Instant::now()) != Freshness::Current;
         let image = self.metadata.image();
         let topic = topic::find_writable(&image, name)?;
+        let mut encoding = Encoding::default();
+        if key_schema.is_some() || body_schema.is_some() {
+            let (checks, image, topic) =
+                (self.queues.checks().clone(), image.clone(), topic.clone());
+            encoding = self
+                .compute(move || {
+                    Encoding::new(&checks, &image, &topic.name, key_schema, body_schema)
+                })
+                .await??;
+        }
         if records.is_empty() {
             return Ok(Produced::default());
         }
@@ -53,7 +69,9 @@ impl Browser {
             turn: self.producers.next_turn(),
         };
         let (count, bytes_max) = (records.len(), admission.batch_bytes_max());
-        let (mut admitted, invalid) = self.compute(move || admission.admit(records)).await?;
+        let (mut admitted, invalid) = self
+            .compute(move || admission.admit(records, encoding))
+            .await?;
         if invalid.is_some() && !is_partial {
             admitted.clear();
         }

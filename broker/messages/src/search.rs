@@ -315,7 +315,7 @@ impl Plan {
     }
 }
 
-fn subject_of(image: &Image, topic: &str) -> String {
+pub(crate) fn subject_of(image: &Image, topic: &str) -> String {
     let configs = image.configs.get(&ConfigResource::Topic(topic.into()));
     let subject = configs.and_then(|configs| configs.get("millrace.schema.subject"));
     subject

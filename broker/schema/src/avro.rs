@@ -2,6 +2,7 @@
 
 mod compare;
 mod default;
+mod encode;
 mod parse;
 mod print;
 mod render;

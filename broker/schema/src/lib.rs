@@ -206,6 +206,31 @@ impl Schema {
         }
     }
 
+    /// The payload for a JSON text: the reverse of [`Self::to_json`]. The payload of a JSON Schema is the text, unchecked.
+    ///
+    /// # Errors
+    /// The first place where the text is no value of the schema, or a limit on size, depth or steps.
+    pub fn encode(&self, json: &str, message: &[usize]) -> Result<Vec<u8>, Mismatch> {
+        if json.len() > JSON_BYTES_MAX {
+            return Err(render::failed(format!(
+                "JSON is encoded up to {JSON_BYTES_MAX} bytes"
+            )));
+        }
+        match &self.0 {
+            Parsed::Avro(schema) => schema.encode(json),
+            Parsed::Protobuf(schema) => schema.encode(json, message),
+            Parsed::Json(_) => Ok(json.into()),
+        }
+    }
+
+    /// The indexes of the Protobuf message with this name. The name may lack the package.
+    pub fn message_path(&self, name: &str) -> Option<Vec<usize>> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.message_path(name),
+            _ => None,
+        }
+    }
+
     /// The name that record name strategies use: an Avro type's or a Protobuf message's full name, or a JSON Schema's title.
     pub fn record_name(&self, message: &[usize]) -> Option<String> {
         match &self.0 {

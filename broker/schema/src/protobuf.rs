@@ -4,6 +4,7 @@ mod bounds;
 mod builtin;
 mod compare;
 mod custom_options;
+mod encode;
 mod json_names;
 mod numbers;
 mod option;

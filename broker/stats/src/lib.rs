@@ -13,6 +13,7 @@
 mod groups;
 mod history;
 mod key;
+pub mod letters;
 mod merge;
 mod reading;
 mod remote;

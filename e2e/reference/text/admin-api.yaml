@@ -88,7 +88,7 @@ descriptions:
   GET /v1/topics/{name}/offsets: The start and end offsets of each partition.
   POST /v1/topics/{name}/records: >-
     Produces up to 10,000 records with 320,000 headers in all. A repeated request writes them again. With `?partial`, the records before an invalid one are
-    written, and the answer names the failure.
+    written, and the answer names the failure. The body can name schemas that encode the keys and the bodies.
   PUT /v1/topics/{name}/replication-factor: Sets the replication factor. The controller then adds or removes replicas.
   POST /v1/topics/{name}/search: Reads one page of the records that match a filter. It changes nothing.
   POST /v1/topics/{name}/trim: Deletes the oldest records of one partition or of all. The body can ask for a dry run.
@@ -122,6 +122,9 @@ descriptions:
   DELETE /v1/vhosts/{vhost}/queues/{name}: >-
     Deletes a queue. `?if_empty` requires that it has no messages. `?if_unused` requires that it has no consumers.
   POST /v1/vhosts/{vhost}/queues/{name}/browse: Shows ready or retained messages without delivering them. It changes nothing.
+  PUT /v1/vhosts/{vhost}/queues/{name}/conversion: Begins to convert a classic queue into a quorum queue. The queue has `converting` until that is done.
+  DELETE /v1/vhosts/{vhost}/queues/{name}/conversion: Cancels a conversion that is under way.
+  GET /v1/vhosts/{vhost}/queues/{name}/details: The settings of a queue with their sources, its policies, and the bindings that lead to it.
   PUT /v1/vhosts/{vhost}/queues/{name}/overrides: Sets the arguments that override the declared ones, such as a length limit.
   GET /v1/vhosts/{vhost}/queues/{name}/parked: The parked keys of a queue. `?key` selects one.
   POST /v1/vhosts/{vhost}/queues/{name}/parked: Releases, skips or discards one parked key of a queue, or all.
@@ -143,6 +146,7 @@ descriptions:
   POST /v1/vhosts/{vhost}/route: Shows which queues a message would reach, and why. It publishes nothing.
 
   GET /v1/dead-letters: The dead-letter topics, with their counts of dead letters.
+  GET /v1/dead-letters/queues: The queues that dead letters can reach, with their counts of ready messages.
   GET /v1/dead-letters/{name}/jobs: The jobs that replay or drop the dead letters of a topic. With `?vhost`, `{name}` is a queue.
   PUT /v1/dead-letters/{name}/jobs/{id}: Starts a job that replays or drops dead letters, once for each id. With `?vhost`, `{name}` is a queue.
   DELETE /v1/dead-letters/{name}/jobs/{id}: Cancels a job. With `?vhost`, `{name}` is a queue.
@@ -164,6 +168,9 @@ descriptions:
   PUT /v1/schemas/{subject}: Configures a subject, and registers the versions that it lacks. The versions before a refused one stay registered.
   DELETE /v1/schemas/{subject}: Soft-deletes a subject.
 
+  GET /v1/access: >-
+    Who may do `?operation` on the object `?name`, and by which rules. `?kind` is `topic`, `group`, `queue` or `exchange`.
+    `?vhost` is that of a queue or an exchange.
   GET /v1/acls: >-
     The ACLs that match `?principal`, `?resource`, `?name`, `?pattern`, `?operation`, `?is_deny` and `?host`. The three
     routes for ACLs answer 409 if the brokers enforce none.

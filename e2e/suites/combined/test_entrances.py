@@ -61,7 +61,9 @@ class Scene:
         broker, names, text = self.broker, self.names, repr(row.request)
         if any(kind == "group" for kind, *_ in row.needs):
             self.kafka("commit")
-        if row.door == "registry":
+        if "'share'" in text:
+            broker.admin("PUT", f"groups/{names['N']}/start-offsets", [{"topic": names["T"], "partition": 0, "offset": 0}])
+        if row.door == "registry" or "{T}-value" in text:
             broker.schema(f"{names['T']}-value", f'{{"title": "{names["T"]}"}}')
             version = broker.http("REGISTRY", "GET", f"/subjects/{names['T']}-value/versions/1")
             names |= {"I": str(version["id"]), "J": version["guid"]}

@@ -102,6 +102,6 @@ class Offsets(unittest.TestCase):
             (["--to", "earliest"], "no group 'unknown'"),
             (["--to", "earliest", "--topic", "absent", "--create"], "no topic 'absent'"),
             (["--shift", "1", "--topic", new_topic(), "--create"], "no offset would move"),
-            (["--to", "2026-07-31 12:00"], "a time with its zone"),
+            (["--to", "yesterday"], "an age such as"),
         ]:
             self.assertIn(text, millrace("group", "seek", "unknown", *words).stderr)

@@ -185,7 +185,7 @@ def test_dead_letters_are_listed_replayed_and_dropped(cluster, name):
     assert [letter["source"] for letter in cluster.json("dlq", "list", dead)] == [name] * 7
     assert cluster.run("dlq", "show", dead).stdout.endswith("\na\n")
     assert cluster.json("dlq", "show", dead)["body"] == {"text": "a"}
-    assert "queue move" in cluster.fails("dlq", "replay", dead, "--to", name)
+    assert "to itself" in cluster.fails("dlq", "replay", dead, "--to", dead)
     code, screen = cluster.terminal("dlq", "drop", dead, "--all", answer="n")
     assert code == 1 and "Lost: 7 dead letters" in screen
     assert cluster.json("dlq", "drop", dead, "--dry-run")["selected"] == 7

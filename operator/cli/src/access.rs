@@ -12,13 +12,16 @@ use api::secret::Secret;
 use operator::credential_key as key;
 use reqwest::Url;
 
+mod client_file;
 mod endpoint;
 mod profile;
+mod saved_login;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use endpoint::{Endpoint, has_login, supply};
 pub(crate) use profile::{Profile, Profiles};
+pub(crate) use saved_login::SavedLogin;
 
 /// The size of a Kubernetes Secret.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -35,8 +38,8 @@ pub(crate) struct Flags {
     /// The profile with the addresses and the login [default: the one of `millrace profile use`]
     #[arg(long, global = true, value_name = "NAME", env = "MILLRACE_PROFILE", help_heading = HEADING)]
     profile: Option<String>,
-    /// Directory with the keys of a User's Secret: its login, the CA and the address
-    #[arg(long, global = true, value_name = "DIR", env = "MILLRACE_CREDENTIALS", help_heading = HEADING)]
+    /// Directory with the keys of a User's Secret: its login, the CA and the address. Or the properties file of a Kafka client: its login and the CA
+    #[arg(long, visible_alias = "command-config", global = true, value_name = "PATH", env = "MILLRACE_CREDENTIALS", help_heading = HEADING)]
     credentials: Option<PathBuf>,
     /// PEM file with the CAs that verify the brokers [default: the public CAs]
     #[arg(long, global = true, value_name = "FILE", env = "MILLRACE_CA_FILE", help_heading = HEADING)]
@@ -53,7 +56,7 @@ pub(crate) struct Flags {
     /// File with the password of --user
     #[arg(long, global = true, value_name = "FILE", env = "MILLRACE_PASSWORD_FILE", help_heading = HEADING)]
     password_file: Option<PathBuf>,
-    /// File with an OAuth 2 access token
+    /// File with an OAuth 2 access token, or the file of `millrace login`
     #[arg(long, global = true, value_name = "FILE", env = "MILLRACE_TOKEN_FILE", help_heading = HEADING)]
     token_file: Option<PathBuf>,
 }
@@ -68,10 +71,10 @@ pub(crate) enum Api {
 impl Flags {
     /// Reads the files. A flag wins over the directory.
     pub(crate) fn access(&self, api: Api) -> Result<Access> {
-        if let Some(dir) = &self.credentials {
+        if let Some(dir) = self.credentials.as_ref().filter(|path| !path.is_file()) {
             ensure!(
                 self.entry(key::USERNAME)?.is_some(),
-                "--credentials: {} has no file '{}'; name a directory with the keys of a User's Secret",
+                "--credentials: {} has no file '{}'; name a directory with the keys of a User's Secret, or a Kafka client's properties file",
                 dir.display(),
                 key::USERNAME
             );
@@ -87,7 +90,11 @@ impl Flags {
         if login.is_none() && identity.is_none() {
             (login, identity) = self.login_of_directory()?;
         }
-        let trust = ca.map(Trust::Pem).unwrap_or_default();
+        let trust = match (ca, self.client_file()?) {
+            (Some(pem), _) => Trust::Pem(pem),
+            (None, Some(file)) if file.asks_for_tls() => Trust::Public,
+            (None, _) => Trust::None,
+        };
         let tls = Tls { trust, identity };
         Ok(Access { tls, login })
     }
@@ -104,7 +111,12 @@ impl Flags {
 
     fn login(&self) -> Result<Option<Login>> {
         let password = given(&self.password_file, "--password-file")?;
-        let token = given(&self.token_file, "--token-file")?;
+        let mut token = given(&self.token_file, "--token-file")?;
+        if let Some((path, text)) = self.token_file.as_ref().zip(token.as_mut())
+            && text.starts_with('{')
+        {
+            SavedLogin::token(path)?.expose().clone_into(text);
+        }
         Ok(match (self.login_user.clone(), password, token) {
             (None, None, None) => None,
             (None, None, Some(token)) => Some(Login::Token(line(token.trim(), "--token-file")?)),
@@ -145,7 +157,15 @@ impl Flags {
         ))
     }
 
+    fn client_file(&self) -> Result<Option<client_file::ClientFile>> {
+        let path = self.credentials.as_deref().filter(|path| path.is_file());
+        path.map(client_file::ClientFile::read).transpose()
+    }
+
     fn entry(&self, name: &str) -> Result<Option<String>> {
+        if let Some(file) = self.client_file()? {
+            return file.entry(name);
+        }
         let Some(path) = self.credentials.as_ref().map(|dir| dir.join(name)) else {
             return Ok(None);
         };

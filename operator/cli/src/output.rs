@@ -104,6 +104,14 @@ pub(crate) fn show<T: Serialize, const N: usize>(
     }
 }
 
+/// Prints a further table after an empty line, unless it has no rows.
+pub(crate) fn section<const N: usize>(table: &Table<N>) -> Result<()> {
+    if table.rows.len() == 1 {
+        return Ok(());
+    }
+    print(&format!("\n{}", table.text()))
+}
+
 /// Prints `value` as YAML if that is asked for, and otherwise as JSON.
 pub(crate) fn data<T: Serialize>(format: Format, value: &T) -> Result<()> {
     match format {
@@ -217,8 +225,22 @@ fn with_causes(error: &anyhow::Error) -> String {
     match error.downcast_ref().and_then(client::Error::code) {
         Some(ErrorCode::Unauthenticated) => format!("{text}; {LOGIN_ADVICE}"),
         Some(ErrorCode::Forbidden) => format!("{text}; {ROLE_ADVICE}"),
+        Some(ErrorCode::Invalid | ErrorCode::NotFound) => too_new(&text).unwrap_or(text),
         _ => text,
     }
+}
+
+/// The error for a route, a field or a value that a broker has refused because it does not know it.
+pub(crate) fn too_new(refusal: &str) -> Option<String> {
+    let mut signs = ["unknown field `", "unknown variant `"].into_iter();
+    let lacking = match signs.find_map(|sign| refusal.split_once(sign)?.1.split_once('`')) {
+        Some((name, _)) if refusal.contains("the JSON body") => format!("'{name}'"),
+        _ if refusal.contains("no such path in the admin API") => "this function".to_owned(),
+        _ => return None,
+    };
+    Some(format!(
+        "millrace: the brokers are older than this command and do not know {lacking}; upgrade them"
+    ))
 }
 
 /// Numbers as `1, 2, 3`; nothing as `-`.

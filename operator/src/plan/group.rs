@@ -47,6 +47,7 @@ pub fn reset(spec: &ConsumerGroupSpec, reset: &Reset) -> GroupReset {
             &reset.topics
         }
         .clone(),
+        partitions: Vec::new(),
         dry_run: reset.dry_run,
         fence: reset.when_active == WhenActive::Fence,
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::ResetTarget;
+use super::{ChosenPartition, ResetTarget};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GroupOffsets {
@@ -34,7 +34,9 @@ pub struct OffsetDeletion {
 #[serde(deny_unknown_fields)]
 pub struct ShareSeek {
     pub to: ResetTarget,
-    /// Empty: the topics in which the group has a start offset.
+    /// Whole topics. Without topics and partitions: the topics in which the group has a start offset.
     #[serde(default)]
     pub topics: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub partitions: Vec<ChosenPartition>,
 }

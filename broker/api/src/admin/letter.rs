@@ -23,6 +23,15 @@ pub struct DeadLetterTopic {
     pub count: Option<DeadLetterCount>,
 }
 
+/// A queue that dead letters can reach.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct DeadLetterQueue {
+    pub queue: String,
+    pub vhost: String,
+    /// Its ready messages. Absent while its broker does not answer.
+    pub count: Option<DeadLetterCount>,
+}
+
 /// In a queue, the partition is 0 and the offset is the number of ready messages before the letter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -36,6 +45,9 @@ pub struct LetterPosition {
 #[serde(default, deny_unknown_fields)]
 pub struct LetterFilter {
     pub at: Option<LetterPosition>,
+    /// Of a queue: one letter for each [`Letter::id`] in this list. Needs level 10.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ids: Vec<String>,
     /// The topic or the queue in which the record failed.
     pub source: Option<String>,
     pub group: Option<String>,
@@ -54,7 +66,7 @@ pub struct LetterFilter {
 pub enum LetterAction {
     /// To the group or the queue that failed.
     Replay,
-    /// To this topic, and so to all its readers. Of a queue: moves every ready message to this queue.
+    /// To this topic, and so to all its readers. Of a queue: moves the selected ready messages to this queue.
     ReplayTo(String),
     Drop,
 }
@@ -83,6 +95,9 @@ pub struct LetterPage {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Letter {
     pub position: LetterPosition,
+    /// In a queue, a hash of the message and its deaths. Unlike the position, it does not change. Equal letters share it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
     pub time_ms: i64,
     pub source: Option<String>,
     pub source_position: Option<LetterPosition>,
@@ -93,6 +108,9 @@ pub struct Letter {
     pub key: Option<Payload>,
     /// Of the body.
     pub bytes: u64,
+    /// The beginning of the body.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub excerpt: Option<Payload>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub headers: Vec<(String, Option<Payload>)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -155,7 +173,7 @@ impl LetterJobState {
 }
 
 impl LetterFilter {
-    /// `letter` needs its headers if the filter has any.
+    /// `letter` needs its headers if the filter has any. The caller counts off [`Self::ids`].
     #[must_use]
     pub fn selects(&self, letter: &Letter) -> bool {
         let is =

@@ -21,7 +21,7 @@ pub struct MessageSearch {
     pub limit: Option<u32>,
     /// Cuts each key, header, body and decoded text to this size. Absent: nothing is cut.
     pub bytes_max: Option<u32>,
-    /// Fills [`Message::decoded`].
+    /// Fills [`Message::decoded`] and [`Message::decoded_key`].
     pub decode: bool,
     /// The time to wait for a first message at the end of a topic. At most 5,000.
     pub wait_ms: u32,
@@ -52,8 +52,11 @@ pub enum MessagesFrom {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct MessageFilter {
-    /// In a queue, the routing key.
+    /// The key's bytes or its decoded text. In a queue, the routing key.
     pub key: Option<String>,
+    /// As `fields`, in the decoded key.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub key_fields: BTreeMap<String, String>,
     pub headers: BTreeMap<String, String>,
     /// A part of the body or of its decoded text.
     pub text: Option<String>,
@@ -96,6 +99,9 @@ pub struct Message {
     pub cut: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decoded: Option<Decoded>,
+    /// Only of a key that a registry's serializer has written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decoded_key: Option<Decoded>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amqp: Option<AmqpDetails>,
 }
@@ -128,13 +134,31 @@ pub struct AmqpDetails {
 pub struct Produce {
     #[serde(deserialize_with = "bounded_records")]
     pub records: Vec<NewRecord>,
+    /// The keys are JSON, and are encoded by this schema.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_schema: Option<SchemaChoice>,
+    /// The same for the bodies. A tombstone stays one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body_schema: Option<SchemaChoice>,
+}
+
+/// A schema of the registry.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct SchemaChoice {
+    /// Absent: `TOPIC-key` for a key. For a body, the topic's `millrace.schema.subject` or else `TOPIC-value`.
+    pub subject: Option<String>,
+    /// Absent: the newest.
+    pub version: Option<i32>,
+    /// The name of a Protobuf message. Absent: the first of the file.
+    pub message: Option<String>,
 }
 
 impl Produce {
     pub const RECORDS_MAX: usize = 10_000;
     /// Of all records together.
     pub const HEADERS_MAX: usize = 320_000;
-    /// Of the request as JSON.
+    /// Of the request as JSON, and of all that its schemas encode.
     pub const BYTES_MAX: usize = 16 << 20;
 }
 

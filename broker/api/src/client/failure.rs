@@ -4,8 +4,8 @@ use reqwest::Method;
 
 use super::{Admin, Error};
 use crate::admin::{
-    DeadLetterTopic, FailurePolicy, GroupFailures, GroupParked, GroupResolve, LetterJob,
-    LetterJobSpec, LetterPage, LetterSearch, LetterStore, Resolved,
+    DeadLetterQueue, DeadLetterTopic, FailurePolicy, GroupFailures, GroupParked, GroupResolve,
+    LetterJob, LetterJobSpec, LetterPage, LetterSearch, LetterStore, Resolved,
 };
 
 impl Admin {
@@ -58,6 +58,11 @@ impl Admin {
 
     pub async fn dead_letter_topics(&self) -> Result<Vec<DeadLetterTopic>, Error> {
         self.get(&["v1", "dead-letters"]).await
+    }
+
+    /// Release 0.2.0 answers `not_found`.
+    pub async fn dead_letter_queues(&self) -> Result<Vec<DeadLetterQueue>, Error> {
+        self.get(&["v1", "dead-letters", "queues"]).await
     }
 
     pub async fn search_letters(

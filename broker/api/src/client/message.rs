@@ -20,6 +20,16 @@ impl Admin {
             .await
     }
 
+    pub async fn search_queue(
+        &self,
+        vhost: &str,
+        name: &str,
+        search: &MessageSearch,
+    ) -> Result<MessagePage, Error> {
+        let path = ["v1", "vhosts", vhost, "queues", name, "search"];
+        self.json(Method::POST, &path, &[], search).await
+    }
+
     pub async fn topic_offsets(&self, name: &str) -> Result<Vec<PartitionOffsets>, Error> {
         self.get(&["v1", "topics", name, "offsets"]).await
     }

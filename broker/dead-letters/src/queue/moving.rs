@@ -1,6 +1,5 @@
 //! Refuses a move between queues that would lose messages or bypass a check.
 
-use api::admin::LetterFilter;
 use broker_contract::{Gate, Stamper};
 use broker_queue::Message;
 use machine::ledger::Terms;
@@ -13,19 +12,11 @@ use model::BrokerId;
 use crate::{DeadLetters, Error};
 
 impl DeadLetters {
-    pub(super) fn check_move(
-        &self,
-        from: &Queue,
-        to: &Queue,
-        filter: &LetterFilter,
-    ) -> Result<(), Error> {
+    pub(super) fn check_move(&self, from: &Queue, to: &Queue) -> Result<(), Error> {
         let image = self.image();
         let refuse = |queue: &Queue, why: &str| {
             Err(Error::Invalid(format!("the queue '{}' {why}", queue.name)))
         };
-        if *filter != LetterFilter::default() {
-            return refuse(from, "cannot be moved with a filter");
-        }
         if from.id == to.id {
             return refuse(to, "cannot be moved to itself");
         }

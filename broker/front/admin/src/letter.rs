@@ -1,11 +1,13 @@
 //! `/v1/dead-letters`.
 
 use api::admin::{
-    DeadLetterTopic, LetterJob, LetterJobSpec, LetterPage, LetterSearch, LetterStore,
+    DeadLetterCount, DeadLetterQueue, DeadLetterTopic, LetterJob, LetterJobSpec, LetterPage,
+    LetterSearch, LetterStore,
 };
 use axum::Json;
 use axum::extract::{Path, State};
 use broker_dead_letters::has_dead_letters;
+use broker_stats::letters::dead_letter_queues;
 use futures::stream::{self, StreamExt as _};
 use serde::Deserialize;
 
@@ -46,6 +48,29 @@ pub(super) async fn topics(State(api): State<Api>) -> Result<Json<Vec<DeadLetter
             .collect()
             .await,
     ))
+}
+
+pub(super) async fn queues(State(api): State<Api>) -> Result<Json<Vec<DeadLetterQueue>>, Failure> {
+    check_level(&api, "millrace dlq")?;
+    let (figures, image) = (api.parts.survey.figures().await, api.image());
+    let mut all = Vec::new();
+    for (vhost, of) in &image.vhosts {
+        all.extend(dead_letter_queues(of).into_keys().map(|name| {
+            let figures = figures
+                .queues
+                .get(&**vhost)
+                .and_then(|queues| queues.get(name));
+            DeadLetterQueue {
+                queue: name.to_owned(),
+                vhost: vhost.to_string(),
+                count: figures.map(|of| DeadLetterCount {
+                    records: of.ready.cast_signed(),
+                    oldest_seconds: of.oldest_seconds,
+                }),
+            }
+        }));
+    }
+    Ok(Json(all))
 }
 
 pub(super) async fn search(

@@ -10,10 +10,12 @@
     deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)
 )]
 
+mod access;
 mod arguments;
 mod browse;
 mod cluster;
 mod contract;
+mod details;
 mod dry_run;
 mod error;
 mod exchange;
@@ -34,6 +36,7 @@ mod parked;
 mod pre_stop;
 mod probe;
 mod queue;
+mod queue_conversion;
 mod rebalance;
 mod recovery;
 mod replay;
@@ -194,6 +197,7 @@ fn routes() -> Router<Api> {
         .route("/v1/figures", get(figures::show))
         .route("/v1/history", get(figures::history))
         .route("/v1/listeners", get(security::listeners))
+        .route("/v1/access", get(access::show))
         .route("/v1/users", get(user::list))
         .route(
             "/v1/users/{name}",
@@ -259,6 +263,14 @@ fn routes() -> Router<Api> {
             get(queue::show).put(queue::put).delete(queue::delete),
         )
         .route(
+            "/v1/vhosts/{vhost}/queues/{name}/conversion",
+            axum::routing::put(queue_conversion::begin).delete(queue_conversion::cancel),
+        )
+        .route(
+            "/v1/vhosts/{vhost}/queues/{name}/details",
+            get(details::queue),
+        )
+        .route(
             "/v1/vhosts/{vhost}/queues/{name}/overrides",
             axum::routing::put(queue::put_overrides),
         )
@@ -314,6 +326,7 @@ fn routes() -> Router<Api> {
             get(failure::parked).post(failure::resolve),
         )
         .route("/v1/dead-letters", get(letter::topics))
+        .route("/v1/dead-letters/queues", get(letter::queues))
         .route("/v1/dead-letters/{name}/search", post(letter::search))
         .route("/v1/dead-letters/{name}/jobs", get(letter::jobs))
         .route(

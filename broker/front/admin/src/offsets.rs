@@ -1,6 +1,6 @@
 //! `/v1/groups/{id}/settings` and `/v1/groups/{id}/reset`.
 
-use api::admin::{ErrorCode, GroupReset, GroupSettings, ResetPhase, ResetPlan};
+use api::admin::{ErrorCode, GroupReset, GroupSettings, ResetPhase, ResetPlan, ResetTarget};
 use axum::Json;
 use axum::extract::{Path, State};
 use broker_coordinator::is_start_from;
@@ -13,6 +13,8 @@ use super::Api;
 use super::error::{Body, Failure};
 
 const LEVEL: i16 = 9;
+/// An older coordinator cannot read a reset of single partitions, or to an offset.
+const CHOICE_LEVEL: i16 = 10;
 /// Every offset of a reset is stored with it.
 const GROUP_BYTES_MAX: usize = 512;
 const REQUEST_ID_BYTES_MAX: usize = 63;
@@ -79,6 +81,19 @@ pub(super) async fn reset(
         ));
     }
     check_level(&api, "a reset")?;
+    if reset.to == ResetTarget::Undo && !reset.partitions.is_empty() {
+        return Err(Failure::invalid(
+            "partitions",
+            "an undo covers the whole last reset; name no partition",
+        ));
+    }
+    if !reset.partitions.is_empty() || matches!(reset.to, ResetTarget::Offset(_)) {
+        require_level(
+            &api,
+            CHOICE_LEVEL,
+            "a reset of single partitions or to an offset",
+        )?;
+    }
     if api
         .image()
         .failure_policies
@@ -130,11 +145,15 @@ async fn check_ledgers(api: &Api, id: &str, reset: &GroupReset) -> Result<(), Fa
 }
 
 pub(super) fn check_level(api: &Api, feature: &str) -> Result<(), Failure> {
-    if api.image().level.0 < LEVEL {
+    require_level(api, LEVEL, feature)
+}
+
+fn require_level(api: &Api, level: i16, feature: &str) -> Result<(), Failure> {
+    if api.image().level.0 < level {
         return Err(Failure::new(
             ErrorCode::Conflict,
             format!(
-                "{feature} needs feature level {LEVEL} of millrace.version; upgrade the brokers, then raise the level"
+                "{feature} needs feature level {level} of millrace.version; upgrade the brokers, then raise the level"
             ),
         ));
     }

@@ -50,7 +50,9 @@ impl Role {
             | ["v1", "vhosts", _, "exchanges", ..]
             | ["v1", "vhosts", _, "queues"]
             | ["v1", "vhosts", _, "queues", _]
-            | ["v1", "vhosts", _, "queues", _, "overrides"] => (Self::Monitoring, Self::Editor),
+            | ["v1", "vhosts", _, "queues", _, "conversion" | "overrides"] => {
+                (Self::Monitoring, Self::Editor)
+            }
             [
                 "v1",
                 "brokers" | "changes" | "cluster" | "configs" | "connections" | "features"
@@ -59,7 +61,10 @@ impl Role {
                 | "transactions",
                 ..,
             ] => (Self::Monitoring, Self::Administrator),
-            ["v1", "ledgers" | "dead-letters"] | ["v1", "ledgers", _] => {
+            ["v1", "ledgers" | "dead-letters"]
+            | ["v1", "dead-letters", "queues"]
+            | ["v1", "ledgers", _]
+            | ["v1", "vhosts", _, "queues", _, "details"] => {
                 (Self::Monitoring, Self::Administrator)
             }
             _ => (Self::Administrator, Self::Administrator),

@@ -1,13 +1,13 @@
 // Draws `#map` as SVG, from the JSON of page/map.rs. The layout changes only when nodes or edges do.
 
-/** @typedef {[kind: string, label: string, detail: string, link: string, isCentre: boolean]} MapNode */
+/** @typedef {[kind: string, label: string, detail: string, link: string, isCentre: boolean, trouble: [tone: string, text: string] | null]} MapNode */
 /** @typedef {[from: number, to: number, way: string, rate: string | null]} MapEdge */
 /** @typedef {{x: number, y: number}} Point */
 
 const [WIDTH, HEIGHT, GAP] = [184, 52, 18];
 /** Between the columns of one part, and between parts, so that all nodes line up. */
 const COLUMN_GAP = 92;
-const LABEL_CHARS_MAX = 23;
+const PADDING = 12;
 /** A wider drawing scrolls. */
 const SCALE_MIN = 0.75;
 let drawnShape = "";
@@ -20,10 +20,25 @@ const add = (parent, name, attributes = {}, text = "") => {
   return parent.appendChild(element);
 };
 
-/** Names often differ only at their end, so the middle is cut. @type {(label: string) => string} */
-const shorten = (label) => {
-  const chars = [...label];
-  return chars.length <= LABEL_CHARS_MAX ? label : `${chars.slice(0, 11).join("")}…${chars.slice(-10).join("")}`;
+const ruler = document.createElement("canvas").getContext("2d");
+
+/** The width of a text in the font of an element. @type {(element: Element, text: string) => number} */
+const measure = (element, text) => {
+  if (!ruler) return 0;
+  const { fontWeight, fontSize, fontFamily } = getComputedStyle(element);
+  ruler.font = `${fontWeight} ${fontSize} ${fontFamily}`;
+  return ruler.measureText(text).width;
+};
+
+/** Names often differ only at their end, so the middle is cut. @type {(element: Element, text: string, width: number) => void} */
+const write = (element, text, width) => {
+  const chars = [...text];
+  let shown = text;
+  // No character is narrower than 3 px.
+  for (let kept = Math.min(chars.length - 1, Math.floor(width / 3)); kept > 1 && measure(element, shown) > width; kept--) {
+    shown = `${chars.slice(0, Math.ceil(kept / 2)).join("")}…${chars.slice(-Math.floor(kept / 2)).join("")}`;
+  }
+  element.replaceChildren(shown);
 };
 
 /** A curve that passes each point horizontally. @type {(points: Point[]) => string} */
@@ -37,12 +52,23 @@ const curve = (points) =>
 /** @type {(svg: Element, nodes: MapNode[], number: number, at: Point) => void} */
 const drawNode = (svg, nodes, number, { x, y }) => {
   const [kind, label, , href, isCentre] = nodes[number];
-  const link = add(svg, "a", { href, class: `node ${kind}${isCentre ? " centre" : ""}`, transform: `translate(${x - WIDTH / 2} ${y - HEIGHT / 2})` });
+  const link = add(svg, "a", { href, id: `node-${number}`, class: `node ${kind}${isCentre ? " centre" : ""}`, transform: `translate(${x - WIDTH / 2} ${y - HEIGHT / 2})` });
   add(link, "title", {}, `${kind} ${label}`);
   add(link, "rect", { width: WIDTH, height: HEIGHT, rx: 9 });
-  add(link, "text", { x: 12, y: 21, class: "label" }, shorten(label));
-  add(link, "text", { x: 12, y: 40, class: "kind" }, kind);
-  add(link, "text", { x: WIDTH - 12, y: 40, class: "detail", id: `node-${number}` });
+  write(add(link, "text", { x: PADDING, y: 21, class: "label" }), label, WIDTH - 2 * PADDING);
+  add(link, "text", { x: PADDING, y: 40, class: "kind" }, kind);
+  add(link, "text", { x: WIDTH - PADDING, y: 40, class: "detail" });
+  add(link, "text", { x: WIDTH / 2, y: HEIGHT + 13, class: "trouble" });
+};
+
+/** The parts of a node that change without a new layout. @type {(node: MapNode, number: number) => void} */
+const updateNode = ([kind, , detail, , , trouble], number) => {
+  const link = document.getElementById(`node-${number}`);
+  const [kindText, detailText, troubleText] = [".kind", ".detail", ".trouble"].map((part) => link?.querySelector(part));
+  if (!link || !kindText || !detailText || !troubleText) return;
+  write(detailText, detail, WIDTH - 2.5 * PADDING - measure(kindText, kind.toUpperCase()));
+  troubleText.replaceChildren(trouble?.[1] ?? "");
+  for (const tone of ["bad", "warning", "info"]) link.classList.toggle(tone, tone === trouble?.[0]);
 };
 
 /**
@@ -106,7 +132,7 @@ const draw = () => {
   const shape = JSON.stringify([nodes.map((node) => node[3]), edges.map((edge) => edge.slice(0, 3))]);
   if (shape !== drawnShape || !figure.firstChild) layOut(figure, nodes, edges);
   drawnShape = shape;
-  nodes.forEach(([, , detail], number) => document.getElementById(`node-${number}`)?.replaceChildren(detail));
+  nodes.forEach(updateNode);
   edges.forEach(([, , way, rate], number) => {
     const label = document.getElementById(`edge-${number}`);
     label?.replaceChildren(rate ?? (way === "binding" || way === "read by" ? "" : way.replace(" exchange", "")));

@@ -9,9 +9,9 @@ use std::sync::Arc;
 
 pub(crate) use broker_auth::topics::behind as topic_behind;
 use broker_auth::topics::{self, DEFAULT_VHOST, Use, action};
-use broker_auth::{Login, Permissions};
+use broker_auth::{Login, Permissions, Rights};
+use machine::access::Action;
 use machine::access::acl::Operation;
-use machine::access::{Action, Rights};
 use machine::metadata::image::Image;
 use machine::metadata::registry::name::topic_of;
 
@@ -86,6 +86,14 @@ impl Access {
             let seen = all.filter(|subject| self.sees(Object::topic(topic_of(subject))));
             seen.map(ToString::to_string).collect()
         })
+    }
+
+    /// Refuses a subject that [`Self::subjects`] leaves out, also one that does not exist.
+    pub(crate) fn check_subject(&self, subject: &str) -> Result<()> {
+        if !self.has_acls() {
+            return Ok(());
+        }
+        self.check(Operation::Describe, Object::topic(topic_of(subject)))
     }
 
     pub(crate) fn may(&self, operation: Operation, object: Object<'_>) -> bool {
@@ -175,8 +183,7 @@ impl Access {
         let Some((vhost, found)) = self.image.vhosts.get_key_value(vhost) else {
             return false;
         };
-        let user = &self.login.name;
-        let compile = || Rights::new(user, vhost, &found.granted(user), self.login.is_trusted());
+        let compile = || Rights::new(&self.login, vhost, &found.granted(&self.login.name));
         self.rights
             .borrow_mut()
             .entry(vhost.clone())

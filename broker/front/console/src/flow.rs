@@ -4,14 +4,15 @@ pub(crate) mod fold;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use api::admin::Figures;
+use broker_stats::letters::dead_letter_route;
+pub(crate) use broker_stats::letters::{dead_letter_queues, text};
 use machine::metadata::failure::Role;
 use machine::metadata::group;
-use machine::metadata::image::{Destination, ExchangeKind, Image, Queue, QueueKind, Vhost};
+use machine::metadata::image::{Destination, Image, QueueKind, Vhost};
 use machine::policy::{Matcher, PARKED_FROM};
-use machine::value::{Table, Value};
 
 use crate::access::topic_behind;
 use crate::object::Object;
@@ -77,61 +78,6 @@ pub(crate) fn around<'a>(
         near.extend(reached);
     }
     near
-}
-
-/// The queues that dead letters can reach. The value is false for a queue that dead-letters in its turn, such as one in a
-/// retry loop.
-pub(crate) fn dead_letter_queues(vhost: &Vhost) -> BTreeMap<&str, bool> {
-    let policies = Matcher::new(vhost);
-    let (mut pending, mut passing, mut found) = (Vec::new(), HashSet::new(), BTreeSet::new());
-    for queue in vhost.queues.values() {
-        if let Some(route) = dead_letter_route(&policies, queue) {
-            pending.push(route);
-            passing.insert(&*queue.name);
-        }
-        found.extend(
-            queue
-                .arguments
-                .contains_key(PARKED_FROM)
-                .then_some(&*queue.name),
-        );
-    }
-    let mut seen = HashSet::new();
-    while let Some((exchange, key)) = pending.pop() {
-        if exchange.is_empty() {
-            found.extend(
-                key.and_then(|key| vhost.queues.get(&*key))
-                    .map(|queue| &*queue.name),
-            );
-            continue;
-        }
-        let key = key.filter(|_| {
-            vhost
-                .exchanges
-                .get(&*exchange)
-                .is_some_and(|known| known.kind == ExchangeKind::Direct)
-        });
-        let Some(bindings) = vhost
-            .bindings
-            .get(&*exchange)
-            .filter(|_| seen.insert((exchange.clone(), key.clone())))
-        else {
-            continue;
-        };
-        let candidates = key
-            .as_deref()
-            .map_or_else(|| Some(bindings.all()), |key| bindings.by_key().get(key));
-        for binding in candidates.into_iter().flatten() {
-            match &binding.destination {
-                Destination::Queue(name) => found.extend([&**name]),
-                Destination::Exchange(name) => pending.push((name.to_string(), key.clone())),
-            }
-        }
-    }
-    found
-        .into_iter()
-        .map(|name| (name, !passing.contains(name)))
-        .collect()
 }
 
 fn kafka_edges<'a>(image: &'a Image, figures: &'a Figures) -> Vec<Edge<'a>> {
@@ -305,20 +251,4 @@ fn amqp_edges<'a>(
         }
     }
     edges
-}
-
-/// The exchange and the routing key.
-fn dead_letter_route(policies: &Matcher, queue: &Queue) -> Option<(String, Option<String>)> {
-    let arguments = policies.queue_arguments(queue);
-    Some((
-        text(&arguments, "x-dead-letter-exchange")?,
-        text(&arguments, "x-dead-letter-routing-key"),
-    ))
-}
-
-pub(crate) fn text(arguments: &Table, name: &str) -> Option<String> {
-    match arguments.get(name)? {
-        Value::String(text) => Some(text.clone()),
-        _ => None,
-    }
 }

@@ -84,36 +84,11 @@ impl Input {
 
     /// An age such as `15m`, or a time. A time without a zone is UTC.
     pub(crate) fn time_ms(&self, name: &str, now_ms: i64) -> Result<Option<i64>> {
-        let text = self.text(name).trim().trim_end_matches(" UTC");
-        if text.is_empty() {
-            return Ok(None);
-        }
-        let units = [
-            ("s", 1_000),
-            ("m", 60_000),
-            ("h", 3_600_000),
-            ("d", 86_400_000),
-            ("D", 86_400_000),
-        ];
-        let age_ms = units.into_iter().find_map(|(unit, ms)| {
-            Some(i64::from(text.strip_suffix(unit)?.trim().parse::<u32>().ok()?) * ms)
-        });
-        let in_utc = || jiff::tz::Offset::UTC.to_timestamp(text.parse().ok()?).ok();
-        let time = || {
-            Some(
-                text.parse::<jiff::Timestamp>()
-                    .ok()
-                    .or_else(in_utc)?
-                    .as_millisecond(),
-            )
-        };
-        match age_ms.map(|age_ms| now_ms - age_ms).or_else(time) {
-            Some(ms) => Ok(Some(ms.max(0))),
-            None => Err(Problem::invalid(
-                name,
-                "write an age such as 15m, 2h or 7d, or a time such as 2026-07-31 12:00 (UTC)",
-            )),
-        }
+        let text = self.text(name).trim();
+        let refused = || Problem::invalid(name, format!("write {}", api::time::FORMS));
+        (!text.is_empty())
+            .then(|| api::time::parse_ms(text, now_ms).ok_or_else(refused))
+            .transpose()
     }
 
     /// Lines of `name=value`, or a JSON object. In a line, a value that is JSON keeps its type.

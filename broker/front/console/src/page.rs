@@ -1,5 +1,6 @@
 //! Every path below `/console/`, with the role that it needs. Rights on single objects are checked by each page.
 
+mod access;
 mod broker;
 mod connection;
 mod contract;
@@ -22,6 +23,7 @@ mod schema;
 mod search;
 mod setting;
 mod topic;
+mod trouble;
 mod user;
 
 use axum::http::StatusCode;

@@ -1,6 +1,7 @@
 //! Kafka's ACLs, and what they allow a principal, as its `StandardAuthorizer` decides it.
 
 mod binding;
+mod covering;
 mod range;
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,7 @@ pub use binding::{
 pub use range::Range;
 
 /// The principal that stands for every user.
-const ANY_USER: &str = "User:*";
+pub const ANY_USER: &str = "User:*";
 
 /// ACLs in one cluster.
 pub const ACLS_MAX: usize = 500_000;
@@ -41,6 +42,8 @@ pub struct Acls {
 pub struct Subject<'a> {
     /// `User:NAME`.
     pub principal: &'a str,
+    /// `Group:NAME` for each group of its token.
+    pub groups: &'a [String],
     pub address: IpAddr,
     /// The same, as Java writes it.
     pub host: &'a str,
@@ -205,7 +208,9 @@ fn of_principal<'a>(
 }
 
 fn matching<'a>(rules: &'a [Arc<Acl>], subject: Subject<'a>) -> impl Iterator<Item = &'a Arc<Acl>> {
-    let named = of_principal(rules, subject.principal).chain(of_principal(rules, ANY_USER));
+    let groups = subject.groups.iter().map(String::as_str);
+    let principals = [subject.principal, ANY_USER].into_iter().chain(groups);
+    let named = principals.flat_map(move |principal| of_principal(rules, principal));
     named.filter(move |acl| {
         &*acl.host == WILDCARD
             || &*acl.host == subject.host

@@ -14,6 +14,7 @@ use machine::metadata::image::{Image, Topic};
 use model::Offset;
 use model::batch::{Builder, Record};
 
+use super::encoding::Encoding;
 use crate::{error, payload, topic};
 
 pub(super) struct Admission {
@@ -47,6 +48,7 @@ impl Admission {
     pub(super) fn admit(
         &self,
         records: Vec<NewRecord>,
+        mut encoding: Encoding,
     ) -> (BTreeMap<i32, Vec<Admitted>>, Option<ProduceFailure>) {
         let gate = Gate::of_topic(&self.image, &self.topic);
         let mut inspection = gate
@@ -58,7 +60,8 @@ impl Admission {
                 .partition
                 .map(|partition| topic::check_partition(count, partition))
                 .transpose()?;
-            let record = self.record(new)?;
+            let mut record = self.record(new)?;
+            encoding.apply(&mut record)?;
             let bytes = Builder::default().push_record(&record).size_bytes();
             self.check(&record, bytes, inspection.as_mut())?;
             let by_key = || {

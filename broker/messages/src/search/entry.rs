@@ -1,7 +1,7 @@
 //! A record of a topic or a message of a queue, in one form.
 
 use amqp_wire::Properties;
-use api::admin::{AmqpDetails, Message};
+use api::admin::{AmqpDetails, Decoded, Message};
 use broker_contract::Parts;
 use broker_queue::browse::Shown;
 use broker_queue::stream;
@@ -81,6 +81,11 @@ impl Entry {
         }
     }
 
+    /// False for a routing key, which is always text.
+    pub(super) fn has_record_key(&self) -> bool {
+        self.amqp.is_none()
+    }
+
     pub(super) fn bytes(&self) -> usize {
         let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
         let headers = self
@@ -95,6 +100,7 @@ impl Entry {
     pub(super) fn show(
         &self,
         partition: i32,
+        mut decoded_key: Option<Decoded>,
         body: Option<Body<'_>>,
         bytes_max: Option<u32>,
     ) -> (Message, usize) {
@@ -119,7 +125,7 @@ impl Entry {
             });
         let headers = headers.collect();
         let mut decoded = body.map(|body| body.into_decoded(bytes_max));
-        if let Some(decoded) = &mut decoded {
+        for decoded in decoded.iter_mut().chain(&mut decoded_key) {
             decoded.text = cutter.text(&decoded.text);
         }
         let message = Message {
@@ -132,6 +138,7 @@ impl Entry {
             bytes: record.value.as_ref().map_or(0, Bytes::len) as u64,
             cut: cutter.has_cut,
             decoded,
+            decoded_key,
             amqp: self.amqp.as_ref().map(|(shown, properties)| AmqpDetails {
                 exchange: shown.message.exchange.to_string(),
                 redelivered: shown.redelivered,

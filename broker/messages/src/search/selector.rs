@@ -25,7 +25,11 @@ pub(super) struct Selector {
 impl Selector {
     pub(super) fn new(search: &MessageSearch, decoder: Decoder) -> Result<Self, ErrorBody> {
         let filter = search.filter.clone();
-        for (field, conditions) in [("headers", &filter.headers), ("fields", &filter.fields)] {
+        for (field, conditions) in [
+            ("headers", &filter.headers),
+            ("fields", &filter.fields),
+            ("key_fields", &filter.key_fields),
+        ] {
             if conditions.len() > CONDITIONS_MAX {
                 return Err(error::invalid(
                     field,
@@ -33,9 +37,14 @@ impl Selector {
                 ));
             }
         }
-        if filter.fields.keys().any(|path| {
-            path.split('.').any(str::is_empty) || path.split('.').count() > CONDITIONS_MAX
-        }) {
+        if filter
+            .fields
+            .keys()
+            .chain(filter.key_fields.keys())
+            .any(|path| {
+                path.split('.').any(str::is_empty) || path.split('.').count() > CONDITIONS_MAX
+            })
+        {
             return Err(error::invalid(
                 "fields",
                 format!("a path is 1 to {CONDITIONS_MAX} names between dots, such as customer.id"),
@@ -65,7 +74,21 @@ impl Selector {
             Content::Json(_, json) => Some(json.as_str()),
             Content::Text(_) | Content::Binary(_) => None,
         };
-        let has_key = |key: &String| record.key.as_deref() == Some(key.as_bytes());
+        let decode_key = || {
+            entry
+                .has_record_key()
+                .then(|| self.decoder.decode_key(&entry.parts()))
+                .flatten()
+        };
+        let key = OnceCell::new();
+        let key_json = || Some(key.get_or_init(decode_key).as_ref()?.text.as_str());
+        let has_key = |wanted: &String| {
+            record.key.as_deref() == Some(wanted.as_bytes())
+                || key_json().is_some_and(|json| json::equals(json, wanted))
+        };
+        let has_key_field = |(path, wanted): (&String, &String)| {
+            key_json().and_then(|json| json::field(json, path)).as_ref() == Some(wanted)
+        };
         let has_header = |(name, wanted): (&String, &String)| {
             record
                 .headers
@@ -83,6 +106,7 @@ impl Selector {
             json().and_then(|json| json::field(json, path)).as_ref() == Some(wanted)
         };
         let matches = filter.key.iter().all(has_key)
+            && filter.key_fields.iter().all(has_key_field)
             && filter.headers.iter().all(has_header)
             && self.text.iter().all(has_text)
             && filter.fields.iter().all(has_field);
@@ -90,7 +114,10 @@ impl Selector {
             let body = self
                 .shows_decoded
                 .then(|| body.into_inner().unwrap_or_else(decode));
-            entry.show(partition, body.flatten(), self.bytes_max)
+            let key = self
+                .shows_decoded
+                .then(|| key.into_inner().unwrap_or_else(decode_key));
+            entry.show(partition, key.flatten(), body.flatten(), self.bytes_max)
         })
     }
 }

@@ -9,7 +9,7 @@ use crate::Mismatch;
 use crate::render::{Text, failed};
 
 /// The digits of an `i128`.
-const SCALE_MAX: usize = 38;
+pub(super) const SCALE_MAX: usize = 38;
 
 struct Render<'a> {
     walk: Walk<'a>,

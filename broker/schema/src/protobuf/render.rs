@@ -7,7 +7,7 @@ use crate::Mismatch;
 use crate::render::{Text, failed};
 
 /// A decoded message may take two hundred times its size in memory.
-const PAYLOAD_BYTES_MAX: usize = 256 << 10;
+pub(super) const PAYLOAD_BYTES_MAX: usize = 256 << 10;
 
 impl Schema {
     pub(crate) fn to_json(&self, payload: &[u8], path: &[usize]) -> Result<String, Mismatch> {

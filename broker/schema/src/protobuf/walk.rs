@@ -56,7 +56,7 @@ impl Schema {
 
     /// An empty path is the first message. Serializers count the entry types of maps, except Java's with `normalize.schemas`.
     /// So a path may name two messages.
-    fn messages_at(&self, path: &[usize]) -> impl Iterator<Item = MessageDescriptor> {
+    pub(super) fn messages_at(&self, path: &[usize]) -> impl Iterator<Item = MessageDescriptor> {
         let (first, rest) = path.split_first().unwrap_or((&0, &[]));
         let find = |counts_entries: bool| {
             rest.iter()

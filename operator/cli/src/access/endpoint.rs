@@ -106,7 +106,7 @@ impl Endpoint {
             (self.access.login, self.access.tls.identity) = (flags.login, flags.tls.identity);
         }
         match (&mut self.access.tls.trust, flags.tls.trust) {
-            (_, Trust::None) => {}
+            (_, Trust::None) | (Trust::Pem(_) | Trust::Named { .. }, Trust::Public) => {}
             (Trust::Named { pem, .. }, Trust::Pem(given)) => *pem = given,
             (trust, given) => *trust = given,
         }

@@ -42,8 +42,8 @@ pub(crate) struct Profile {
     #[arg(long, value_name = "URL")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) registry: Option<String>,
-    /// Directory with the keys of a User's Secret: its login, the CA and the addresses
-    #[arg(long, value_name = "DIR")]
+    /// Directory with the keys of a User's Secret: its login, the CA and the addresses. Or the properties file of a Kafka client
+    #[arg(long, value_name = "PATH")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) credentials: Option<PathBuf>,
     /// PEM file with the CAs that verify the brokers
@@ -69,7 +69,7 @@ pub(crate) struct Profile {
     /// File with an OAuth 2 access token
     #[arg(long, value_name = "FILE")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    token_file: Option<PathBuf>,
+    pub(crate) token_file: Option<PathBuf>,
 }
 
 impl Profiles {

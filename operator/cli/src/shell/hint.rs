@@ -28,7 +28,7 @@ const SYNONYMS: [(&[&str], &[&str]); 7] = [
     (&["peek"], &["browse", "consume"]),
 ];
 /// Flags of other tools, and the advice for each.
-const FLAGS: [(&[&str], &str); 3] = [
+const FLAGS: [(&[&str], &str); 6] = [
     (
         &["--bootstrap-server", "--brokers"],
         "the verbs use the admin API; write --admin HOST:9644",
@@ -38,6 +38,20 @@ const FLAGS: [(&[&str], &str); 3] = [
         "passwords come from files: --password-file logs in, and --new-password-file of user put sets one",
     ),
     (&["--from-beginning"], "write --from first"),
+    (
+        &[
+            "--to-offset",
+            "--to-datetime",
+            "--to-earliest",
+            "--to-latest",
+        ],
+        "write --to with an offset, a time, earliest or latest",
+    ),
+    (&["--shift-by"], "write --shift"),
+    (
+        &["--consumer.config", "--producer.config"],
+        "write --credentials FILE",
+    ),
 ];
 const HINTS_MAX: usize = 3;
 
@@ -146,5 +160,9 @@ fn phrase<'a>(noun: &'a Command, word: &'a str, rest: &[&'a str]) -> Option<Vec<
             vec![name, if lists { "list" } else { verb }]
         }
     };
-    Some([&start, rest].concat())
+    let tails = word == "tail"
+        && start.ends_with(&["consume"])
+        && !rest.iter().any(|word| word.starts_with("--from"));
+    let end: &[&str] = if tails { &["--from", "next"] } else { &[] };
+    Some([&start, rest, end].concat())
 }

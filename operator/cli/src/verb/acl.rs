@@ -1,5 +1,7 @@
 //! `millrace acl`.
 
+mod who;
+
 use anyhow::{Context as _, Result, ensure};
 use api::admin::{
     ACL_CHANGES_MAX, Acl, AclBinding, AclFilter, AclOperation, AclPattern, AclResource,
@@ -11,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::Target;
-use crate::output::{Consent, Loss, Table, counted, note, show};
+use crate::output::{Consent, Format, Loss, Table, counted, note, show};
 
 const OPERATIONS: &[&str] = &[
     "all",
@@ -44,6 +46,8 @@ pub(crate) struct Args {
 enum Verb {
     /// The ACLs that match the flags; a flag that is left out matches all
     List(Rule),
+    /// Who may read a topic, a group, a queue or an exchange, or do another operation on it, with the rules that decide
+    Who(who::Args),
     /// Add an ACL for each resource and operation; by default it allows, for a literal name, from any host
     Add {
         #[command(flatten)]
@@ -107,7 +111,16 @@ struct Rule {
 pub(crate) async fn run(args: Args) -> Result<()> {
     let (admin, format) = (args.target.admin()?, args.target.output);
     let (acls, dry_run) = match args.verb {
-        Verb::List(rule) => (rule.matching(&admin).await?, false),
+        Verb::List(rule) => {
+            let acls = rule.matching(&admin).await?;
+            if format == Format::Table && !(rule.topic.is_empty() && rule.group.is_empty()) {
+                note(
+                    "other ACLs and super users may apply too; millrace acl who shows who has access",
+                );
+            }
+            (acls, false)
+        }
+        Verb::Who(args) => return who::run(&admin, format, args).await,
         Verb::Add { rule, dry_run } => {
             let acls = rule.bindings()?;
             if !dry_run {

@@ -5,9 +5,10 @@ mod health;
 mod log_dirs;
 mod moves;
 mod recover;
+mod verdict;
 
 use anyhow::{Result, bail, ensure};
-use api::admin::{Cluster, Holdings, Listener, Verdict};
+use api::admin::{Cluster, Holdings, Listener};
 use clap::Subcommand;
 use serde_json::json;
 
@@ -102,13 +103,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             show(format, &cluster, brokers)
         }
         Verb::Verdict { broker, exit_code } => {
-            let answer = admin.verdict(broker).await?;
-            show(format, &answer, verdict)?;
-            ensure!(
-                answer.may_stop || !exit_code,
-                "broker {broker} may not stop now"
-            );
-            Ok(())
+            verdict::run(&admin, format, broker, exit_code).await
         }
         Verb::Health { exit_zero } => health::run(&admin, format, exit_zero).await,
         Verb::Config(args) => config::run(&admin, format, args).await,
@@ -195,7 +190,7 @@ pub(super) async fn unanswered(admin: &api::client::Admin) -> Vec<i32> {
         .unwrap_or_default()
 }
 
-async fn figures(admin: &api::client::Admin) -> Option<api::admin::Figures> {
+pub(super) async fn figures(admin: &api::client::Admin) -> Option<api::admin::Figures> {
     // Below this level a broker may be too old for the survey.
     const SURVEY_LEVEL: i16 = 9;
     match admin.features().await {
@@ -250,36 +245,6 @@ fn brokers(cluster: &Cluster) -> Table<7> {
         ]);
     }
     table
-}
-
-fn verdict(verdict: &Verdict) -> Table<2> {
-    let word = if verdict.may_stop { "yes" } else { "no" };
-    let mut table = Table::new(["MAY STOP", word]);
-    let mut line = |what: &str, names: Vec<String>| {
-        if !names.is_empty() {
-            table.row([what.to_owned(), names.join(" ")]);
-        }
-    };
-    let names = |partitions: &[api::admin::PartitionName]| {
-        partitions.iter().map(ToString::to_string).collect()
-    };
-    line("would go offline", names(&verdict.would_go_offline));
-    line("would block writes", names(&verdict.would_block_writes));
-    line("would lose a majority", groups(&verdict.quorum_critical));
-    let queues = &verdict.would_stop_queues;
-    line(
-        "would stop queues",
-        Vec::from_iter((queues.count > 0).then(|| queues.to_string())),
-    );
-    line("tolerated, offline", names(&verdict.tolerated_offline));
-    line("leads", names(&verdict.would_lose_acks));
-    line("tolerated", names(&verdict.tolerated));
-    line("tolerated groups", groups(&verdict.tolerated_groups));
-    table
-}
-
-fn groups(groups: &[api::admin::QuorumGroup]) -> Vec<String> {
-    groups.iter().map(ToString::to_string).collect()
 }
 
 fn count(n: usize) -> i32 {

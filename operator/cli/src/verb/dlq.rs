@@ -3,6 +3,7 @@
 mod filter;
 mod job;
 mod letters;
+mod stores;
 
 use anyhow::{Result, bail};
 use api::admin::{LetterAction, LetterPosition, LetterStore};
@@ -32,7 +33,7 @@ pub(crate) struct Args {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// The dead letters that were neither replayed nor dropped; without a name, the dead-letter topics
+    /// The dead letters that were neither replayed nor dropped; without a name, the topics and queues that hold them
     List {
         /// A dead-letter topic or queue
         name: Option<String>,
@@ -54,8 +55,8 @@ enum Verb {
     Replay {
         #[command(flatten)]
         job: job::Args,
-        /// Send them to this topic instead, and so to all its readers
-        #[arg(long, value_name = "TOPIC")]
+        /// Send them to this topic instead, and so to all its readers. Of a queue: move the selected messages to this queue
+        #[arg(long, value_name = "NAME")]
         to: Option<String>,
     },
     /// Remove dead letters for good
@@ -90,7 +91,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::List {
             name: None, filter, ..
         } if !filter.is_empty() => bail!("name the topic or the queue whose letters to filter"),
-        Verb::List { name: None, .. } => letters::topics(&admin, format).await,
+        Verb::List { name: None, .. } => stores::list(&admin, format, &args).await,
         Verb::List {
             name: Some(name),
             limit,
@@ -99,11 +100,6 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Show { name, at } => letters::one(&admin, format, &store(name).await?, *at).await,
         Verb::Replay { job, to } => {
             let store = store(&job.name).await?;
-            if to.is_some() && store.vhost.is_some() {
-                bail!(
-                    "a dead letter of a queue can only go back to the queue that it came from; millrace queue move sends messages elsewhere"
-                );
-            }
             job.run(
                 &admin,
                 format,
@@ -146,7 +142,7 @@ async fn store(admin: &Admin, args: &Args, name: &str) -> Result<LetterStore> {
         ) {
             (true, true) => bail!("'{name}' is both a topic and a queue; add --topic or --queue"),
             (false, false) => bail!(
-                "there is no topic or queue '{name}'; millrace dlq list shows the dead-letter topics"
+                "there is no topic or queue '{name}'; millrace dlq list shows those with dead letters"
             ),
             (_, is_queue) => is_queue,
         },

@@ -12,7 +12,7 @@ use operator_migrate::export::Kind;
 
 use super::export::manifests;
 use super::{Target, cluster};
-use crate::output::{Consent, Format, Table, done, known, print, show};
+use crate::output::{Consent, Format, Table, done, known, print, section, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -37,7 +37,7 @@ pub(crate) struct LagArgs {
 enum Verb {
     /// All consumer groups and share groups
     List,
-    /// The members of one group and what is assigned to them
+    /// One group: its members, its state, and its lag in each partition
     #[command(visible_alias = "describe")]
     Show { group: String },
     #[command(hide = true, alias = "put")]
@@ -79,7 +79,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             manifests(&admin, Kind::Group, None, Some(&group)).await
         }
         Verb::List => list(&admin, format).await,
-        Verb::Show { group } => show(format, &admin.group(&group).await?, members),
+        Verb::Show { group } => describe(format, &admin.group(&group).await?),
         Verb::Create { group } => anyhow::bail!(
             "a group exists once a consumer joins it or commits an offset; then see it with millrace group show {}",
             group.as_deref().unwrap_or("GROUP")
@@ -104,6 +104,16 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::Delete { group, consent } => delete::group(&admin, format, &group, consent).await,
         Verb::OffsetDelete(args) => delete::offsets(&admin, format, args).await,
     }
+}
+
+fn describe(format: Format, group: &Group) -> Result<()> {
+    show(format, group, members)?;
+    if format == Format::Table {
+        section(&summary(std::slice::from_ref(&group.summary)))?;
+        section(&partitions(group))?;
+        section(&open_transactions(group))?;
+    }
+    Ok(())
 }
 
 fn paused(paused: bool) -> GroupSettings {

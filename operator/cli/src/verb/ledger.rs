@@ -175,7 +175,7 @@ fn time_ms(text: &str) -> Result<i64, String> {
     match super::queue::place(text) {
         Ok(RewindFrom::First) => Ok(0),
         Ok(RewindFrom::TimeMs(time_ms)) => Ok(time_ms),
-        _ => Err("write first, or an age such as 2h".to_owned()),
+        _ => Err(format!("write first, {}", api::time::FORMS)),
     }
 }
 

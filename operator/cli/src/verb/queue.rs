@@ -2,6 +2,8 @@
 
 mod browse;
 mod contents;
+mod convert;
+mod description;
 mod loss;
 mod moving;
 mod rebalance;
@@ -38,15 +40,17 @@ pub(crate) struct Args {
 enum Verb {
     /// All queues of the virtual host
     List,
-    /// One queue
+    /// One queue: its counts, its arguments and policies, its bindings and its consumers
     #[command(visible_alias = "describe")]
-    Show { name: String },
-    /// Show messages without delivering them: their order and delivery counts stay
+    Show(description::Args),
+    /// Show or search messages without delivering them: their order and delivery counts stay
     Browse(browse::Args),
     /// Take messages, and requeue, acknowledge or reject them
     Get(contents::Get),
     /// Move the ready messages to another queue; each leaves once that queue has confirmed it
     Move(moving::Move),
+    /// Turn a classic queue into a quorum queue while it serves; messages, order and bindings stay
+    Convert(convert::Convert),
     /// Remove the ready, delayed and parked messages
     Purge(contents::Purge),
     /// Wait until the quorum queues of all virtual hosts are back on their preferred leaders, and count them by broker
@@ -91,7 +95,7 @@ enum Verb {
     /// (x-source-topic), and go on elsewhere in that
     Rewind {
         name: String,
-        /// `first`, `next`, an offset, or how long ago: 90s, 15m, 2h, 7D
+        /// `first`, `next`, an offset, an age such as 15m, or a time such as '2026-07-31 12:00' (UTC)
         #[arg(long, value_parser = place)]
         from: RewindFrom,
         #[command(flatten)]
@@ -166,6 +170,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let format = target.output;
     match verb {
         Verb::Get(get) => get.run(&target, &vhost).await,
+        Verb::Convert(convert) => convert.run(&target.admin()?, format, &vhost).await,
         Verb::Purge(purge) => purge.run(&target, &vhost).await,
         Verb::Move(moving) => moving.run(&target.admin()?, format, &vhost).await,
         Verb::Rebalance { timeout } => {
@@ -174,19 +179,13 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         Verb::List if format == Format::Yaml => {
             export::manifests(&target.admin()?, Queues, Some(&vhost), None).await
         }
-        Verb::Show { name } if format == Format::Yaml => {
+        Verb::Show(description::Args { name, .. }) if format == Format::Yaml => {
             export::manifests(&target.admin()?, Queues, Some(&vhost), Some(&name)).await
         }
         Verb::List => show(format, &target.admin()?.queues(&vhost).await?, |all| {
             summary(all)
         }),
-        Verb::Show { name } => {
-            let admin = target.admin()?;
-            let queue = admin.queue(&vhost, &name).await?;
-            show(format, &queue, |queue| summary(std::slice::from_ref(queue)))?;
-            warn_of_missing_source(&admin, &queue).await;
-            Ok(())
-        }
+        Verb::Show(args) => description::run(&target, &vhost, args).await,
         Verb::Put {
             name,
             kind,
@@ -210,7 +209,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             show(format, &put, |put| {
                 summary(std::slice::from_ref(&put.object))
             })?;
-            warn_of_missing_source(&admin, &put.object).await;
+            warn_of_mistakes(&admin, &put.object).await;
             Ok(())
         }
         Verb::Replay {
@@ -246,13 +245,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             );
             Ok(())
         }
-        Verb::Browse(args) => {
-            let page = target
-                .admin()?
-                .browse_queue(&vhost, &args.name, &args.asked())
-                .await?;
-            show(format, &page, |page| browse::table(page))
-        }
+        Verb::Browse(args) => browse::run(&target.admin()?, format, &vhost, args).await,
         Verb::Rewind {
             name,
             from,
@@ -328,8 +321,13 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     }
 }
 
-/// A queue may be declared before its topic, so a name that is misspelt is refused by nobody.
-async fn warn_of_missing_source(admin: &Admin, queue: &Queue) {
+/// A queue takes any argument, and may be declared before its topic. So the brokers refuse neither name if it is misspelt.
+async fn warn_of_mistakes(admin: &Admin, queue: &Queue) {
+    let unknown = queue
+        .arguments
+        .keys()
+        .filter_map(|name| api::arguments::warning(name));
+    unknown.for_each(|warning| note(&warning));
     let source = queue.arguments.get("x-source-topic");
     if let Some(topic) = source.and_then(serde_json::Value::as_str)
         && admin
@@ -415,22 +413,7 @@ pub(super) fn place(text: &str) -> Result<RewindFrom, String> {
     if let Ok(offset) = text.parse() {
         return Ok(RewindFrom::Offset(offset));
     }
-    let units = [
-        ('s', 1),
-        ('m', 60),
-        ('h', 3_600),
-        ('d', 86_400),
-        ('D', 86_400),
-    ];
-    let ago = units.iter().find_map(|(unit, seconds)| {
-        let number: u64 = text.strip_suffix(*unit)?.parse().ok()?;
-        number.checked_mul(*seconds)
-    });
-    let at = ago.and_then(|ago| SystemTime::now().checked_sub(Duration::from_secs(ago)));
-    let since = at.and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-    let ms = since.and_then(|since| i64::try_from(since.as_millis()).ok());
-    ms.map(RewindFrom::TimeMs)
-        .ok_or_else(|| "expected first, next, an offset, or an age as 2h".to_owned())
+    super::time::ms_or(text, "first, next, an offset").map(RewindFrom::TimeMs)
 }
 
 /// JSON has no word for a number that is none, and without a rate they would all go at once.

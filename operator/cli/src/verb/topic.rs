@@ -2,6 +2,7 @@
 
 mod consume;
 mod deletion;
+mod description;
 mod input;
 mod printer;
 mod produce;
@@ -13,7 +14,7 @@ use clap::Subcommand;
 use operator_migrate::export::Kind;
 
 use super::{Target, export, key_value};
-use crate::output::{Consent, Format, Table, known, list, show};
+use crate::output::{Consent, Format, Table, known, show};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -31,7 +32,7 @@ enum Verb {
         #[arg(long)]
         internal: bool,
     },
-    /// The partitions of one topic, with leaders and in-sync replicas
+    /// One topic: its partitions with their offsets, its size, its consumers and its configs
     #[command(visible_alias = "describe")]
     Show { name: String },
     /// Create a topic, or change what can be changed of it
@@ -91,7 +92,7 @@ pub(crate) async fn run(args: Args) -> Result<()> {
             topics.retain(|t| internal || !t.internal);
             show(format, &topics, |topics| summary(topics))
         }
-        Verb::Show { name } => show(format, &admin.topic(&name).await?, partitions),
+        Verb::Show { name } => description::run(&admin, format, &name).await,
         Verb::Put(settings) => put(&admin, format, settings).await,
         Verb::Create(settings) => {
             let name = &settings.name;
@@ -160,20 +161,6 @@ fn summary(topics: &[Topic]) -> Table<6> {
             topic.min_insync_replicas.to_string(),
             offline.count().to_string(),
             configs.join(" "),
-        ]);
-    }
-    table
-}
-
-fn partitions(topic: &Topic) -> Table<5> {
-    let mut table = Table::new(["PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR"]);
-    for partition in &topic.partitions {
-        table.row([
-            partition.partition.to_string(),
-            known(partition.leader),
-            partition.leader_epoch.to_string(),
-            list(&partition.replicas),
-            list(&partition.isr),
         ]);
     }
     table

@@ -23,7 +23,11 @@ use crate::offsets::{check_group, check_level};
 pub(super) async fn plan(
     State(api): State<Api>,
     Path(id): Path<String>,
-    Body(ShareSeek { to, mut topics }): Body<ShareSeek>,
+    Body(ShareSeek {
+        to,
+        mut topics,
+        partitions,
+    }): Body<ShareSeek>,
 ) -> Result<Json<ResetPlan>, Failure> {
     check(&api, &id)?;
     if to == ResetTarget::Undo {
@@ -41,14 +45,14 @@ pub(super) async fn plan(
             Err(failure) => return Err(failure),
         };
     let nothing = || Failure::new(ErrorCode::Invalid, ResetRefusal::NothingToMove.to_string());
-    if topics.is_empty() {
+    if topics.is_empty() && partitions.is_empty() {
         offsets.first().ok_or_else(nothing)?;
         topics = offsets.iter().map(|one| one.topic.clone()).collect();
     }
     let goals = api
         .parts
         .coordinators
-        .goals_in(&id.into(), topics, to)
+        .goals_in(&id.into(), topics, partitions, to)
         .await
         .map_err(|(code, message)| Failure::new(code, message))?;
     let starts: BTreeMap<_, _> = offsets

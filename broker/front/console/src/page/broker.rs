@@ -1,9 +1,10 @@
 //! Brokers: whether each may restart, the permit, drains and shards.
 
-use api::admin::{Broker, Cluster, PartitionName, Permit, QuorumGroup, Shard, Verdict};
+use api::admin::{
+    Broker, Cluster, Named, PartitionName, Permit, QueueName, QuorumGroup, Shard, Verdict,
+};
 use axum::http::Method;
 use broker_config::effective::topic_settings;
-use machine::metadata::image::QueueKind;
 
 use crate::access::Role;
 use crate::backend::Path;
@@ -267,14 +268,11 @@ fn verdict(visit: &Visit, broker: &Broker) -> (Span, Line) {
         || "min.insync.replicas".to_owned(),
         |minimum| format!("{minimum} in sync"),
     );
-    let queues = visit
-        .image
-        .vhosts
-        .values()
-        .flat_map(|vhost| vhost.queues.values());
-    let classic = queues
-        .filter(|queue| matches!(queue.kind, QueueKind::Classic { home } if home.0 == broker.id))
-        .count();
+    let (offline, pausing): (Vec<_>, Vec<_>) = verdict
+        .tolerated
+        .iter()
+        .cloned()
+        .partition(|name| verdict.tolerated_offline.binary_search(name).is_ok());
     let reason = line![
         (verdict.may_stop && verdict.tolerated.is_empty() && verdict.tolerated_groups.is_empty())
             .then_some("Every partition and quorum stays available. "),
@@ -284,18 +282,13 @@ fn verdict(visit: &Visit, broker: &Broker) -> (Span, Line) {
             &format!(" would fall below {minimum}. ")
         ),
         quorums(&verdict.quorum_critical, "would lose the majority"),
-        named(
-            &verdict.tolerated,
-            " would pause, for lack of a spare replica. "
-        ),
+        named(&offline, " would go offline, for lack of a spare replica. "),
+        named(&pausing, " would pause, for lack of a spare replica. "),
         quorums(
             &verdict.tolerated_groups,
             "would pause, for lack of a spare member"
         ),
-        (classic > 0).then(|| format!(
-            "{} would be unavailable until it is back.",
-            counted(classic, "classic queue")
-        )),
+        queues(visit, &verdict.would_stop_queues),
     ];
     (
         if verdict.may_stop {
@@ -305,6 +298,32 @@ fn verdict(visit: &Visit, broker: &Broker) -> (Span, Line) {
         },
         reason,
     )
+}
+
+fn queues(visit: &Visit, stopped: &Named<QueueName>) -> Option<Line> {
+    let all = stopped
+        .first
+        .iter()
+        .map(|queue| Object::queue(&queue.vhost, &queue.name));
+    let shown: Vec<_> = all
+        .filter(|queue| visit.access.sees(*queue))
+        .take(NAMES_MAX)
+        .map(Object::span)
+        .collect();
+    let lead = if shown.len() < stopped.count {
+        ", such as "
+    } else {
+        ": "
+    };
+    let names = (!shown.is_empty()).then(|| line![lead, Line::list(shown, NAMES_MAX)]);
+    (stopped.count > 0).then(|| {
+        line![
+            counted(stopped.count, "queue"),
+            " would be unavailable until it is back",
+            names,
+            "."
+        ]
+    })
 }
 
 fn quorums(groups: &[QuorumGroup], effect: &str) -> Option<String> {

@@ -11,7 +11,7 @@ use broker_config::effective::with_layers;
 use machine::access::acl::Operation;
 use machine::metadata::image::ConfigResource;
 
-use super::manifest;
+use super::{manifest, trouble};
 use crate::backend::READ_TIMEOUT;
 use crate::object::{Kind, Object};
 use crate::problem::{Problem, Result};
@@ -78,10 +78,12 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
     let page = Page::of(object)
         .badge(line![state(summary), Span::tag(&summary.kind)])
         .action(
-            (summary.kind != "share" && visit.offers(Operation::Read, object))
+            visit
+                .offers(Operation::Read, object)
                 .then(|| Span::button("Reset offsets", object.link("group-reset"))),
         )
         .action(manifest::offers_edit(visit, object, Operation::AlterConfigs).then_some(pause))
+        .notices(figures.and_then(|of| lag_notice(visit, of)))
         .notices(warnings(&group))
         .tile(
             Tile::new(
@@ -118,7 +120,8 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
                 .contains_key(object.name)
                 .then(|| Card::new("Retries and dead letters").add(failures(visit, object))),
         )
-        .command(Command::new("lag").word(object.name));
+        .card(super::access::card(visit, object))
+        .command(object.command("show"));
     Ok(manifest::finish(visit, object, page))
 }
 
@@ -181,6 +184,15 @@ fn state(summary: &GroupSummary) -> Span {
         "Empty" | "Dead" => Span::tag("no members"),
         _ => Span::badge(Tone::Warning, "rebalancing"),
     }
+}
+
+fn lag_notice(visit: &Visit, of: &GroupFigures) -> Option<Notice> {
+    let (tone, state) = trouble::of_lag(visit, of)?;
+    let lag = seconds(of.summary.lag_seconds?);
+    Some(Notice::new(
+        tone,
+        format!("The group is {lag} behind and {state}."),
+    ))
 }
 
 fn warnings(group: &Group) -> Vec<Notice> {
@@ -287,6 +299,8 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
         "",
     ])
     .empty("The group has committed no offsets.");
+    let object = Object::group(&group.summary.id);
+    let may_reset = visit.offers(Operation::Read, object);
     table.page(visit, "partitions", &all, |(topic, number, of)| {
         let topic = Object::topic(topic);
         let unread = |of: &GroupPartition| {
@@ -295,6 +309,10 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
                 .with("partition", number)
                 .with("at", of.committed.max(of.start.unwrap_or(0)))
         };
+        let reset = object
+            .link("group-reset")
+            .with("topic", topic.name)
+            .with("partitions", number);
         row![
             topic.span(),
             number.to_string(),
@@ -303,7 +321,10 @@ fn partitions(visit: &Visit, group: &Group) -> Table {
             known(of.and_then(|of| of.lag_records), count),
             known(of.and_then(|of| of.lag_seconds), seconds),
             of.filter(|_| visit.access.may(Operation::Read, topic))
-                .map(|of| Span::button("Show unread", unread(of))),
+                .map(|of| line![
+                    Span::button("Show unread", unread(of)),
+                    may_reset.then(|| Span::button("Reset", reset))
+                ]),
         ]
     })
 }

@@ -7,7 +7,7 @@ mod selection;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use api::admin::Letter;
+use api::admin::{Letter, Payload};
 use machine::access::acl::Operation;
 
 use self::selection::{Scan, Selection};
@@ -144,11 +144,30 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         Ok(scanned) => scanned,
         Err(problem) => return Ok(page.card(filter).problem(problem)),
     };
-    let replay = visit.here().without(&["causes", "letters"]).at("replay");
+    let chosen = chosen(visit, &letters);
+    let mut replay = visit
+        .here()
+        .without(&["causes", "letters", "chosen"])
+        .at("replay");
+    if !chosen.is_empty() {
+        replay = replay.with("letter", list_of(&chosen));
+    }
     let actions = line![
         Span::primary("Dry run of a replay", replay.clone()),
+        (store.kind == Kind::Queue).then(|| Span::button("Move", replay.clone().with("move", 1))),
         Span::danger("Drop", replay.clone().with("drop", 1))
     ];
+    let choice = Notice::new(
+        Tone::Info,
+        format!(
+            "A replay, a move or a drop takes only the {}.",
+            counted(chosen.len(), "chosen letter")
+        ),
+    )
+    .action(Span::button(
+        "Choose none",
+        visit.here().without(&["chosen"]),
+    ));
     let partial = Notice::new(
         Tone::Info,
         format!(
@@ -160,10 +179,11 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .badge(Span::tag(counted(letters.len(), "letter")))
         .action((!letters.is_empty()).then_some(actions))
         .notices((!is_whole).then_some(partial))
+        .notices((!chosen.is_empty()).then_some(choice))
         .card(filter.add(causes(visit, store, &letters)))
         .card(
             (!letters.is_empty())
-                .then(|| Card::new("Letters").add(table(visit, store, &letters, &replay))),
+                .then(|| Card::new("Letters").add(table(visit, store, &letters, &chosen, &replay))),
         )
         .card(job::list(visit, store))
         .command(selection.command("list")))
@@ -193,7 +213,7 @@ fn causes(visit: &Visit, store: Object<'_>, letters: &[Letter]) -> Table {
         |([source, group, reason], times)| {
             let selected = visit
                 .here()
-                .without(&["causes", "letters"])
+                .without(&["causes", "letters", "chosen"])
                 .with("source", source)
                 .with("group", group)
                 .with("reason", reason);
@@ -222,24 +242,70 @@ fn causes(visit: &Visit, store: Object<'_>, letters: &[Letter]) -> Table {
     )
 }
 
-fn table(visit: &Visit, store: Object<'_>, letters: &[Letter], replay: &Link) -> Table {
-    Table::new(&[
+/// The ids of the letters that the query has marked, by their positions. Of equal letters, it marks the first ones.
+fn chosen<'a>(visit: &Visit, letters: &'a [Letter]) -> BTreeMap<i64, &'a str> {
+    let mut left: Vec<_> = selection::ids(visit.query.text("chosen")).collect();
+    let marked = letters.iter().filter_map(|letter| {
+        let id = letter.id.as_deref()?;
+        left.swap_remove(left.iter().position(|own| *own == id)?);
+        Some((letter.position.offset, id))
+    });
+    marked.collect()
+}
+
+fn list_of(chosen: &BTreeMap<i64, &str>) -> String {
+    chosen.values().copied().collect::<Vec<_>>().join(",")
+}
+
+fn choice(visit: &Visit, chosen: &BTreeMap<i64, &str>, letter: &Letter) -> Option<Span> {
+    let (mut after, id) = (chosen.clone(), letter.id.as_deref()?);
+    let is_chosen = after.remove(&letter.position.offset).is_some();
+    if !is_chosen {
+        after.insert(letter.position.offset, id);
+    }
+    let link = visit.here().with("chosen", list_of(&after));
+    Some(if is_chosen {
+        Span::primary("Chosen", link)
+    } else {
+        Span::button("Choose", link)
+    })
+}
+
+fn table(
+    visit: &Visit,
+    store: Object<'_>,
+    letters: &[Letter],
+    chosen: &BTreeMap<i64, &str>,
+    replay: &Link,
+) -> Table {
+    let titles = [
         "Position",
         "Failed at",
         "Origin",
         "Key",
         "Reason",
         "Error",
+        "Body",
         ">Attempts",
         "",
-    ])
-    .page(visit, "letters", letters, |letter| {
+    ];
+    Table::new(&titles).page(visit, "letters", letters, |letter| {
         let (at, is_topic) = (letter.position, store.kind == Kind::Topic);
         let alone = replay
             .clone()
-            .with("partition", at.partition)
-            .with("offset", at.offset)
             .with("source", letter.source.as_deref().unwrap_or_default());
+        let alone = match &letter.id {
+            Some(id) => Some(alone.with("letter", id)),
+            None => is_topic.then(|| {
+                alone
+                    .with("partition", at.partition)
+                    .with("offset", at.offset)
+            }),
+        };
+        let body = letter.excerpt.as_ref().map(|body| match body {
+            Payload::Text(text) => Span::clipped(text, 200),
+            Payload::Base64(_) => Span::muted("binary"),
+        });
         row![
             Span::whole(if is_topic {
                 at.to_string()
@@ -255,10 +321,12 @@ fn table(visit: &Visit, store: Object<'_>, letters: &[Letter], replay: &Link) ->
                 .error
                 .as_deref()
                 .map(|error| Span::clipped(error, 200)),
+            body,
             letter.attempts.map(count),
             line![
+                choice(visit, chosen, letter),
                 Span::button("Open", single::link(store, at.partition, at.offset)),
-                is_topic.then(|| Span::button("Dry run", alone))
+                alone.map(|link| Span::button("Dry run", link))
             ],
         ]
     })

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, HashMap};
 use machine::access::acl::Operation;
 use serde_json::json;
 
+use super::trouble::Troubles;
 use super::{group, topic};
 use crate::flow::fold::{Node, fold};
 use crate::flow::{self, Edge, Way};
 use crate::object::{Kind, Object};
 use crate::problem::Result;
 use crate::view::unit::{count, counted, known, rate, seconds};
-use crate::view::{Block, Card, Command, Field, Form, Link, Page, Span, Table, line, row};
+use crate::view::{Block, Card, Command, Field, Form, Link, Page, Span, Table, Tone, line, row};
 use crate::visit::Visit;
 
 const NODES_MAX: usize = 150;
@@ -107,6 +108,7 @@ pub(super) fn drawing<'a>(
     let lines = lines
         .iter()
         .map(|((from, to, way), per_second)| json!([from, to, way.name(), per_second.map(rate)]));
+    let troubles = Troubles::new(visit);
     let nodes = nodes.iter().map(|Node { object, members }| {
         let (label, detail, link) = match members.len() {
             1 => (
@@ -120,12 +122,22 @@ pub(super) fn drawing<'a>(
                 Link::to(object.kind.plural()).with("q", object.name),
             ),
         };
+        let worst = members
+            .iter()
+            .filter_map(|member| troubles.of(*member))
+            .min();
+        let trouble = worst.map(|(tone, text)| match tone {
+            Tone::Bad => ["bad", text],
+            Tone::Warning => ["warning", text],
+            Tone::Info | Tone::Good => ["info", text],
+        });
         json!([
             object.kind.name(),
             api::escape::line(&label),
             detail,
             link.to_string(),
-            centre.is_some_and(|centre| *members == [centre])
+            centre.is_some_and(|centre| *members == [centre]),
+            trouble
         ])
     });
     Block::Map(
@@ -176,7 +188,13 @@ fn merged(nodes: &[Node<'_>], edges: &[Edge<'_>]) -> BTreeMap<(usize, usize, Way
 }
 
 fn table(visit: &Visit, edges: &[Edge<'_>]) -> Table {
-    let end = |object: Object<'_>| line![Span::tag(object.kind.name()), " ", object.span()];
+    let troubles = Troubles::new(visit);
+    let end = |object| {
+        let trouble = troubles
+            .of(object)
+            .map(|(tone, text)| Span::badge(tone, text));
+        line![Span::tag(object.kind.name()), " ", object.span(), trouble]
+    };
     Table::new(&["From", "Way", "To", "State", ">Rate"])
         .empty("No ways connect these objects.")
         .page(visit, "skip", edges, |edge| {

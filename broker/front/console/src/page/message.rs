@@ -40,6 +40,10 @@ pub(super) fn browse(visit: &Visit) -> Result<Page> {
                 "Routing key"
             },
         ))
+        .field(
+            (object.kind == Kind::Topic)
+                .then(|| Field::text("key_field", "Field of the key").example("id=7")),
+        )
         .field(Field::text("header", "Header").example("name=value"))
         .field(Field::text("field", "Field").example("customer.id=7"))
         .field(Field::text("text", "Body contains"))
@@ -84,6 +88,14 @@ pub(super) fn excerpt(payload: &Payload, chars_max: usize) -> Span {
         Payload::Text(text) => Span::excerpt(text, chars_max),
         Payload::Base64(encoded) => Span::excerpt(&format!("base64:{encoded}"), chars_max),
     }
+}
+
+fn key(message: &Message, chars_max: usize) -> Option<Span> {
+    let decoded = message
+        .decoded_key
+        .as_ref()
+        .map(|key| Span::excerpt(&key.text, chars_max));
+    decoded.or_else(|| Some(excerpt(message.key.as_ref()?, chars_max)))
 }
 
 /// False for the ready messages of a queue, whose positions change.
@@ -137,6 +149,7 @@ fn search_of(visit: &Visit, is_log: bool) -> Result<MessageSearch> {
         retained: query.has("retained"),
         filter: MessageFilter {
             key: query.optional("key"),
+            key_fields: query.pairs("key_field")?,
             headers: query.pairs("header")?,
             text: query.optional("text"),
             fields: query.pairs("field")?,
@@ -172,7 +185,7 @@ fn table(visit: &Visit, object: Object<'_>, mut found: MessagePage) -> Table {
         row![
             Span::whole(position).link(link),
             message.time_ms.map(|ms| Span::whole(time(ms))),
-            message.key.as_ref().map(|key| excerpt(key, 60)),
+            key(message, 60),
             body,
             bytes(message.bytes)
         ]
@@ -221,21 +234,24 @@ fn table(visit: &Visit, object: Object<'_>, mut found: MessagePage) -> Table {
 }
 
 fn command(object: Object<'_>, search: &MessageSearch) -> Command {
-    if object.kind == Kind::Queue {
-        return object.command("browse");
-    }
-    let (consume, filter) = (object.command("consume"), &search.filter);
-    let consume = match search.from {
-        MessagesFrom::Offset(offset) => consume.flag("from", offset),
-        MessagesFrom::TimeMs(ms) => consume.time("from", Some(ms)),
-        MessagesFrom::Last => consume.flag("from", "last"),
-        _ => consume.flag("from", "first"),
+    let (filter, is_topic) = (&search.filter, object.kind == Kind::Topic);
+    let command = object.command(if is_topic { "consume" } else { "browse" });
+    let command = match search.from {
+        MessagesFrom::Offset(offset) if !is_topic && !search.retained => {
+            command.flag("skip", offset)
+        }
+        _ if !is_topic && !search.retained => command,
+        MessagesFrom::Offset(offset) => command.flag("from", offset),
+        MessagesFrom::TimeMs(ms) => command.time("from", Some(ms)),
+        MessagesFrom::Last if is_topic => command.flag("from", "last"),
+        _ => command.flag("from", "first"),
     };
-    consume
-        .option("partition", search.partition)
+    command
+        .option("partition", search.partition.filter(|_| is_topic))
         .option("key", filter.key.as_ref())
+        .pairs("key-field", &filter.key_fields)
         .option("text", filter.text.as_ref())
         .pairs("header", &filter.headers)
         .pairs("field", &filter.fields)
-        .option("n", search.limit)
+        .option(if is_topic { "n" } else { "limit" }, search.limit)
 }

@@ -1,14 +1,17 @@
 //! Sends one message to a topic, an exchange or a queue. With an offset in the query, the form starts as a copy of that message.
 
-use std::collections::BTreeMap;
+mod draft;
 
-use api::admin::{Arguments, Message, NewRecord, Payload, Produce};
+use api::admin::{Arguments, NewRecord, Payload, Produce, SchemaChoice};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use machine::access::acl::Operation;
+use machine::metadata::image::ConfigResource;
+
 use serde_json::json;
 
+use self::draft::Draft;
 use super::message::single::{self, SHOWN_BYTES_MAX};
 use crate::input::{Input, arguments_text, at, pairs_text};
 use crate::object::{Kind, Object};
@@ -16,19 +19,12 @@ use crate::problem::{Problem, Result};
 use crate::view::{Card, Command, Field, Form, Notice, Page, Reply, Tone};
 use crate::visit::Visit;
 
-const ENCODINGS: [(&str, &str); 3] = [
+const SCHEMA: &str = "schema";
+const ENCODINGS: [(&str, &str); 4] = [
     ("text", "Text"),
     ("base64", "Base64"),
+    (SCHEMA, "JSON, to be encoded by its schema"),
     ("none", "No body: a tombstone"),
-];
-/// The prefixes of the headers that brokers add.
-const BROKER_HEADERS: [&str; 6] = [
-    "x-death",
-    "x-first-death-",
-    "x-last-death-",
-    "x-delivery-count",
-    "x-acquired-count",
-    "x-stream-offset",
 ];
 const TEXT_PROPERTIES: [&str; 10] = [
     "content_type",
@@ -57,36 +53,52 @@ pub(super) fn form(visit: &Visit) -> Result<Page> {
     } else {
         Field::text("key", "Routing key")
     };
-    let form = Form::post(visit, "Publish")
-        .cancel(object.page())
-        .field((object.kind != Kind::Queue).then(|| key.value(&draft.key)))
-        .field(is_topic.then(|| Field::text("partition", "Partition").example("by the key")))
-        .field(Field::area("body", "Body", 8).value(&draft.body))
-        .field(
-            Field::select(
-                "encoding",
-                "The body is",
-                ENCODINGS.into_iter().take(if is_topic { 3 } else { 2 }),
+    let form =
+        Form::post(visit, "Publish")
+            .cancel(object.page())
+            .field((object.kind != Kind::Queue).then(|| key.value(&draft.key)))
+            .field(is_topic.then(|| {
+                Field::select("key_encoding", "The key is", ENCODINGS.into_iter().take(3))
+                    .value(draft.key_encoding)
+            }))
+            .field(is_topic.then(|| Field::text("partition", "Partition").example("by the key")))
+            .field(Field::area("body", "Body", 8).value(&draft.body))
+            .field(
+                Field::select(
+                    "encoding",
+                    "The body is",
+                    ENCODINGS.into_iter().take(if is_topic { 4 } else { 2 }),
+                )
+                .value(draft.encoding),
             )
-            .value(draft.encoding),
-        )
-        .field(
-            Field::area("headers", "Headers", 3)
-                .value(if is_topic {
-                    pairs_text(&draft.headers)
-                } else {
-                    arguments_text(&draft.typed_headers())
-                })
-                .hint("One name=value on each line."),
-        )
-        .field((!is_topic).then(|| {
-            Field::area("properties", "Properties", 2)
-                .value(arguments_text(&draft.properties))
-                .example("content_type=application/json")
-                .hint("The message is persistent, unless delivery_mode=1.")
-        }));
+            .field(is_topic.then(|| {
+                Field::text("subject", "Subject of the body's schema")
+                    .example("the topic's own")
+                    .hint("Its newest version encodes the JSON.")
+            }))
+            .field(is_topic.then(|| {
+                Field::text("message", "Protobuf message").example("the first of the schema")
+            }))
+            .field(
+                Field::area("headers", "Headers", 3)
+                    .value(if is_topic {
+                        pairs_text(&draft.headers)
+                    } else {
+                        arguments_text(&draft.typed_headers())
+                    })
+                    .hint("One name=value on each line."),
+            )
+            .field((!is_topic).then(|| {
+                Field::area("properties", "Properties", 2)
+                    .value(arguments_text(&draft.properties))
+                    .example("content_type=application/json")
+                    .hint("The message is persistent, unless delivery_mode=1.")
+            }));
     let command = match object.kind {
-        Kind::Topic => object.command("produce"),
+        Kind::Topic => object
+            .command("produce")
+            .switch("schema", draft.encoding == SCHEMA)
+            .switch("key-schema", draft.key_encoding == SCHEMA),
         Kind::Queue => Command::new("publish")
             .flag("queue", object.name)
             .vhost(object.vhost),
@@ -97,7 +109,7 @@ pub(super) fn form(visit: &Visit) -> Result<Page> {
     };
     let partial = Notice::new(
         Tone::Warning,
-        "This is no exact copy. The form leaves out parts above 64 KiB, binary keys and headers, and repeated headers.",
+        "This is no exact copy. The form leaves out parts above 64 KiB, binary headers, and repeated headers.",
     );
     Ok(Page::about(object, "Publish a message")
         .notices(draft.is_partial.then_some(partial))
@@ -107,22 +119,26 @@ pub(super) fn form(visit: &Visit) -> Result<Page> {
 
 pub(super) fn send(visit: &Visit, form: &Input) -> Result<Reply> {
     let object = target(visit)?;
-    let body = match form.text("encoding") {
-        "none" => None,
-        "base64" => {
-            let decoded = STANDARD.decode(form.text("body").split_whitespace().collect::<String>());
-            Some(decoded.map_err(|error| {
-                Problem::invalid("body", format!("this is not base64: {error}"))
-            })?)
-        }
-        _ => Some(form.lines("body").into_bytes()),
-    };
-    let body = body.map(|body| STANDARD.encode(body));
+    let body = base64_of(form, "body", "encoding")?;
     if object.kind == Kind::Topic {
         produce(visit, object, form, body)
     } else {
         publish(visit, object, form, body)
     }
+}
+
+/// The bytes of the field `name`, in the encoding that the field `choice` names.
+fn base64_of(form: &Input, name: &str, choice: &str) -> Result<Option<String>> {
+    let bytes = match form.text(choice) {
+        "none" => return Ok(None),
+        "base64" => {
+            let decoded = STANDARD.decode(form.text(name).split_whitespace().collect::<String>());
+            decoded
+                .map_err(|error| Problem::invalid(name, format!("this is not base64: {error}")))?
+        }
+        _ => form.lines(name).into_bytes(),
+    };
+    Ok(Some(STANDARD.encode(bytes)))
 }
 
 /// A queue is reached through the default exchange.
@@ -142,25 +158,81 @@ fn target(visit: &Visit) -> Result<Object<'_>> {
     Ok(object)
 }
 
-fn produce(visit: &Visit, topic: Object<'_>, form: &Input, body: Option<String>) -> Result<Reply> {
+/// A part of a copy that was not edited keeps its bytes, and so its schema version and its partition.
+fn request(
+    visit: &Visit,
+    topic: Object<'_>,
+    form: &Input,
+    body: Option<String>,
+) -> Result<Produce> {
+    let encodes_key = form.has("key") && form.text("key_encoding") == SCHEMA;
+    let encodes_body = form.text("encoding") == SCHEMA;
+    let is_copy = visit.query.has("offset") && (encodes_key || encodes_body);
+    let model = is_copy
+        .then(|| single::named(visit, Some(SHOWN_BYTES_MAX)).ok())
+        .flatten();
+    let draft = model
+        .map(|(.., message)| Draft::of(message))
+        .unwrap_or_default();
+    let same_key = draft
+        .encoded_key
+        .filter(|_| encodes_key && form.text("key") == draft.key);
+    let is_own_schema = !form.has("subject") && !form.has("message");
+    let same_body = draft
+        .encoded_body
+        .filter(|_| encodes_body && is_own_schema && form.lines("body") == draft.body);
+
+    let key_schema = (encodes_key && same_key.is_none())
+        .then(|| choice(visit, format!("{}-key", topic.name), None));
+    let subject = || {
+        form.optional("subject")
+            .unwrap_or_else(|| own_subject(visit, topic))
+    };
+    let body_schema = (encodes_body && same_body.is_none())
+        .then(|| choice(visit, subject(), form.optional("message")));
+    let key = base64_of(form, "key", "key_encoding")?.filter(|_| form.has("key"));
+    let headers = form.pairs("headers")?.into_iter();
     let record = NewRecord {
         partition: form.number("partition")?,
-        key: form.optional("key").map(Payload::Text),
-        headers: form
-            .pairs("headers")?
-            .into_iter()
+        key: same_key.or_else(|| key.map(Payload::Base64)),
+        headers: headers
             .map(|(name, value)| (name, Some(Payload::Text(value))))
             .collect(),
-        body: body.map(Payload::Base64),
+        body: same_body.or_else(|| body.map(Payload::Base64)),
     };
+    Ok(Produce {
+        records: vec![record],
+        key_schema: key_schema.transpose()?,
+        body_schema: body_schema.transpose()?,
+    })
+}
+
+fn own_subject(visit: &Visit, topic: Object<'_>) -> String {
+    let configs = visit
+        .image
+        .configs
+        .get(&ConfigResource::Topic(topic.name.into()));
+    let named = configs.and_then(|configs| configs.get("millrace.schema.subject"));
+    let named = named
+        .map(|subject| subject.trim())
+        .filter(|subject| !subject.is_empty());
+    named.map_or_else(|| format!("{}-value", topic.name), str::to_owned)
+}
+
+/// The errors of an encoding show the fields of the schema, so the user needs the right that decoding needs.
+fn choice(visit: &Visit, subject: String, message: Option<String>) -> Result<SchemaChoice> {
+    visit.access.check_subject(&subject)?;
+    Ok(SchemaChoice {
+        subject: Some(subject),
+        version: None,
+        message,
+    })
+}
+
+fn produce(visit: &Visit, topic: Object<'_>, form: &Input, body: Option<String>) -> Result<Reply> {
+    let request = request(visit, topic, form, body)?;
     let produced = visit
-        .change(
-            Method::POST,
-            &topic.admin_path().and("records"),
-            &Produce {
-                records: vec![record],
-            },
-        )
+        .change(Method::POST, &topic.admin_path().and("records"), &request)
         .map_err(|problem| problem.about("body"))?;
     let (Ok(partition), Ok(offset)) = (
         at(&produced, "/records/0/partition").parse(),
@@ -226,66 +298,4 @@ fn properties(form: &Input, user: &str) -> Result<Arguments> {
         properties.insert(name, value);
     }
     Ok(properties)
-}
-
-/// The parts of a message that a form can hold exactly.
-#[derive(Default)]
-struct Draft {
-    key: String,
-    body: String,
-    encoding: &'static str,
-    headers: BTreeMap<String, String>,
-    properties: Arguments,
-    /// The headers whose texts are JSON.
-    typed: Vec<String>,
-    is_partial: bool,
-}
-
-impl Draft {
-    fn typed_headers(&self) -> Arguments {
-        let value = |name, text: &str| {
-            serde_json::from_str(text)
-                .ok()
-                .filter(|_| self.typed.contains(name))
-                .unwrap_or_else(|| json!(text))
-        };
-        self.headers
-            .iter()
-            .map(|(name, text)| (name.clone(), value(name, text)))
-            .collect()
-    }
-
-    fn of(mut message: Message) -> Self {
-        let text = |payload: &Option<Payload>| match payload {
-            Some(Payload::Text(text)) => Some(text.clone()),
-            _ => None,
-        };
-        message
-            .headers
-            .retain(|(name, _)| !BROKER_HEADERS.iter().any(|prefix| name.starts_with(prefix)));
-        let headers: BTreeMap<_, _> = message
-            .headers
-            .iter()
-            .filter_map(|(name, value)| Some((name.clone(), text(value)?)))
-            .collect();
-        let key = text(&message.key).filter(|key| api::escape::line(key) == *key);
-        let (encoding, body) = match message.body {
-            None => ("none", String::new()),
-            Some(_) if message.bytes > SHOWN_BYTES_MAX.into() => ("text", String::new()),
-            Some(Payload::Text(text)) if api::escape::lines(&text) == text => ("text", text),
-            Some(other) => ("base64", STANDARD.encode(single::raw(&other))),
-        };
-        let amqp = message.amqp.unwrap_or_default();
-        Self {
-            is_partial: message.cut
-                || headers.len() < message.headers.len()
-                || key.is_some() != message.key.is_some(),
-            key: key.unwrap_or_default(),
-            body,
-            encoding,
-            headers,
-            properties: amqp.properties,
-            typed: amqp.typed_headers,
-        }
-    }
 }

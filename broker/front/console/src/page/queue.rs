@@ -13,7 +13,7 @@ use crate::access::topic_behind;
 use crate::flow;
 use crate::input::at;
 use crate::object::{Kind, Object};
-use crate::problem::Result;
+use crate::problem::{Problem, Result};
 use crate::view::unit::{bytes, count, joined, known, rate, seconds};
 use crate::view::{
     Card, Chart, Command, Facts, Field, Link, List, Notice, Page, Span, Table, Tile, Tone, line,
@@ -81,6 +81,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
             vhost,
             &policies.queue_arguments(queue),
         ))
+        .notices(unknown_arguments(queue))
         .badge(Span::tag(kind_name(queue)))
         .action(reads.then(|| Span::primary("Messages", object.link("messages"))))
         .action(
@@ -120,6 +121,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         )
         .card(Card::new("Consumers").add(consumers(visit, object)))
         .card(bindings(visit, object, vhost))
+        .card(super::access::card(visit, object))
         .command(object.command("show"));
     let purge = (!is_stream && visit.offers(Operation::Read, object))
         .then(|| Span::danger("Purge", object.link("queue-purge")));
@@ -138,6 +140,16 @@ pub(super) fn ready(visit: &Visit, object: Object<'_>) -> Option<u64> {
         ),
         _ => Some(visit.queue_figures(object)?.ready),
     }
+}
+
+fn unknown_arguments(queue: &Queue) -> impl Iterator<Item = Notice> {
+    let warnings = queue
+        .arguments
+        .keys()
+        .filter_map(|name| api::arguments::warning(name));
+    warnings
+        .take(5)
+        .map(|warning| Notice::new(Tone::Warning, Problem::internal(warning).sentence()))
 }
 
 fn missing_dead_letter_exchange(
@@ -230,6 +242,7 @@ fn placement(visit: &Visit, object: Object<'_>, queue: &Queue) -> Facts {
             "Moving to",
             queue.moving_to.map(|id| format!("Broker {id}")),
         )
+        .with("Becoming", queue.converting_to.map(|_| "A quorum queue"))
         .with("Durable", if queue.durable { "yes" } else { "no" })
         .with("Auto-delete", queue.auto_delete.then_some("yes"))
         .with("Exclusive", queue.exclusive.map(|_| "yes"))

@@ -9,7 +9,7 @@ use machine::value::Table as Arguments;
 
 use super::manifest;
 use crate::input::plain;
-use crate::object::Object;
+use crate::object::{Kind, Object};
 use crate::view::unit::{bytes, seconds};
 use crate::view::{Card, Line, Link, Span, Table, Tone, line, row};
 use crate::visit::Visit;
@@ -77,20 +77,20 @@ pub(super) fn of_arguments(
 ) -> Card {
     let declared = manifest::declared_settings(visit, object);
     let set = effective.iter().map(|(name, holds)| {
-        let policies = || {
-            [("policy", &held.user), ("operator policy", &held.operator)]
-                .into_iter()
-                .filter_map(|(kind, policy)| Some((kind, policy.as_ref()?)))
-        };
-        let policy = policies()
-            .find(|(_, policy)| policy.definition.get(name.trim_start_matches("x-")) == Some(holds))
-            .or_else(|| policies().next());
+        let policy = held.source_of(name, holds);
         let origin = match policy.filter(|_| own.get(name) != Some(holds)) {
             Some((kind, policy)) => Span::tag(format!("{kind} {}", policy.name))
                 .link(Link::to("policies").with("q", &policy.name)),
             None if declared.contains(name) => Span::badge(Tone::Info, "manifest"),
             None => Span::tag("argument"),
         };
+        if object.kind == Kind::Queue && own.contains_key(name) && !api::arguments::is_known(name) {
+            return row![
+                Span::code(name),
+                Span::excerpt(&plain(&json::of(holds)), 500),
+                Span::badge(Tone::Warning, "unknown")
+            ];
+        }
         row![
             Span::code(name),
             value(name, &plain(&json::of(holds))),

@@ -7,7 +7,7 @@ use machine::access::acl::Operation;
 use machine::metadata::contract;
 use machine::metadata::failure::named;
 
-use super::{manifest, map, setting};
+use super::{manifest, map, setting, trouble};
 use crate::access::topic_behind;
 use crate::object::{Kind, Object};
 use crate::problem::Result;
@@ -110,6 +110,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
                 .then(|| setting::of_topic(visit, object).half()),
         )
         .card(Card::new("Partitions").add(partitions(visit, object, &topic)))
+        .card(super::access::card(visit, object))
         .command(object.command("show"));
     Ok(manifest::finish(visit, object, page))
 }
@@ -140,28 +141,9 @@ pub(super) fn readers<'a>(visit: &'a Visit, topic: Object<'_>) -> Vec<Object<'a>
 }
 
 fn state(visit: &Visit, topic: Object<'_>) -> Option<Span> {
-    let partitions = &named(&visit.image, topic.name)?.partitions;
-    Some(
-        if partitions
-            .iter()
-            .any(|partition| partition.leader.is_none())
-        {
-            Span::badge(Tone::Bad, "offline")
-        } else if partitions.iter().any(|partition| {
-            partition
-                .leader
-                .is_some_and(|leader| visit.figures().unanswered.contains(&leader.0))
-        }) {
-            Span::badge(Tone::Bad, "no answer")
-        } else if partitions
-            .iter()
-            .any(|partition| partition.isr.len() < partition.replicas.len())
-        {
-            Span::badge(Tone::Warning, "under-replicated")
-        } else {
-            Span::badge(Tone::Good, "in sync")
-        },
-    )
+    named(&visit.image, topic.name)?;
+    let (tone, state) = trouble::of_partitions(visit, topic).unwrap_or((Tone::Good, "in sync"));
+    Some(Span::badge(tone, state))
 }
 
 fn consumers(visit: &Visit, topic: Object<'_>) -> Table {

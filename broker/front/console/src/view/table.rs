@@ -60,6 +60,14 @@ impl Table {
         Self { footer, ..self }
     }
 
+    /// Follows the footer of a page of rows.
+    pub(crate) fn note(self, note: Line) -> Self {
+        Self {
+            footer: self.footer.and(note),
+            ..self
+        }
+    }
+
     /// `cursor` is the parameter with the number of rows to skip. The main table of a page calls it `skip`.
     pub(crate) fn page<T>(
         self,

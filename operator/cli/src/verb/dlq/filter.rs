@@ -1,8 +1,8 @@
 //! The flags that select dead letters.
 
-use api::admin::{LetterFilter, LetterPosition, RewindFrom};
+use api::admin::{LetterFilter, LetterPosition};
 
-use crate::verb::key_value;
+use crate::verb::{key_value, time};
 
 #[derive(clap::Args)]
 #[command(next_help_heading = "Filters")]
@@ -10,6 +10,9 @@ pub(super) struct Filter {
     /// Only the letter at this place of a topic
     #[arg(long, value_parser = position, value_name = "PARTITION:OFFSET")]
     at: Option<LetterPosition>,
+    /// Only these letters of a queue, as in the column LETTER of the list; separated by commas
+    #[arg(long = "letter", value_name = "LETTER", value_delimiter = ',')]
+    letters: Vec<String>,
     /// Only letters that failed in this topic or queue
     #[arg(long, value_name = "NAME")]
     from: Option<String>,
@@ -29,10 +32,10 @@ pub(super) struct Filter {
     #[arg(long = "header", value_parser = key_value, value_name = "KEY=VALUE")]
     headers: Vec<(String, String)>,
     /// Only letters from this time on: an age such as 2h, or a time such as 2026-07-31T12:00:00Z
-    #[arg(long, value_parser = time_ms, value_name = "TIME")]
+    #[arg(long, value_parser = time::ms, value_name = "TIME")]
     since: Option<i64>,
     /// Only letters up to this time
-    #[arg(long, value_parser = time_ms, value_name = "TIME")]
+    #[arg(long, value_parser = time::ms, value_name = "TIME")]
     until: Option<i64>,
 }
 
@@ -40,6 +43,7 @@ impl Filter {
     pub(super) fn to_api(&self) -> LetterFilter {
         LetterFilter {
             at: self.at,
+            ids: self.letters.clone(),
             source: self.from.clone(),
             group: self.group.clone(),
             reason: self.reason.clone(),
@@ -63,18 +67,4 @@ pub(super) fn position(text: &str) -> Result<LetterPosition, String> {
     numbers
         .map(|(partition, offset)| LetterPosition { partition, offset })
         .ok_or_else(|| "write PARTITION:OFFSET, such as 0:17".to_owned())
-}
-
-fn time_ms(text: &str) -> Result<i64, String> {
-    match (
-        text.parse::<jiff::Timestamp>(),
-        crate::verb::queue::place(text),
-    ) {
-        (Ok(time), _) => Ok(time.as_millisecond()),
-        (_, Ok(RewindFrom::TimeMs(time_ms))) => Ok(time_ms),
-        _ => Err(
-            "write an age such as 2h, or a time with its zone such as 2026-07-31T12:00:00Z"
-                .to_owned(),
-        ),
-    }
 }

@@ -110,7 +110,8 @@ impl Options {
         action: LetterAction,
         filter: LetterFilter,
     ) -> Result<()> {
-        let (verb, is_move) = (verb(store, &action), is_move(store, &action));
+        let verb = verb(store, &action);
+        let moves_all = is_move(store, &action) && filter == LetterFilter::default();
         let id = self
             .id
             .clone()
@@ -144,7 +145,7 @@ impl Options {
                 known(why.as_ref())
             ),
             (LetterJobState::Done, _)
-                if is_move && job.done < job.total.min(self.limit.unwrap_or(u64::MAX)) =>
+                if moves_all && job.done < job.total.min(self.limit.unwrap_or(u64::MAX)) =>
             {
                 note(
                     "fewer messages were ready than were counted; a consumer or a failed broker may hold the others; repeat the move if they return",
@@ -152,7 +153,7 @@ impl Options {
                 Ok(())
             }
             (LetterJobState::Done, _) if job.done == 0 => {
-                note(if is_move {
+                note(if moves_all {
                     "the queue has no ready message"
                 } else {
                     "no open letter was selected"

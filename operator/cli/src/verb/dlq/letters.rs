@@ -6,9 +6,7 @@ use api::client::Admin;
 use api::escape;
 use serde::Serialize;
 
-use crate::output::{
-    Format, Progress, Table, age, brief, duration, known, note, payload, print, show,
-};
+use crate::output::{Format, Progress, Table, age, brief, known, note, payload, print, show};
 
 const PAGE_MAX: u64 = 1_000;
 /// Letters that a dry run shows. It counts all.
@@ -19,29 +17,6 @@ struct DryRun {
     selected: u64,
     refused: u64,
     letters: Vec<Letter>,
-}
-
-pub(super) async fn topics(admin: &Admin, format: Format) -> Result<()> {
-    show(format, &admin.dead_letter_topics().await?, |topics| {
-        let mut table = Table::new(["TOPIC", "GROUP", "LETTERS", "OLDEST"]);
-        for one in topics {
-            let oldest = one
-                .count
-                .and_then(|count| count.oldest_seconds)
-                .map(|seconds| duration(seconds as i64));
-            table.row([
-                one.topic.clone(),
-                known(one.group.as_ref()),
-                known(one.count.map(|count| count.records)),
-                known(oldest),
-            ]);
-        }
-        table
-    })?;
-    if format == Format::Table {
-        note("queues are not listed; see the dead letters of one with millrace dlq list QUEUE");
-    }
-    Ok(())
 }
 
 pub(super) async fn list(
@@ -64,26 +39,49 @@ pub(super) async fn list(
     )
     .await?;
     let has_more = letters.len() as u64 > limit && letters.pop().is_some();
-    show(format, &letters, |letters| {
-        let mut table = Table::new(["AT", "AGE", "SOURCE", "KEY", "ATTEMPTS", "REASON", "ERROR"]);
-        for letter in letters {
-            let error = letter.error.as_deref().map(brief);
-            table.row([
-                letter.position.to_string(),
-                age(letter.time_ms),
-                source(letter),
-                key(letter),
-                known(letter.attempts),
-                known(letter.reason.as_ref()),
-                known(error),
-            ]);
-        }
-        table
-    })?;
+    if store.vhost.is_some() {
+        show(format, &letters, |letters| of_queue(letters))?;
+    } else {
+        show(format, &letters, |letters| of_topic(letters))?;
+    }
     if has_more {
         note("more letters follow; raise --limit, or add a filter");
     }
     Ok(())
+}
+
+fn of_topic(letters: &[Letter]) -> Table<7> {
+    let mut table = Table::new(["AT", "AGE", "SOURCE", "KEY", "ATTEMPTS", "REASON", "ERROR"]);
+    for letter in letters {
+        table.row([
+            letter.position.to_string(),
+            age(letter.time_ms),
+            source(letter),
+            key(letter),
+            known(letter.attempts),
+            known(letter.reason.as_ref()),
+            known(letter.error.as_deref().map(brief)),
+        ]);
+    }
+    table
+}
+
+/// The letters of a queue have no attempts and no error.
+fn of_queue(letters: &[Letter]) -> Table<7> {
+    let mut table = Table::new(["AT", "AGE", "SOURCE", "KEY", "LETTER", "REASON", "BODY"]);
+    for letter in letters {
+        let body = letter.excerpt.as_ref().map(|body| brief(&payload(body)));
+        table.row([
+            letter.position.to_string(),
+            age(letter.time_ms),
+            source(letter),
+            key(letter),
+            known(letter.id.as_ref()),
+            known(letter.reason.as_ref()),
+            known(body),
+        ]);
+    }
+    table
 }
 
 pub(super) async fn one(

@@ -1,15 +1,18 @@
 //! `millrace group seek`.
 
+use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use api::admin::{
-    ErrorCode, GroupOffset, GroupReset, ResetPhase, ResetPlan, ResetTarget, RewindFrom, ShareSeek,
+    ChosenPartition, ErrorCode, GroupOffset, GroupOffsets, GroupReset, ResetPhase, ResetPlan,
+    ResetTarget, ShareSeek,
 };
 use api::client::Admin;
 use clap::ArgGroup;
 
-use crate::output::{Consent, Format, Loss, Table, counted, known, note, show};
+use crate::output::{Consent, Format, Loss, Table, counted, known, note, show, too_new};
 
 const ONLY_PLANNED: &str = "nothing was changed; add --execute to apply this plan";
 
@@ -18,7 +21,7 @@ const ONLY_PLANNED: &str = "nothing was changed; add --execute to apply this pla
 pub(super) struct Args {
     /// ID of the consumer group or share group
     group: String,
-    /// earliest, latest, an age such as 2h, or a time such as 2026-07-31T12:00:00Z
+    /// earliest, latest, an offset, an age such as 2h, or a time such as '2026-07-31 12:00' (UTC)
     #[arg(long, group = "target", value_parser = target)]
     to: Option<ResetTarget>,
     /// Move each committed offset by this many records; a negative number reads records again
@@ -30,11 +33,17 @@ pub(super) struct Args {
     )]
     shift: Option<i64>,
     /// Go back to the offsets before the last reset
-    #[arg(long, group = "target", conflicts_with = "topics")]
+    #[arg(long, group = "target", conflicts_with_all = ["topics", "partitions"])]
     undo: bool,
-    /// A topic to reset; may be repeated [default: the topics with a commit]
-    #[arg(long = "topic", value_name = "TOPIC")]
+    /// Take the offsets from lines of topic,partition,offset, as kafka-consumer-groups --export writes them
+    #[arg(long, groups = ["target", "named"], value_name = "FILE", conflicts_with = "partitions")]
+    from_file: Option<PathBuf>,
+    /// A topic to reset, or some of its partitions as in orders:0,3; may be repeated [default: the topics with a commit]
+    #[arg(long = "topic", group = "named", value_name = "TOPIC")]
     topics: Vec<String>,
+    /// Only these partitions of the one topic, separated by commas
+    #[arg(short, long = "partition", value_name = "N", value_delimiter = ',')]
+    partitions: Vec<i32>,
     /// Apply the reset; without it, only show the plan
     #[arg(long, conflicts_with = "dry_run")]
     execute: bool,
@@ -45,7 +54,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
     /// Create the group if it does not exist
-    #[arg(long, requires = "topics")]
+    #[arg(long, requires = "named")]
     create: bool,
     /// With --create: make it a share group
     #[arg(long, requires = "create")]
@@ -55,22 +64,35 @@ pub(super) struct Args {
 }
 
 pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()> {
-    let is_share = match admin.group_offsets(&args.group).await {
-        Err(error) if error.code() == Some(ErrorCode::NotFound) => {
+    let found = match admin.group_offsets(&args.group).await {
+        Err(error) if error.is_not_found() && too_new(&error.to_string()).is_none() => {
             ensure!(
                 args.create,
                 "{error}; see millrace group list, or create the group with --create and --topic"
             );
-            args.share
+            None
         }
-        found => found?.is_share || args.share,
+        found => Some(found?),
     };
-    let to = args
-        .to
-        .or_else(|| args.shift.map(ResetTarget::Shift))
-        .unwrap_or(ResetTarget::Undo);
-    if is_share {
-        return seek_share_group(admin, format, args, to).await;
+    let (topics, chosen) = scope(&args, found.as_ref())?;
+    let to = match (args.to, args.shift) {
+        _ if args.undo => ResetTarget::Undo,
+        (Some(to), _) => to,
+        // Each partition of a file has its own offset.
+        (None, shift) => ResetTarget::Shift(shift.unwrap_or(0)),
+    };
+    if args.share || found.is_some_and(|found| found.is_share) {
+        return seek_share_group(
+            admin,
+            format,
+            args,
+            ShareSeek {
+                to,
+                topics,
+                partitions: chosen,
+            },
+        )
+        .await;
     }
     let drawn = || {
         format!(
@@ -84,7 +106,8 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
     let reset = GroupReset {
         request_id: args.request_id.unwrap_or_else(drawn),
         to,
-        topics: args.topics,
+        topics,
+        partitions: chosen,
         dry_run: !args.execute,
         fence: args.fence,
     };
@@ -130,20 +153,71 @@ pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()>
     Ok(())
 }
 
+/// The whole topics and the single partitions that the flags name.
+fn scope(args: &Args, found: Option<&GroupOffsets>) -> Result<(Vec<String>, Vec<ChosenPartition>)> {
+    if let Some(path) = &args.from_file {
+        let text =
+            crate::access::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let listed = ChosenPartition::parse_lines(&text)
+            .map_err(|why| anyhow!("{}: {why}", path.display()))?;
+        return Ok((Vec::new(), listed));
+    }
+    let one = |topic: &str, partition| ChosenPartition {
+        topic: topic.to_owned(),
+        partition,
+        offset: None,
+    };
+    let (mut topics, mut chosen) = (Vec::new(), Vec::new());
+    for text in &args.topics {
+        let Some((topic, numbers)) = text.split_once(':') else {
+            topics.push(text.clone());
+            continue;
+        };
+        for number in numbers.split(',') {
+            let partition = number.trim().parse().ok();
+            chosen.push(one(
+                topic,
+                partition
+                    .with_context(|| format!("write --topic {topic}:0,3 to name partitions"))?,
+            ));
+        }
+    }
+    if args.partitions.is_empty() {
+        return Ok((topics, chosen));
+    }
+    let committed = found
+        .into_iter()
+        .flat_map(|found| &found.offsets)
+        .map(|offset| &offset.topic);
+    let candidates: BTreeSet<_> = if args.topics.is_empty() {
+        committed.collect()
+    } else {
+        topics.iter().collect()
+    };
+    let topic = candidates
+        .first()
+        .filter(|_| candidates.len() == 1 && chosen.is_empty());
+    let topic = topic.context("--partition needs exactly one topic; name it with --topic, or write --topic orders:0,3 for each")?;
+    Ok((
+        Vec::new(),
+        args.partitions
+            .iter()
+            .map(|partition| one(topic, *partition))
+            .collect(),
+    ))
+}
+
 async fn seek_share_group(
     admin: &Admin,
     format: Format,
     args: Args,
-    to: ResetTarget,
+    seek: ShareSeek,
 ) -> Result<()> {
     ensure!(
         !args.fence && args.request_id.is_none(),
         "a share group takes neither --fence nor --request-id"
     );
-    let seek = ShareSeek {
-        to,
-        topics: args.topics,
-    };
+
     let mut plan = admin.plan_start_offsets(&args.group, &seek).await?;
     if args.execute {
         args.consent
@@ -196,12 +270,11 @@ fn loss(group: &str, plan: &ResetPlan) -> Loss {
 }
 
 fn target(text: &str) -> Result<ResetTarget, String> {
-    match (text, text.parse::<jiff::Timestamp>(), crate::verb::queue::place(text)) {
-        ("earliest" | "first", ..) => Ok(ResetTarget::Earliest),
-        ("latest", ..) => Ok(ResetTarget::Latest),
-        (_, Ok(time), _) => Ok(ResetTarget::TimeMs(time.as_millisecond())),
-        (.., Ok(RewindFrom::TimeMs(time_ms))) => Ok(ResetTarget::TimeMs(time_ms)),
-        _ => Err("write earliest, latest, an age such as 2h, or a time with its zone such as 2026-07-31T12:00:00Z".to_owned()),
+    match (text, text.parse()) {
+        ("earliest" | "first", _) => Ok(ResetTarget::Earliest),
+        ("latest", _) => Ok(ResetTarget::Latest),
+        (_, Ok(offset)) => Ok(ResetTarget::Offset(offset)),
+        _ => crate::verb::time::ms_or(text, "earliest, latest, an offset").map(ResetTarget::TimeMs),
     }
 }
 

@@ -11,6 +11,7 @@ use api::client::Admin;
 
 use super::printer::{Printer, Style};
 use crate::output::{Format, Progress, note};
+use crate::verb::message_filter::Conditions;
 use crate::verb::{key_value, queue};
 
 const PAGE_RECORDS: u64 = 1_000;
@@ -33,18 +34,11 @@ pub(super) struct Args {
     /// Wait for new records at the end
     #[arg(short, long)]
     follow: bool,
-    /// Only records with this key
-    #[arg(short, long)]
-    key: Option<String>,
-    /// Only records with this header; may be repeated
-    #[arg(short = 'H', long = "header", value_name = "KEY=VALUE", value_parser = key_value)]
-    headers: Vec<(String, String)>,
-    /// Only records with this text in the body or in the decoded body
-    #[arg(long)]
-    text: Option<String>,
-    /// Only records with this value in the decoded body, such as customer.id=7; may be repeated
-    #[arg(long = "field", value_name = "PATH=VALUE", value_parser = key_value)]
-    fields: Vec<(String, String)>,
+    #[command(flatten)]
+    conditions: Conditions,
+    /// Only records with this value in the decoded key, such as id=7; may be repeated
+    #[arg(long = "key-field", value_name = "PATH=VALUE", value_parser = key_value)]
+    key_fields: Vec<(String, String)>,
     #[command(flatten)]
     style: Style,
 }
@@ -62,17 +56,7 @@ struct Reader<'a> {
 pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()> {
     let follows = args.follow || args.from == MessagesFrom::Next;
     let mut printer = Printer::new(format, args.style)?;
-    let conditions = args.headers.len() + args.fields.len();
-    let filter = MessageFilter {
-        key: args.key,
-        headers: args.headers.into_iter().collect(),
-        text: args.text,
-        fields: args.fields.into_iter().collect(),
-    };
-    ensure!(
-        filter.headers.len() + filter.fields.len() == conditions,
-        "a header or a field is named twice; a filter takes one value for each"
-    );
+    let filter = args.conditions.with_key_fields(args.key_fields)?;
     let mut search = MessageSearch {
         from: args.from,
         partition: args.partition,
@@ -181,13 +165,17 @@ impl Reader<'_> {
 }
 
 pub(super) fn start(text: &str) -> Result<MessagesFrom, String> {
-    Ok(match (queue::place(text), text.parse::<jiff::Timestamp>()) {
-        (Ok(RewindFrom::First), _) => MessagesFrom::First,
-        (Ok(RewindFrom::Next), _) => MessagesFrom::Next,
-        (Ok(RewindFrom::Offset(offset)), _) => MessagesFrom::Offset(offset),
-        (Ok(RewindFrom::TimeMs(time_ms)), _) => MessagesFrom::TimeMs(time_ms),
-        (_, Ok(time)) => MessagesFrom::TimeMs(time.as_millisecond()),
-        _ if text == "last" => MessagesFrom::Last,
-        _ => return Err("expected first, last, next, an offset, an age such as 2h, or a time such as 2026-01-31T12:00:00Z".to_owned()),
+    Ok(match queue::place(text) {
+        Ok(RewindFrom::First) => MessagesFrom::First,
+        Ok(RewindFrom::Next) => MessagesFrom::Next,
+        Ok(RewindFrom::Offset(offset)) => MessagesFrom::Offset(offset),
+        Ok(RewindFrom::TimeMs(time_ms)) => MessagesFrom::TimeMs(time_ms),
+        Err(_) if text == "last" => MessagesFrom::Last,
+        Err(_) => {
+            return Err(format!(
+                "expected first, last, next, an offset, {}",
+                api::time::FORMS
+            ));
+        }
     })
 }

@@ -138,9 +138,6 @@ fn before(text: &str) -> Result<TrimBefore, String> {
         Ok(MessagesFrom::Offset(offset)) => Ok(TrimBefore::Offset(offset)),
         Ok(MessagesFrom::TimeMs(time_ms)) => Ok(TrimBefore::TimeMs(time_ms)),
         _ if text == "end" => Ok(TrimBefore::End),
-        _ => Err(
-            "expected end, an offset, an age such as 7D, or a time such as 2026-01-31T12:00:00Z"
-                .to_owned(),
-        ),
+        _ => Err(format!("expected end, an offset, {}", api::time::FORMS)),
     }
 }

@@ -108,7 +108,8 @@ impl Printer {
     fn rows(&mut self, messages: &[Message], out: &mut Vec<u8>) -> Result<()> {
         let row = |message: &Message| {
             let body = decoded(message).unwrap_or_else(|| "(tombstone)".to_owned());
-            let key = known(message.key.as_ref().map(output::payload));
+            let decoded_key = message.decoded_key.as_ref().map(|key| key.text.clone());
+            let key = known(decoded_key.or_else(|| message.key.as_ref().map(output::payload)));
             [
                 message.partition.to_string(),
                 message.offset.to_string(),
@@ -144,7 +145,10 @@ impl Printer {
             Part::Offset => write!(out, "{}", message.offset)?,
             Part::Time => out.extend(time(message).bytes()),
             Part::TimeMs => out.extend(known(message.time_ms).bytes()),
-            Part::Key => self.payload(message.key.as_ref(), out)?,
+            Part::Key => match &message.decoded_key {
+                Some(key) => out.extend(escape::line(&key.text).bytes()),
+                None => self.payload(message.key.as_ref(), out)?,
+            },
             Part::BodyBytes => write!(out, "{}", message.bytes)?,
             Part::Body => match decoded(message) {
                 Some(text) => out.extend(text.bytes()),

@@ -39,10 +39,10 @@ pub(crate) fn show(visit: &Visit) -> Result<Page> {
         )
         .tile(
             Tile::new(
-                if job.spec.action == LetterAction::Drop {
-                    "Dropped"
-                } else {
-                    "Replayed"
+                match job.spec.action {
+                    LetterAction::Drop => "Dropped",
+                    LetterAction::ReplayTo(_) if store.kind.is_amqp() => "Moved",
+                    _ => "Replayed",
                 },
                 count(job.done),
             )

@@ -1,4 +1,4 @@
-//! The dry run of a replay or a drop, and the start of its job. The job takes no more letters than the dry run counted,
+//! The dry run of a replay, a move or a drop, and the start of its job. The job takes no more letters than the dry run counted,
 //! and none with a later time.
 
 use std::collections::BTreeMap;
@@ -26,21 +26,33 @@ const LETTERS_MAX: usize = 20_000;
 pub(crate) fn dry_run(visit: &Visit) -> Result<Page> {
     let selection = Selection::of(visit, visit.object(&KINDS, Operation::Read)?)?;
     let (store, drops) = (selection.store, visit.query.has("drop"));
-    let verb = if drops { "drop" } else { "replay" };
+    let [verb, _, participle] = words(store, &action(visit));
+    let to = match store.kind {
+        Kind::Topic => Field::text("to", "Send to a topic instead").example("back to the group"),
+        _ => Field::text("to", "Move to the queue").example(if visit.query.has("move") {
+            ""
+        } else {
+            "back to the origin"
+        }),
+    };
     let options = Form::filter(visit, "Count again")
         .field(Field::text("first", "Only the first").example("all"))
-        .field(
-            (store.kind == Kind::Topic && !drops)
-                .then(|| Field::text("to", "Send to a topic instead").example("back to the group")),
-        );
+        .field((!drops).then_some(to));
     let command = selection
-        .command(verb)
-        .flag("to", visit.query.text("to"))
+        .command(if drops { "drop" } else { "replay" })
+        .flag("to", if drops { "" } else { visit.query.text("to") })
         .flag("limit", visit.query.text("first"))
         .switch("dry-run", true);
     let page = Page::about(store, &format!("Dry run of a {verb}"))
         .lead("Nothing has moved yet.")
         .command(command);
+    if action(visit) == LetterAction::ReplayTo(String::new()) {
+        return Ok(page.card(
+            Card::plain()
+                .text("Name the queue that gets the letters.")
+                .add(options),
+        ));
+    }
     let scanned = visit.query.number::<NonZeroU32>("first").and_then(|first| {
         selection.scan(
             visit,
@@ -75,14 +87,7 @@ pub(crate) fn dry_run(visit: &Visit) -> Result<Page> {
     Ok(page
         .notices((!is_whole && !visit.query.has("first")).then_some(partial))
         .tile(Tile::new("Selected", count(letters.len())))
-        .tile(Tile::new(
-            if drops {
-                "Would be dropped"
-            } else {
-                "Would be replayed"
-            },
-            count(moving),
-        ))
+        .tile(Tile::new(participle, count(moving)))
         .tile(Tile::new("Would stay", count(staying)))
         .card(Card::plain().add(options).add(outcomes(visit, &letters)))
         .card((moving > 0).then(|| {
@@ -130,8 +135,11 @@ pub(super) fn check(visit: &Visit, selection: &Selection<'_>, action: &LetterAct
     match (action, store.kind, &filter.source) {
         (LetterAction::Drop, Kind::Topic, _) => access.check(Operation::Delete, *store),
         (LetterAction::Drop, ..) => Ok(()),
-        // The job of `millrace queue move`.
-        (LetterAction::ReplayTo(_), Kind::Queue, _) => access.must_be(access::Role::Administrator),
+        // A move is a publish to a queue of the user's choice.
+        (LetterAction::ReplayTo(queue), Kind::Queue, _) => {
+            access.check(Operation::Write, Object::exchange(store.vhost, ""))?;
+            access.check(Operation::Write, Object::queue(store.vhost, queue))
+        }
         // The group never gets these letters, as after a drop.
         (LetterAction::ReplayTo(topic), ..) => {
             access.check(Operation::Delete, *store)?;
@@ -187,14 +195,26 @@ fn select_origin() -> Problem {
 }
 
 fn action(visit: &Visit) -> LetterAction {
-    if visit.query.has("drop") {
+    let query = &visit.query;
+    if query.has("drop") {
         LetterAction::Drop
+    } else if query.has("to") || query.has("move") {
+        LetterAction::ReplayTo(query.text("to").to_owned())
     } else {
-        visit
-            .query
-            .optional("to")
-            .filter(|_| visit.query.text("kind") == Kind::Topic.name())
-            .map_or(LetterAction::Replay, LetterAction::ReplayTo)
+        LetterAction::Replay
+    }
+}
+
+fn is_move(store: Object<'_>, action: &LetterAction) -> bool {
+    store.kind == Kind::Queue && matches!(action, LetterAction::ReplayTo(_))
+}
+
+/// The action in a title, on a button, and on the tile of its count.
+fn words(store: Object<'_>, action: &LetterAction) -> [&'static str; 3] {
+    match action {
+        LetterAction::Drop => ["drop", "Drop", "Would be dropped"],
+        _ if is_move(store, action) => ["move", "Move", "Would be moved"],
+        _ => ["replay", "Replay", "Would be replayed"],
     }
 }
 
@@ -229,36 +249,31 @@ fn confirmation(
     moving: usize,
 ) -> Form {
     let (store, drops) = (selection.store, visit.query.has("drop"));
-    let form = Form::post(
-        visit,
-        &format!(
-            "{} {}",
-            if drops { "Drop" } else { "Replay" },
-            counted(moving, "letter")
-        ),
-    )
-    .cancel(store.link("letters"))
-    .field(Field::hidden("id", Uuid::new_v4()))
-    .field(Field::hidden(
-        "counted",
-        letters
-            .iter()
-            .filter(|letter| store.kind == Kind::Topic || letter.source.is_some())
-            .count(),
-    ))
-    .field(
-        selection
-            .filter
-            .since_ms
-            .map(|ms| Field::hidden("since_ms", ms)),
-    )
-    .field(
-        letters
-            .iter()
-            .map(|letter| letter.time_ms)
-            .max()
-            .map(|ms| Field::hidden("until_ms", ms)),
-    );
+    let [_, verb, _] = words(store, &action(visit));
+    let takes_all = store.kind == Kind::Topic || is_move(store, &action(visit));
+    let form = Form::post(visit, &format!("{verb} {}", counted(moving, "letter")))
+        .cancel(store.link("letters"))
+        .field(Field::hidden("id", Uuid::new_v4()))
+        .field(Field::hidden(
+            "counted",
+            letters
+                .iter()
+                .filter(|letter| takes_all || letter.source.is_some())
+                .count(),
+        ))
+        .field(
+            selection
+                .filter
+                .since_ms
+                .map(|ms| Field::hidden("since_ms", ms)),
+        )
+        .field(
+            letters
+                .iter()
+                .map(|letter| letter.time_ms)
+                .max()
+                .map(|ms| Field::hidden("until_ms", ms)),
+        );
     if drops {
         form.confirm(store.name)
     } else {

@@ -39,6 +39,11 @@ pub(super) fn form(visit: &Visit, store: Object<'_>) -> Form {
         .field(Field::text("since", "Since").example("age or time"))
 }
 
+/// The ids in a parameter.
+pub(super) fn ids(list: &str) -> impl Iterator<Item = &str> {
+    list.split(',').filter(|id| !id.is_empty())
+}
+
 pub(super) fn path(store: Object<'_>) -> Path {
     Path::admin("dead-letters")
         .and(store.name)
@@ -60,6 +65,7 @@ impl<'a> Selection<'a> {
                 .number("partition")?
                 .zip(query.number("offset")?)
                 .map(|(partition, offset)| LetterPosition { partition, offset }),
+            ids: ids(query.text("letter")).map(str::to_owned).collect(),
             source: query.optional("source"),
             group: query.optional("group"),
             reason: query.optional("reason"),
@@ -127,6 +133,7 @@ impl<'a> Selection<'a> {
             });
         command
             .option("at", filter.at)
+            .flag("letter", filter.ids.join(","))
             .pairs("header", &filter.headers)
             .time("since", filter.since_ms)
     }

@@ -174,7 +174,15 @@ fn properties(object: Object<'_>, message: &Message) -> Facts {
             } else {
                 "Key"
             },
-            message.key.as_ref().map(|key| excerpt(key, 2_000)),
+            super::key(message, 2_000),
+        )
+        .with(
+            "Schema id of the key",
+            message
+                .decoded_key
+                .as_ref()
+                .and_then(|key| key.schema_id)
+                .map(|id| id.to_string()),
         )
         .with("Time", message.time_ms.map(time))
         .with("Size", bytes(message.bytes))

@@ -1,20 +1,17 @@
 //! The troubles of a cluster, each as a sentence with a link. The worst come first.
 
-use api::admin::{GroupFigures, Health, Ledger, Named, PartitionName, QueueName};
+use api::admin::{Health, Ledger, Named, PartitionName, QueueName};
 
 use crate::access::Role;
 use crate::backend::Path;
 use crate::object::{Kind, Object};
-use crate::page::{broker, contract, group, letter, parked};
+use crate::page::{broker, contract, letter, parked, trouble};
 use crate::view::unit::{counted, seconds};
 use crate::view::{Line, Link, Notice, Span, Tone, line};
 use crate::visit::Visit;
 
 /// Of each kind of trouble. One more sentence counts the others.
 const SHOWN_MAX: usize = 4;
-/// A group with less lag and without an objective is no trouble.
-const LAG_SECONDS_MIN: f64 = 30.0;
-const RETENTION_USED_MAX: f64 = 0.8;
 
 pub(super) fn all(visit: &Visit) -> Vec<Notice> {
     let sources = [
@@ -145,7 +142,7 @@ fn lag(visit: &Visit) -> Vec<Notice> {
         .values()
         .filter(|of| visit.access.sees(Object::group(&of.summary.id)));
     let mut behind: Vec<_> = groups
-        .filter_map(|of| Some((lag_trouble(visit, of)?, of)))
+        .filter_map(|of| Some((trouble::of_lag(visit, of)?, of)))
         .collect();
     behind.sort_by_key(|((tone, _), of)| (*tone, -(of.summary.lag_seconds.unwrap_or(0.0) as i64)));
     first_of(
@@ -167,34 +164,6 @@ fn lag(visit: &Visit) -> Vec<Notice> {
             .action(Span::button("See the lag", group.page()))
         },
     )
-}
-
-fn lag_trouble(visit: &Visit, of: &GroupFigures) -> Option<(Tone, &'static str)> {
-    let (summary, lag) = (
-        &of.summary,
-        group::lag_seconds(of).filter(|lag| *lag > 0.0)?,
-    );
-    if summary
-        .risk
-        .retention_used
-        .is_some_and(|used| used >= RETENTION_USED_MAX)
-    {
-        Some((Tone::Bad, "may lose unread records to retention"))
-    } else if summary.paused {
-        Some((Tone::Info, "is paused"))
-    } else if group::objective_seconds(visit, Object::group(&summary.id))
-        .is_some_and(|objective| lag > objective)
-    {
-        Some((Tone::Bad, "misses its objective"))
-    } else if lag < LAG_SECONDS_MIN {
-        None
-    } else if summary.members == 0 {
-        Some((Tone::Warning, "has no members"))
-    } else {
-        of.lag_trend
-            .is_some_and(|trend| trend >= 0.0)
-            .then_some((Tone::Warning, "is not catching up"))
-    }
 }
 
 fn dead_letters(visit: &Visit) -> Vec<Notice> {

@@ -10,9 +10,9 @@ use machine::value::Table;
 use serde_json::{Value, json};
 
 use crate::input::{Input, arguments_text, changes};
-use crate::object::{Kind, Object};
+use crate::object::{DEFAULT_EXCHANGE, Kind, Object};
 use crate::page::manifest;
-use crate::problem::Result;
+use crate::problem::{Problem, Result};
 use crate::view::{Card, Command, Field, Form, Link, Page, Reply};
 use crate::visit::Visit;
 
@@ -22,15 +22,37 @@ const TYPES: [(&str, &str); 3] = [
     ("stream", "Stream: a topic"),
 ];
 
+const OVERFLOWS: [(&str, &str); 3] = [
+    ("", "Drop the oldest (default)"),
+    ("reject-publish", "Refuse new messages"),
+    ("reject-publish-dlx", "Refuse and dead-letter them"),
+];
+/// The arguments that have a field of their own. Each field has the argument's name without `x-`.
+const NUMBERS: [&str; 3] = ["message-ttl", "max-length", "delivery-limit"];
+const TEXTS: [&str; 3] = [
+    "overflow",
+    "dead-letter-exchange",
+    "dead-letter-routing-key",
+];
+
 pub(crate) fn new_form(visit: &Visit) -> Result<Page> {
     let form = Form::post(visit, "Create the queue")
         .cancel(Link::to("queues"))
         .field(Field::text("name", "Name").wide())
         .field(Field::select("type", "Type", TYPES))
         .field(Field::vhost(visit))
+        .field(Field::text("message-ttl", "Time to live of a message, in ms").example("no limit"))
+        .field(Field::text("delivery-limit", "Delivery limit").hint("Of a quorum queue only."))
+        .field(Field::text("max-length", "Most messages").example("no limit"))
+        .field(Field::select("overflow", "When it is full", OVERFLOWS))
+        .field(Field::text("dead-letter-exchange", "Dead-letter exchange").example("none"))
         .field(
-            Field::area("arguments", "Arguments", 4)
-                .example("x-message-ttl=60000")
+            Field::text("dead-letter-routing-key", "Dead-letter routing key")
+                .hint("Without an exchange, the name of the queue for the dead letters."),
+        )
+        .field(
+            Field::area("arguments", "Other arguments", 3)
+                .example("x-max-length-bytes=1000000")
                 .hint("One name=value on each line. The queue is durable."),
         );
     Ok(Page::new("New queue")
@@ -42,7 +64,7 @@ pub(crate) fn new_form(visit: &Visit) -> Result<Page> {
 pub(crate) fn create(visit: &Visit, form: &Input) -> Result<Reply> {
     let object = Object::queue(form.required("vhost")?, form.required("name")?);
     manifest::check_new(visit, object)?;
-    let mut arguments = form.arguments("arguments")?;
+    let mut arguments = given_arguments(form)?;
     let field = if arguments.is_empty() {
         "name"
     } else {
@@ -59,6 +81,38 @@ pub(crate) fn create(visit: &Visit, form: &Input) -> Result<Reply> {
         )
         .map_err(|problem| problem.about(field))?;
     Ok(Reply::done(object.page(), "created"))
+}
+
+fn given_arguments(form: &Input) -> Result<Arguments> {
+    let mut fields = Vec::new();
+    for name in NUMBERS {
+        fields.extend(
+            form.number::<i64>(name)?
+                .map(|number| (name, json!(number))),
+        );
+    }
+    for name in TEXTS {
+        let is_default = name == "dead-letter-exchange" && form.text(name) == DEFAULT_EXCHANGE;
+        fields.extend(
+            form.optional(name)
+                .map(|text| (name, if is_default { json!("") } else { json!(text) })),
+        );
+    }
+    let mut arguments = form.arguments("arguments")?;
+    for (name, value) in fields {
+        if arguments.insert(format!("x-{name}"), value).is_some() {
+            return Err(Problem::invalid(
+                name,
+                format!("the other arguments have x-{name} too; keep one of them"),
+            ));
+        }
+    }
+    if form.has("dead-letter-routing-key") {
+        arguments
+            .entry("x-dead-letter-exchange".to_owned())
+            .or_insert_with(|| json!(""));
+    }
+    Ok(arguments)
 }
 
 pub(crate) fn form(visit: &Visit) -> Result<Page> {

@@ -34,6 +34,7 @@ fn create_and_describe_stand_for_put_and_show() {
         broker
             .printed(&["topic", "describe", "orders"])
             .lines()
+            .take_while(|line| !line.is_empty())
             .count(),
         3
     );

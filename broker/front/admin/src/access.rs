@@ -1,0 +1,235 @@
+//! `/v1/access`: who may do one operation on one object, and why.
+
+use std::collections::BTreeMap;
+
+use api::admin::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdict, ErrorCode};
+use axum::Json;
+use axum::extract::State;
+use broker_auth::topics::{self, DEFAULT_VHOST};
+use broker_config::effective::with_layers;
+use machine::access::acl::{ANY_USER, Acl, Operation, ResourceType, WILDCARD};
+use machine::access::{Action, Rights};
+use machine::metadata::image::{ConfigResource, Image};
+use machine::metadata::security::principal_of;
+
+use super::Api;
+use super::error::{Failure, Params};
+use super::queue::find_vhost;
+use super::user::grants::stored_operation;
+
+/// Of one principal. The rules of `User:*` are repeated for each.
+const REASONS_MAX: usize = 8;
+
+pub(super) async fn show(
+    State(api): State<Api>,
+    Params(asked): Params<AccessQuery>,
+) -> Result<Json<AccessReport>, Failure> {
+    // A virtual host may have thousands of patterns to compile.
+    let report = tokio::task::spawn_blocking(move || report(&api, &asked)).await;
+    report
+        .map_err(|error| Failure::new(ErrorCode::Internal, error.to_string()))?
+        .map(Json)
+}
+
+fn report(api: &Api, asked: &AccessQuery) -> Result<AccessReport, Failure> {
+    let (image, operation) = (api.image(), stored_operation(asked.operation));
+    if operation == Operation::All {
+        return Err(Failure::invalid(
+            "operation",
+            "ask about one operation, such as read",
+        ));
+    }
+    let mut report = match asked.kind {
+        AccessKind::Topic => by_acls(api, &image, ResourceType::Topic, &asked.name, operation),
+        AccessKind::Group => by_acls(api, &image, ResourceType::Group, &asked.name, operation),
+        AccessKind::Queue | AccessKind::Exchange => by_permissions(api, &image, asked, operation)?,
+    };
+    report.notes.push(
+        "a user with the tag administrator reaches every object through the admin API".to_owned(),
+    );
+    Ok(report)
+}
+
+fn by_acls(
+    api: &Api,
+    image: &Image,
+    resource: ResourceType,
+    name: &str,
+    operation: Operation,
+) -> AccessReport {
+    let Some((super_users, is_allowed_without_acl)) = api.parts.security.acl_exceptions() else {
+        return AccessReport {
+            rights: vec![allowed(
+                ANY_USER,
+                "the brokers enforce no ACLs on Kafka clients",
+            )],
+            notes: Vec::new(),
+        };
+    };
+    let covering = || image.security.acls.covering(resource, name);
+    let mut rules = BTreeMap::<&str, Vec<&Acl>>::new();
+    for acl in covering().filter(|acl| acl.decides(operation)) {
+        rules.entry(&acl.principal).or_default().push(acl);
+    }
+    let of_all = rules.get(ANY_USER).map(Vec::as_slice).unwrap_or_default();
+    let judged = rules.iter().map(|(principal, own)| {
+        (
+            *principal,
+            judge(
+                principal,
+                own,
+                if *principal == ANY_USER { &[] } else { of_all },
+            ),
+        )
+    });
+    let mut rights: BTreeMap<_, _> = judged.collect();
+    if is_allowed_without_acl && covering().next().is_none() {
+        rights.insert(
+            ANY_USER,
+            allowed(
+                ANY_USER,
+                "no ACL covers it, and allow.everyone.if.no.acl.found is true",
+            ),
+        );
+    }
+    rights.extend(
+        super_users
+            .iter()
+            .map(|user| (user.as_str(), allowed(user, "super user"))),
+    );
+
+    let exempt = with_layers(
+        &api.parts.config,
+        image,
+        &ConfigResource::BrokerDefault,
+        |layers| (layers.file)("millrace.authorizer.exempt.listeners"),
+    );
+    let exempt = exempt.filter(|names| !names.trim().is_empty());
+    let mut notes = Vec::from_iter(
+        exempt.map(|names| format!("no ACL is checked on these listeners: {names}")),
+    );
+    if rights
+        .keys()
+        .any(|principal| principal.starts_with("Group:"))
+    {
+        notes.push(
+            "a user also has the allows and the denials of the groups in its token".to_owned(),
+        );
+    }
+    if resource == ResourceType::Topic && matches!(operation, Operation::Create | Operation::Delete)
+    {
+        notes.push("the same operation on the cluster covers every topic".to_owned());
+    }
+    AccessReport {
+        rights: rights.into_values().collect(),
+        notes,
+    }
+}
+
+/// A deny wins over every allow, on the hosts that it names.
+fn judge(principal: &str, own: &[&Acl], of_all: &[&Acl]) -> AccessRight {
+    let hosts = |is_deny: bool| {
+        own.iter()
+            .chain(of_all)
+            .filter(move |acl| acl.is_deny == is_deny)
+            .map(|acl| &*acl.host)
+    };
+    let is_open = |host: &str| hosts(true).all(|denied| denied != WILDCARD && denied != host);
+    let verdict = if !hosts(false).any(is_open) {
+        AccessVerdict::Denied
+    } else if hosts(true).next().is_none() && hosts(false).any(|host| host == WILDCARD) {
+        AccessVerdict::Allowed
+    } else {
+        AccessVerdict::FromSomeHosts
+    };
+    let mut rules: Vec<_> = own.iter().chain(of_all).collect();
+    rules.sort_by_key(|acl| !acl.is_deny);
+    let mut reasons: Vec<_> = rules
+        .iter()
+        .take(REASONS_MAX)
+        .map(|acl| described(acl, principal))
+        .collect();
+    reasons
+        .extend((rules.len() > REASONS_MAX).then(|| format!("{} more", rules.len() - REASONS_MAX)));
+    AccessRight {
+        principal: principal.to_owned(),
+        verdict,
+        reasons,
+    }
+}
+
+/// Such as `deny User:* Read on the prefix shop. from 10.0.0.0/8`.
+fn described(acl: &Acl, principal: &str) -> String {
+    let mut text = if acl.is_deny { "deny" } else { "allow" }.to_owned();
+    if *acl.principal != *principal {
+        text += &format!(" {}", acl.principal);
+    }
+    text += &format!(
+        " {:?} on {}{}",
+        acl.operation,
+        if acl.is_prefix { "the prefix " } else { "" },
+        acl.name
+    );
+    if *acl.host != *WILDCARD {
+        text += &format!(" from {}", acl.host);
+    }
+    text
+}
+
+fn by_permissions(
+    api: &Api,
+    image: &Image,
+    asked: &AccessQuery,
+    operation: Operation,
+) -> Result<AccessReport, Failure> {
+    let within = asked.vhost.as_deref().unwrap_or(DEFAULT_VHOST);
+    let vhost = find_vhost(image, within)?;
+    let action = topics::action(operation).ok_or_else(|| {
+        Failure::invalid(
+            "operation",
+            "for a queue or an exchange, ask about read, write or alter",
+        )
+    })?;
+    let rights = vhost.permissions.iter().filter_map(|(user, permission)| {
+        let pattern = match action {
+            Action::Configure => &permission.configure,
+            Action::Write => &permission.write,
+            Action::Read => &permission.read,
+        };
+        let is_allowed =
+            Rights::new(user, within, &vhost.granted(user), false).allow(action, &asked.name);
+        is_allowed.then(|| {
+            allowed(
+                &principal_of(user),
+                &format!("the permission to {action} {pattern}"),
+            )
+        })
+    });
+    let mut notes = vec![
+        "a user of the users file needs no permission, and the scopes of a token can grant one"
+            .to_owned(),
+    ];
+    let queue = vhost
+        .queues
+        .get(asked.name.as_str())
+        .filter(|_| asked.kind == AccessKind::Queue);
+    if let Some(topic) = queue.and_then(|queue| topics::behind(image, queue))
+        && api.parts.security.has_authorizer()
+    {
+        notes.push(format!(
+            "its messages are records of the topic '{topic}', whose ACLs apply too"
+        ));
+    }
+    Ok(AccessReport {
+        rights: rights.collect(),
+        notes,
+    })
+}
+
+fn allowed(principal: &str, reason: &str) -> AccessRight {
+    AccessRight {
+        principal: principal.to_owned(),
+        verdict: AccessVerdict::Allowed,
+        reasons: vec![reason.to_owned()],
+    }
+}
