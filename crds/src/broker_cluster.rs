@@ -30,12 +30,13 @@ pub use operation::{
 };
 pub use progress::{
     LeavingBroker, PlanSummary, PlannedBroker, RebalanceStatus, RebuildStatus, Relocation,
-    RelocationPhase, Restart, Roll, RollPhase, ScaleIn, ScaleInPhase,
+    RelocationPhase, Restart, Roll, RollPhase, ScaleIn, ScaleInPhase, Stop, StopPhase, Upgrade,
+    UpgradePhase,
 };
 pub use recovery::{Recovery, RecoveryPhase, RecoveryStatus};
 pub use security::{
     CertificateAuthority, CertificateSource, ClientCertificates, IssuerRef, Mechanism,
-    NetworkPolicy, OAuth, Security, TlsPorts,
+    NetworkPolicy, OAuth, OAuthConsole, OAuthGroup, Security, TlsPorts,
 };
 pub use status::{BrokerClusterStatus, BrokerStatus, StorageStatus};
 pub use template::{Mount, PodTemplate, PodVolume, ServiceTemplate, Sidecar, Template, UserIds};
@@ -164,6 +165,9 @@ pub struct BrokerClusterSpec {
     #[serde(default = "three")]
     #[schemars(range(min = 1, max = 100))]
     pub replicas: i32,
+    /// With true, all brokers stop and keep their volumes. Other edits take effect when they start again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<bool>,
     /// The disk of each broker. Its size can grow; its class is immutable.
     #[x_kube(validation = Rule::new("has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class == oldSelf.class)")
         .message("storage.class is fixed when the cluster is created"))]
@@ -178,7 +182,8 @@ pub struct BrokerClusterSpec {
     /// What topics get that do not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defaults: Option<Defaults>,
-    /// Compute resources of each broker.
+    /// Compute resources of each broker. Absent: requests of 100m CPU and 256Mi memory, unless the cluster is
+    /// from a release without this default or was created in a namespace with a LimitRange. {} sets none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
     /// Labels that the brokers' nodes must have. Among these nodes brokers are still spread over racks
@@ -258,6 +263,12 @@ pub struct BrokerClusterSpec {
 }
 
 impl BrokerCluster {
+    /// Whether the spec asks that no broker runs.
+    #[must_use]
+    pub fn is_stopped(&self) -> bool {
+        self.spec.stopped == Some(true)
+    }
+
     /// Whether a resource in `namespace` may declare objects in this cluster.
     #[must_use]
     pub fn allows_namespace(&self, namespace: &str) -> bool {

@@ -155,6 +155,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::grants::GrantSettings;
     use crate::jwt::Expected;
     use crate::testing::Issuer;
 
@@ -172,6 +173,7 @@ mod tests {
                 name_claim: "sub".to_owned(),
                 skew_s: 0,
             },
+            grants: GrantSettings::default(),
         });
         let (old, new) = (Issuer::new("k"), Issuer::new("k"));
         let verify = async |issuer: &Issuer| {

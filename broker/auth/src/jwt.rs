@@ -29,6 +29,7 @@ pub struct Token {
     pub user: String,
     /// Seconds since 1970. Later than the time of the check.
     pub valid_until_s: i64,
+    pub claims: Map<String, Value>,
 }
 
 /// For the broker's log. A client is never told which.
@@ -50,6 +51,8 @@ pub enum Rejected {
     Audience,
     #[error("the token names no user")]
     NoUser,
+    #[error("the token's groups are no list of names, or are kept outside the token")]
+    Groups,
 }
 
 #[derive(Debug, Default)]
@@ -81,6 +84,12 @@ struct Header {
 /// Tells a token from a password.
 pub fn looks_like_token(text: &[u8]) -> bool {
     text.starts_with(b"eyJ") && text.iter().filter(|byte| **byte == b'.').count() == 2
+}
+
+/// For a client that has the token straight from its provider. A broker grants nothing by these claims.
+pub(crate) fn unverified_claims(token: &str) -> Option<Map<String, Value>> {
+    let claims = token.split('.').nth(1);
+    decoded_json(claims.filter(|_| looks_like_token(token.as_bytes()))?)
 }
 
 impl KeySet {
@@ -165,6 +174,7 @@ impl Expected {
         Ok(Token {
             user: user.ok_or(Rejected::NoUser)?.to_owned(),
             valid_until_s,
+            claims: claims.clone(),
         })
     }
 }

@@ -13,16 +13,20 @@ mod attempts;
 pub mod audit;
 mod decision;
 pub mod delegation;
+mod grants;
 mod jwks;
 pub mod jwt;
 mod listener;
 mod login;
 mod logins;
 mod metrics;
+pub mod oidc;
 pub mod password;
 mod permissions;
 pub mod principal;
+mod rights;
 pub mod sasl;
+mod scope;
 pub mod scram;
 mod security;
 mod settings;
@@ -37,8 +41,10 @@ pub use listener::{Bound, Listener, Listeners, Origin};
 pub use login::{Login, Proof};
 pub use logins::{Logins, UsersError};
 pub use permissions::Permissions;
+pub use rights::Rights;
 pub use security::{
-    Security, SessionLogin, SessionRefused, SessionToken, StartError, Unauthenticated,
+    Resumed, Security, SessionCookies, SessionLogin, SessionRefused, SessionToken, StartError,
+    Unauthenticated,
 };
 pub use settings::{AdminPlaintext, Limits, Settings};
 pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, users_file_line};

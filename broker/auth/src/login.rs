@@ -8,6 +8,8 @@ use machine::metadata::credential::DelegationToken;
 use machine::metadata::image::Image;
 use tokio::time::Instant;
 
+use super::grants::Grants;
+
 /// Tag of users who may do everything in the management API.
 pub(crate) const ADMINISTRATOR: &str = "administrator";
 /// A longer life than this counts as this long, so that it fits every clock.
@@ -20,8 +22,12 @@ pub struct Login {
     pub proof: Proof,
     /// When its token expires.
     pub ends: Option<Instant>,
+    /// From the claims of its token. [`Self::tags`] has the tags among them too.
+    pub(crate) grants: Grants,
     /// The metadata had a user of that name at the login.
     is_stored: bool,
+    /// The index of those metadata.
+    stored_at: u64,
     /// Without a permission it may do everything.
     trusted: bool,
 }
@@ -56,7 +62,9 @@ impl Login {
             tags: Vec::new(),
             proof,
             ends: None,
+            grants: Grants::default(),
             is_stored: false,
+            stored_at: 0,
             trusted: false,
         }
     }
@@ -67,6 +75,7 @@ impl Login {
         Self {
             tags: stored.map(|user| user.tags.clone()).unwrap_or_default(),
             is_stored: stored.is_some(),
+            stored_at: image.index,
             ..Self::unstored(name, proof)
         }
     }
@@ -96,6 +105,32 @@ impl Login {
         }
     }
 
+    pub(crate) fn with_grants(mut self, grants: Grants) -> Self {
+        for tag in grants.tags.iter() {
+            if !self.has_tag(tag) {
+                self.tags.push(tag.clone());
+            }
+        }
+        Self { grants, ..self }
+    }
+
+    /// Takes the rights and the end of a newer token. The deletion of its stored user still revokes the login.
+    pub fn renew(&mut self, newer: Self) {
+        *self = Self {
+            is_stored: self.is_stored || newer.is_stored,
+            stored_at: if self.is_stored {
+                self.stored_at
+            } else {
+                newer.stored_at
+            },
+            ..newer
+        };
+    }
+
+    pub fn has_groups(&self) -> bool {
+        !self.grants.groups.is_empty()
+    }
+
     pub fn is_stored(&self) -> bool {
         self.is_stored
     }
@@ -120,8 +155,11 @@ impl Login {
 
     /// May it use that virtual host at all?
     pub fn enters(&self, image: &Image, vhost: &str) -> bool {
-        let vhost = image.vhosts.get(vhost);
-        vhost.is_some_and(|vhost| self.trusted || vhost.permissions.contains_key(&*self.name))
+        image.vhosts.get(vhost).is_some_and(|found| {
+            self.trusted
+                || found.permissions.contains_key(&*self.name)
+                || self.grants.scopes.iter().any(|scope| scope.opens(vhost))
+        })
     }
 
     /// Whether the user or its delegation token has been deleted since the login. A new password revokes nothing.
@@ -133,6 +171,11 @@ impl Login {
                 .get(id)
                 .is_none_or(|token| token.expiry_ms < wall_ms())
         {
+            return true;
+        }
+        // A broker that was behind may see the deletion and a new user of the same name at once.
+        let created_at = image.security.created_at.get(&*self.name);
+        if self.is_stored && created_at.is_some_and(|index| *index > self.stored_at) {
             return true;
         }
         match image.users.get(&*self.name) {

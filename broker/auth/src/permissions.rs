@@ -1,12 +1,14 @@
 //! The ACL checks of one client. Kafka and AMQP both check topics here, so both get the same decision.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use api::admin::java_address;
 use machine::access::acl::{Operation, Operations, ResourceType, Subject};
 use machine::metadata::image::Image;
 use machine::metadata::security::principal_of;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 
 use super::audit::{Event, PendingChange};
 use super::decision::{self, Request};
@@ -20,28 +22,47 @@ pub struct Permissions {
     pub origin: Origin,
     user: String,
     principal: String,
+    /// `Group:NAME` for each group of the newest token.
+    groups: RwLock<Arc<[String]>>,
     host: String,
     /// False without an authorizer, on an exempt listener, and for a super user.
-    is_restricted: bool,
+    is_restricted: AtomicBool,
     is_allowed_without_acl: bool,
     reported: Mutex<Vec<u64>>,
 }
 
 impl Permissions {
     pub fn new(security: &Security, origin: Origin, login: &Login) -> Self {
-        let principal = principal_of(&login.name);
         let acls = security.acls();
-        Self {
+        let permissions = Self {
             security: security.clone(),
             user: login.name.clone(),
             host: java_address(origin.address.ip()),
-            is_restricted: origin.listener.checks_acls
-                && acls.is_some_and(|acls| !acls.super_users.contains(&principal)),
+            groups: RwLock::default(),
+            is_restricted: AtomicBool::new(true),
             is_allowed_without_acl: acls.is_some_and(|acls| acls.is_allowed_without_acl),
-            principal,
+            principal: principal_of(&login.name),
             origin,
             reported: Mutex::default(),
-        }
+        };
+        permissions.renew(login);
+        permissions
+    }
+
+    /// Takes the groups of the same user's newer token.
+    pub fn renew(&self, login: &Login) {
+        *self.groups.write() = login.grants.groups.clone();
+        let is_restricted = self.origin.listener.checks_acls && !self.is_above_acls();
+        self.is_restricted.store(is_restricted, Ordering::Relaxed);
+    }
+
+    /// True without an authorizer, and for a super user.
+    fn is_above_acls(&self) -> bool {
+        let groups = self.groups.read();
+        let is_own = |named: &String| *named == self.principal || groups.contains(named);
+        self.security
+            .acls()
+            .is_none_or(|acls| acls.super_users.iter().any(is_own))
     }
 
     pub fn principal(&self) -> &str {
@@ -51,7 +72,7 @@ impl Permissions {
     /// False if every check passes.
     #[inline]
     pub fn is_restricted(&self) -> bool {
-        self.is_restricted
+        self.is_restricted.load(Ordering::Relaxed)
     }
 
     /// For a client of Kafka or the registry. Without ACLs it may do everything, as in Kafka. A denial is not reported.
@@ -73,18 +94,22 @@ impl Permissions {
 
     /// The operations that the ACLs allow.
     pub fn allowed(&self, image: &Image, resource: ResourceType, name: &str) -> Operations {
-        if !self.is_restricted {
+        if !self.is_restricted() {
             return Operations::ALL;
         }
-        image.security.acls.allowed(self.subject(), resource, name)
+        image
+            .security
+            .acls
+            .allowed(self.subject(&self.groups.read()), resource, name)
     }
 
     pub fn allows_any(&self, image: &Image, operation: Operation, resource: ResourceType) -> bool {
-        !self.is_restricted
-            || image
-                .security
-                .acls
-                .allows_any(self.subject(), resource, operation)
+        !self.is_restricted()
+            || image.security.acls.allows_any(
+                self.subject(&self.groups.read()),
+                resource,
+                operation,
+            )
     }
 
     /// For something that the client has asked for: a denial is reported.
@@ -139,15 +164,11 @@ impl Permissions {
         resource: ResourceType,
         name: &str,
     ) -> bool {
-        let is_free = self
-            .security
-            .acls()
-            .is_none_or(|acls| acls.super_users.contains(&self.principal));
-        let is_allowed = is_free
+        let is_allowed = self.is_above_acls()
             || image
                 .security
                 .acls
-                .allowed(self.subject(), resource, name)
+                .allowed(self.subject(&self.groups.read()), resource, name)
                 .contains(operation);
         if !is_allowed {
             self.report_denial(&format!("{operation:?}"), &format!("{resource:?}:{name}"));
@@ -155,9 +176,10 @@ impl Permissions {
         is_allowed
     }
 
-    fn subject(&self) -> Subject<'_> {
+    fn subject<'a>(&'a self, groups: &'a [String]) -> Subject<'a> {
         Subject {
             principal: &self.principal,
+            groups,
             address: self.origin.address.ip(),
             host: &self.host,
             is_allowed_without_acl: self.is_allowed_without_acl,

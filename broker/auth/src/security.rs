@@ -6,6 +6,8 @@ mod handshake;
 mod header;
 mod password;
 mod session;
+mod sign_on;
+mod token_session;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,7 +31,8 @@ use super::throttle::Throttle;
 use super::{Listeners, Login, Logins, Origin, Proof, UsersError};
 
 pub use header::Unauthenticated;
-pub use session::{SessionLogin, SessionRefused, SessionToken};
+pub(crate) use session::random_text;
+pub use session::{Resumed, SessionCookies, SessionLogin, SessionRefused, SessionToken};
 
 /// Least delay of a failed login by AMQP or HTTP.
 const FAILURE_DELAY_MIN: Duration = Duration::from_millis(200);
@@ -55,6 +58,8 @@ struct Inner {
     handshake_lines: Mutex<handshake::Lines>,
     derivations: password::Derivations,
     local_sessions: Mutex<Sessions>,
+    /// `None` unless the console logs in by OpenID Connect.
+    sign_on: Option<Arc<sign_on::SignOn>>,
     changes: watch::Receiver<()>,
 }
 
@@ -110,6 +115,7 @@ impl Security {
             handshake_lines: Mutex::default(),
             derivations: password::Derivations::default(),
             local_sessions: Mutex::default(),
+            sign_on: settings.console_client.clone().map(sign_on::SignOn::new),
             changes,
         })))
     }
@@ -137,6 +143,12 @@ impl Security {
 
     pub fn has_authorizer(&self) -> bool {
         self.0.acls.is_some()
+    }
+
+    /// `super.users`, and `allow.everyone.if.no.acl.found`. `None` without an authorizer.
+    pub fn acl_exceptions(&self) -> Option<(&[String], bool)> {
+        self.acls()
+            .map(|acls| (&acls.super_users[..], acls.is_allowed_without_acl))
     }
 
     pub(crate) fn acls(&self) -> Option<&AclSettings> {
@@ -189,25 +201,32 @@ impl Security {
         acting_as: Option<&str>,
     ) -> Option<Login> {
         let began = Instant::now();
-        let verified = match &origin.listener.provider {
-            Some(provider) => provider
-                .verify(token)
-                .await
-                .map_err(|rejected| rejected.to_string()),
-            None => Err("the listener takes no tokens".to_owned()),
-        };
+        let verified = self.verify_token(origin, token).await;
         let login = match &verified {
             Err(reason) => Err(reason.as_str()),
-            Ok(token) if acting_as.is_some_and(|name| name != token.user) => {
+            Ok(login) if acting_as.is_some_and(|name| name != login.name) => {
                 Err("the client asks to act as another user")
             }
-            Ok(token) => {
-                let login = Login::of(&self.image(), &token.user, Proof::Token);
-                Ok(login.until(token.valid_until_s.saturating_mul(1_000)))
-            }
+            Ok(login) => Ok(login.clone()),
         };
         self.conclude(origin, "token", acting_as.unwrap_or_default(), began, login)
             .await
+    }
+
+    async fn verify_token(&self, origin: &Origin, token: &[u8]) -> Result<Login, String> {
+        let provider = origin
+            .listener
+            .provider
+            .as_ref()
+            .ok_or("the listener takes no tokens")?;
+        let token = provider
+            .verify(token)
+            .await
+            .map_err(|why| why.to_string())?;
+        let grants = provider.settings.grants.read(&token.claims);
+        Ok(Login::of(&self.image(), &token.user, Proof::Token)
+            .with_grants(grants.map_err(|why| why.to_string())?)
+            .until(token.valid_until_s.saturating_mul(1_000)))
     }
 
     /// Records the outcome. A failure returns after a delay that counts from `began`, which hides how long the check took.

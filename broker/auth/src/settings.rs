@@ -5,6 +5,7 @@ mod keys;
 mod listener;
 #[cfg(test)]
 mod tests;
+mod tokens;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use machine::metadata::image::Listener as Kind;
 
 use keys::{Keys, refused};
 pub(crate) use listener::{ListenerSettings, OAuth};
+pub(crate) use tokens::ConsoleClient;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
@@ -25,6 +27,7 @@ pub struct Settings {
     pub(crate) acls: Option<AclSettings>,
     pub(crate) token_secret: Option<TokenSecret>,
     pub(crate) audit_log: Option<String>,
+    pub(crate) console_client: Option<ConsoleClient>,
     pub admin_plaintext: AdminPlaintext,
     pub requires_peer_tls: bool,
     pub limits: Limits,
@@ -77,7 +80,13 @@ impl Settings {
             }
         }
         // After another problem, a key may be unread only because its listener was given up.
+        let mut console_client = None;
         if problems.is_empty() {
+            problems.extend(tokens::check_used(&keys, &listeners).err());
+            match ConsoleClient::read(&keys, &listeners) {
+                Ok(client) => console_client = client,
+                Err(problem) => problems.push(problem),
+            }
             check_between_brokers(config, &keys, problems);
             check_names(config, problems);
             check_all_obeyed(config, &keys, problems);
@@ -91,6 +100,7 @@ impl Settings {
         Self {
             listeners,
             acls,
+            console_client,
             token_secret: token_file.or(token_key),
             audit_log: keys.get("millrace.audit.log").map(str::to_owned),
             admin_plaintext: match keys.get("millrace.admin.plaintext") {

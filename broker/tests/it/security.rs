@@ -2,6 +2,7 @@
 
 mod amqp_methods;
 mod flood;
+mod groups;
 mod http_routes;
 mod identity;
 mod open_listeners;

@@ -11,6 +11,10 @@ use crate::duration::Duration;
 const NAME: &str = r"^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$";
 /// Text without spaces at its ends that stays one value of a properties file.
 const VALUE: &str = r"^[^\s\\]([^\r\n\\]*[^\s\\])?$";
+/// One item of a list in a properties file.
+const ITEM: &str = r"^[^\s,\\]+$";
+/// A tag, or a permission with two or three patterns.
+const SCOPE: &str = r"^(tag:[^\s;=\\]+|(configure|write|read):[^\s;=/\\]*(/[^\s;=/\\]*){1,2})$";
 
 /// TLS, logins and ACLs for all clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
@@ -99,6 +103,68 @@ pub struct OAuth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub ca_secret_name: Option<String>,
+    /// Scopes with this prefix, such as "rabbitmq.", are permissions and tags, as in RabbitMQ. Absent:
+    /// scopes grant nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 255), pattern(r"^[^\s\\]*$"))]
+    pub scope_prefix: Option<String>,
+    /// Claims that hold scopes beside the claim scope.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(max = 255), pattern(ITEM)))]
+    pub scope_claims: Vec<String>,
+    /// The claim that lists the user's groups. ACLs name them as Group:NAME.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 255), pattern(VALUE))]
+    pub groups_claim: Option<String>,
+    /// The tags and permissions that the members of groups have. Needs groupsClaim.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub groups: Vec<OAuthGroup>,
+    /// Lets users log in to the console at the issuer, by OpenID Connect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<OAuthConsole>,
+}
+
+/// A group of the identity provider.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
+pub struct OAuthGroup {
+    /// As the token has it.
+    #[schemars(length(max = 255), pattern(r"^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$"))]
+    pub name: String,
+    /// Scopes without a prefix, such as tag:monitoring or read:VHOST/NAME.
+    #[schemars(length(min = 1, max = 64), inner(length(max = 255), pattern(SCOPE)))]
+    pub scopes: Vec<String>,
+}
+
+/// The console as a client of the identity provider.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, KubeSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OAuthConsole {
+    /// The client's id at the provider.
+    #[schemars(length(max = 255), pattern(VALUE))]
+    pub client_id: String,
+    /// Secret of this namespace with the key client-secret. Absent: the console is a public client.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 253))]
+    pub client_secret_name: Option<String>,
+    /// Scopes that the console asks for beside openid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(max = 255), pattern(ITEM)))]
+    pub scopes: Vec<String>,
+    /// The console's address in a browser. Absent: /console/ at the request's host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024), pattern(r"^https?://[^\s?#\\]+$"))]
+    pub url: Option<String>,
+}
+
+impl OAuth {
+    /// The key of the Secret that `console.clientSecretName` names.
+    pub const CLIENT_SECRET_KEY: &str = "client-secret";
+
+    #[must_use]
+    pub fn client_secret_name(&self) -> Option<&str> {
+        self.console.as_ref()?.client_secret_name.as_deref()
+    }
 }
 
 /// Login by client certificate.

@@ -117,6 +117,10 @@ enum Verb {
     /// Do what rabbitmqctl does, through the management API
     #[command(name = "amqpctl")]
     AmqpCtl(verb::amqpctl::Args),
+    /// Log in at an OpenID Connect provider, and keep the login for the other verbs
+    Login(verb::login::Args),
+    /// End the login of `millrace login`
+    Logout(verb::login::Place),
     /// Keep the addresses and logins of clusters by name
     Profile(verb::profile::Args),
     /// Print the completion script of a shell
@@ -172,6 +176,8 @@ fn dispatch(args: Args) -> anyhow::Result<()> {
         Verb::Quota(args) => runtime::one_thread(verb::quota::run(args)),
         Verb::AmqpUser(args) => verb::amqp_user::run(&args),
         Verb::AmqpCtl(args) => runtime::one_thread(verb::amqpctl::run(args)),
+        Verb::Login(args) => runtime::one_thread(verb::login::run(args)),
+        Verb::Logout(place) => runtime::one_thread(verb::login::log_out(place)),
         Verb::Profile(args) => runtime::one_thread(verb::profile::run(args)),
         Verb::Completion(args) => verb::completion::run(&args, shell::command::<Args>()),
     }

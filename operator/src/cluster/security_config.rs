@@ -1,7 +1,9 @@
 //! The brokers' keys for TLS, logins and ACLs, and the keys that `spec.config` may not have beside them. Pure.
 
 use api::config::protection;
-use crds::broker_cluster::{Access, BrokerClusterSpec, Mechanism, Protocol, Routing, Security};
+use crds::broker_cluster::{
+    Access, BrokerClusterSpec, Mechanism, OAuth, Protocol, Routing, Security,
+};
 
 use super::certificates::file;
 use super::listeners::{self, Listener};
@@ -76,6 +78,8 @@ pub(super) fn of(spec: &BrokerClusterSpec) -> Properties {
         let (jwks_ca, token_key) = (file::path(file::JWKS_CA), file::path(file::TOKEN_KEY));
         keys.0
             .extend(logins_and_acls(security, &jwks_ca, &token_key));
+        keys.0
+            .extend(token_claims(security, &file::path(file::CLIENT_SECRET)));
         let kept = (listeners.iter()).filter(|l| !l.has_tls() && security.keeps_plain_listeners());
         keys.list(EXEMPT, kept.map(|listener| listener.name.clone()));
         keys.set(AUDIT_LOG, "stdout");
@@ -94,6 +98,16 @@ pub(crate) fn logins_and_acls(security: &Security, jwks_ca: &str, token_key: &st
     let mut keys = Keys::default();
     keys.logins(security, jwks_ca, token_key);
     keys.acls(security);
+    keys.0
+}
+
+/// The keys for scopes, groups and the console's login. `client_secret` is a path.
+pub(crate) fn token_claims(security: &Security, client_secret: &str) -> Properties {
+    let mut keys = Keys::default();
+    if let Some(oauth) = &security.oauth {
+        keys.grants(oauth);
+        keys.console_client(oauth, client_secret);
+    }
     keys.0
 }
 
@@ -139,6 +153,13 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
             message,
         });
     }
+    if let Some(message) = unusable_oauth(spec) {
+        return Err(Refusal {
+            field: "security",
+            reason: "InvalidSecurity",
+            message: message.to_owned(),
+        });
+    }
     let has_no_scram = |s: &Security| s.mechanisms.iter().all(|m| *m == Mechanism::Plain);
     if (spec.security.iter()).any(|s| s.delegation_tokens && has_no_scram(s)) {
         return Err(Refusal {
@@ -148,6 +169,22 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
         });
     }
     Ok(())
+}
+
+/// The brokers would not start with these fields.
+fn unusable_oauth(spec: &BrokerClusterSpec) -> Option<&'static str> {
+    let oauth = spec.security.as_ref()?.oauth.as_ref()?;
+    let secure = ["https://", "http://localhost:", "http://127.0.0.1:"];
+    if !oauth.groups.is_empty() && oauth.groups_claim.is_none() {
+        Some("oauth.groups needs the claim that lists a user's groups: set oauth.groupsClaim")
+    } else if !oauth.scope_claims.is_empty() && oauth.scope_prefix.is_none() {
+        Some("oauth.scopeClaims has no effect alone: set oauth.scopePrefix")
+    } else if oauth.console.is_some() && !secure.iter().any(|start| oauth.issuer.starts_with(start))
+    {
+        Some("oauth.console logs in at oauth.issuer: make that the provider's https address")
+    } else {
+        None
+    }
 }
 
 /// A broker with TLS does not start with a TLS or SASL key for a listener that it lacks.
@@ -241,6 +278,43 @@ impl Keys {
         }
         if security.delegation_tokens {
             self.set(TOKEN_FILE, token_key);
+        }
+    }
+
+    fn grants(&mut self, oauth: &OAuth) {
+        if let Some(prefix) = &oauth.scope_prefix {
+            let prefix = if prefix.is_empty() { "''" } else { prefix };
+            self.set("millrace.oauthbearer.scope.prefix", prefix);
+        }
+        self.list(
+            "millrace.oauthbearer.scope.claims",
+            oauth.scope_claims.iter().cloned(),
+        );
+        self.list(
+            "millrace.oauthbearer.groups.claim",
+            oauth.groups_claim.iter().cloned(),
+        );
+        let groups = oauth.groups.iter();
+        let groups: Vec<String> = groups
+            .map(|group| format!("{}={}", group.name, group.scopes.join(" ")))
+            .collect();
+        if !groups.is_empty() {
+            self.set("millrace.oauthbearer.group.scopes", &groups.join(";"));
+        }
+    }
+
+    fn console_client(&mut self, oauth: &OAuth, client_secret: &str) {
+        let Some(console) = &oauth.console else {
+            return;
+        };
+        self.set("millrace.console.oidc.client.id", &console.client_id);
+        self.list(
+            "millrace.console.oidc.scopes",
+            console.scopes.iter().cloned(),
+        );
+        self.list("millrace.console.oidc.url", console.url.iter().cloned());
+        if console.client_secret_name.is_some() {
+            self.set("millrace.console.oidc.client.secret.file", client_secret);
         }
     }
 

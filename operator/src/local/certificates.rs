@@ -61,6 +61,9 @@ pub(super) fn prepare(
     if let Some(pem) = &settings.jwks_ca {
         dir.write(security::JWKS_CA, pem)?;
     }
+    if let Some(secret) = &settings.client_secret {
+        dir.write(security::CLIENT_SECRET, secret.expose())?;
+    }
     if settings.spec.delegation_tokens && dir.read(security::TOKEN_KEY)?.is_none() {
         dir.write(security::TOKEN_KEY, credentials::generate().expose())?;
     }

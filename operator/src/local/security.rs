@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use api::secret::Secret;
 use crds::argument::Argument;
 use crds::broker_cluster::{ClientCertificates, Mechanism, Security, TlsPorts};
 
 use super::layout::Layout;
-use crate::cluster::security_config::{COMMON_NAME, DEFAULTS, INTERNAL_SUITES, logins_and_acls};
+use crate::cluster::security_config::{
+    COMMON_NAME, DEFAULTS, INTERNAL_SUITES, logins_and_acls, token_claims,
+};
 
 #[cfg(test)]
 mod tests;
@@ -21,6 +24,7 @@ pub(super) const CA: &str = "ca.crt";
 pub(super) const KEYSTORE: &str = "broker.pem";
 pub(super) const CLIENT_CAS: &str = "client-cas.crt";
 pub(super) const JWKS_CA: &str = "jwks-ca.crt";
+pub(super) const CLIENT_SECRET: &str = "oidc-client.secret";
 pub(super) const TOKEN_KEY: &str = "delegation-token.key";
 
 #[derive(Clone, Debug)]
@@ -30,6 +34,8 @@ pub struct Settings {
     pub(super) client_ca: Option<String>,
     /// PEM text of the Secret that `oauth.caSecretName` names.
     pub(super) jwks_ca: Option<String>,
+    /// From the Secret that `oauth.console.clientSecretName` names.
+    pub(super) client_secret: Option<Secret>,
     /// False if the manifests have a user with the name of the [`ADMINISTRATOR`].
     pub(super) generates_administrator: bool,
 }
@@ -55,6 +61,7 @@ impl Settings {
             spec: spec.cloned().unwrap_or_else(all),
             client_ca: None,
             jwks_ca: None,
+            client_secret: None,
             generates_administrator: true,
         }
     }
@@ -119,6 +126,7 @@ impl Settings {
             spec.super_users.push(ADMINISTRATOR.to_owned());
         }
         let mut shared = logins_and_acls(&spec, &file(JWKS_CA), &file(TOKEN_KEY));
+        shared.extend(token_claims(&spec, &file(CLIENT_SECRET)));
         if let Some((own, configured)) = shared.get_mut(SUPER_USERS).zip(config.get(SUPER_USERS)) {
             *own += &format!(";{configured}");
         }

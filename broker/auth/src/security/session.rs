@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use api::secret::Secret;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use broker_metadata::Unavailable;
@@ -18,19 +19,33 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, timeout};
 
-use super::Security;
+use super::{Security, token_session};
 use crate::audit::Event;
+use crate::oidc::{self, Tokens};
 use crate::password::valid_previous;
 use crate::users::is_password;
 use crate::{Login, Origin, Proof, Users, scram};
 
-const LIFETIME: Duration = Duration::from_secs(8 * 3_600);
+pub(super) const LIFETIME: Duration = Duration::from_secs(8 * 3_600);
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The tags that open the management API.
 const TAGS: [&str; 4] = ["management", "policymaker", "monitoring", "administrator"];
 
 /// The value of the cookie.
 pub struct SessionToken(pub String);
+
+/// The values that a browser keeps for a new session.
+pub struct SessionCookies {
+    pub token: SessionToken,
+    /// The provider's tokens, encrypted. Empty after a login by password.
+    pub sealed: String,
+}
+
+pub struct Resumed {
+    pub login: Login,
+    /// Replaces the browser's [`SessionCookies::sealed`].
+    pub renewed: Option<String>,
+}
 
 /// An extension of a request that the console makes inside the broker. It takes the place of a credential.
 #[derive(Clone, Debug)]
@@ -39,7 +54,7 @@ pub struct SessionLogin {
     pub login: Login,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SessionRefused {
     #[error("the user name or the password is wrong")]
     Password,
@@ -47,6 +62,17 @@ pub enum SessionRefused {
     Tags,
     #[error("the operating system gave no random numbers")]
     Random,
+    #[error(
+        "the broker refuses the provider's token: {0}; compare the provider's settings with the keys sasl.oauthbearer.*"
+    )]
+    Token(String),
+    #[error(
+        "the provider's tokens have more than {} bytes; put fewer groups or scopes into them",
+        token_session::BYTES_MAX
+    )]
+    TooLarge,
+    #[error(transparent)]
+    Provider(#[from] oidc::Error),
 }
 
 impl SessionToken {
@@ -91,7 +117,7 @@ impl SessionToken {
         Some(self.sign(&format!("user {} {credentials}", origin.listener.name)))
     }
 
-    fn sign(&self, text: &str) -> String {
+    pub(super) fn sign(&self, text: &str) -> String {
         URL_SAFE_NO_PAD.encode(scram::sign(
             Mechanism::Sha256,
             self.0.as_bytes(),
@@ -108,36 +134,58 @@ impl Security {
         origin: &Origin,
         user: &str,
         password: &[u8],
-    ) -> Result<SessionToken, SessionRefused> {
+    ) -> Result<SessionCookies, SessionRefused> {
         // Read before the check, so that a password that changes meanwhile voids the session.
         let (file, image) = (self.0.logins.users().await, self.image());
         let login = self
             .log_in_by_password(origin, user, password)
             .await
             .ok_or(SessionRefused::Password)?;
-        if !TAGS.iter().any(|tag| login.has_tag(tag)) {
-            self.audit(
-                origin,
-                &login.name,
-                Event::Denied {
-                    operation: "POST",
-                    resource: "/console/login",
-                },
-            );
-            return Err(SessionRefused::Tags);
+        // Only the token itself can give its groups and scopes again.
+        if !login.grants.is_empty() {
+            let tokens = Tokens {
+                bearer: Secret::new(String::from_utf8_lossy(password)),
+                refresh: None,
+                renew_at_s: i64::MAX,
+            };
+            return self.open_token_session(origin, &login, &tokens).await;
         }
-        let mut random = [0; 32];
-        SystemRandom::new()
-            .fill(&mut random)
-            .map_err(|_| SessionRefused::Random)?;
-        let token = SessionToken(URL_SAFE_NO_PAD.encode(random));
+        self.check_tags(origin, &login)?;
+        let fingerprint =
+            |token: &SessionToken| token.fingerprint(origin, &image, &file, &login.name);
+        let expiry_ms = expiry_ms(&image, &login, password);
+        Ok(SessionCookies {
+            token: self
+                .store_session(origin, &login, expiry_ms, fingerprint)
+                .await?,
+            sealed: String::new(),
+        })
+    }
+
+    pub(super) fn check_tags(&self, origin: &Origin, login: &Login) -> Result<(), SessionRefused> {
+        if opens_console(login) {
+            return Ok(());
+        }
+        let denied = Event::Denied {
+            operation: "POST",
+            resource: "/console/login",
+        };
+        self.audit(origin, &login.name, denied);
+        Err(SessionRefused::Tags)
+    }
+
+    pub(super) async fn store_session(
+        &self,
+        origin: &Origin,
+        login: &Login,
+        expiry_ms: i64,
+        fingerprint: impl Fn(&SessionToken) -> Option<String>,
+    ) -> Result<SessionToken, SessionRefused> {
+        let (image, token) = (self.image(), SessionToken(random_text()?));
         let session = Session {
             user: login.name.as_str().into(),
-            fingerprint: token
-                .fingerprint(origin, &image, &file, &login.name)
-                .ok_or(SessionRefused::Password)?
-                .into(),
-            expiry_ms: expiry_ms(&image, &login, password),
+            fingerprint: fingerprint(&token).ok_or(SessionRefused::Password)?.into(),
+            expiry_ms,
         };
         let request = Request::OpenSession {
             digest: token.digest(),
@@ -154,10 +202,7 @@ impl Security {
             count_eviction(&self.0.local_sessions.lock());
             // The request may still be committed. Another token keeps it from reviving this session after its logout.
             let local = SessionToken(token.sign("local"));
-            let fingerprint = local
-                .fingerprint(origin, &image, &file, &login.name)
-                .unwrap_or_default()
-                .into();
+            let fingerprint = fingerprint(&local).unwrap_or_default().into();
             self.0.local_sessions.lock().open(
                 local.digest(),
                 Session {
@@ -179,18 +224,54 @@ impl Security {
     }
 
     /// The login of a session that has not expired, and whose user has not changed.
-    pub async fn resume_session(&self, origin: &Origin, token: &SessionToken) -> Option<Login> {
-        let (image, digest) = (self.image(), token.digest());
-        let stored = image.security.sessions.get(&digest, wall_ms()).cloned();
-        let Session {
-            user, fingerprint, ..
-        } = stored.or_else(|| {
+    ///
+    /// # Errors
+    /// The session's token has expired, and the provider cannot renew it at present.
+    pub async fn resume_session(
+        &self,
+        origin: &Origin,
+        token: &SessionToken,
+        sealed: &str,
+    ) -> Result<Option<Resumed>, SessionRefused> {
+        let digest = token.digest();
+        let stored = self
+            .image()
+            .security
+            .sessions
+            .get(&digest, wall_ms())
+            .cloned();
+        let local = || {
             self.0
                 .local_sessions
                 .lock()
                 .get(&digest, wall_ms())
                 .cloned()
-        })?;
+        };
+        let Some(session) = stored.or_else(local) else {
+            return Ok(None);
+        };
+        if session.fingerprint.starts_with(token_session::MARK) {
+            return Box::pin(self.resume_token_session(origin, token, &session, sealed)).await;
+        }
+        let login = self.resume_password_session(origin, token, session).await;
+        Ok(login.map(|login| Resumed {
+            login,
+            renewed: None,
+        }))
+    }
+
+    async fn resume_password_session(
+        &self,
+        origin: &Origin,
+        token: &SessionToken,
+        session: Session,
+    ) -> Option<Login> {
+        let (
+            image,
+            Session {
+                user, fingerprint, ..
+            },
+        ) = (self.image(), session);
         let file = self.0.logins.users().await;
         if *token.fingerprint(origin, &image, &file, &user)? != *fingerprint
             || !self.admits_from(&file, &user, origin)
@@ -231,6 +312,21 @@ impl Security {
         metadata.await_others().await;
         Ok(())
     }
+}
+
+pub(super) fn opens_console(login: &Login) -> bool {
+    TAGS.iter().any(|tag| login.has_tag(tag))
+}
+
+/// 256 bits.
+pub(crate) fn random_text() -> Result<String, SessionRefused> {
+    Ok(URL_SAFE_NO_PAD.encode(random::<32>()?))
+}
+
+pub(super) fn random<const BYTES: usize>() -> Result<[u8; BYTES], SessionRefused> {
+    let mut random = [0; BYTES];
+    let filled = SystemRandom::new().fill(&mut random);
+    filled.map(|()| random).map_err(|_| SessionRefused::Random)
 }
 
 /// A session does not outlive the access token or the rotated password that opened it.

@@ -11,8 +11,9 @@ use broker_net::Proxies;
 use broker_net::tls::{self, ClientAuth, Source};
 use machine::metadata::image::Listener as Kind;
 
-use super::jaas;
 use super::keys::{Keys, Scoped, items, refused};
+use super::{jaas, tokens};
+use crate::grants::GrantSettings;
 use crate::jwt::Expected;
 use crate::principal::Rules;
 use crate::sasl::Mechanism;
@@ -40,6 +41,7 @@ pub(crate) struct OAuth {
     pub(crate) truststore: Option<PathBuf>,
     pub(crate) refresh: Duration,
     pub(crate) expected: Expected,
+    pub(crate) grants: GrantSettings,
 }
 
 impl ListenerSettings {
@@ -76,7 +78,7 @@ impl ListenerSettings {
             Kind::Peer => false,
         };
         let oauth = if takes_tokens {
-            oauth(own.for_mechanism("oauthbearer"))?
+            oauth(keys, own.for_mechanism("oauthbearer"))?
         } else {
             None
         };
@@ -180,7 +182,7 @@ fn jaas_users(own: Scoped<'_>, mechanisms: &[Mechanism]) -> Result<Vec<(String, 
     Ok(users)
 }
 
-fn oauth(own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
+fn oauth(keys: &Keys<'_>, own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
     let key = "sasl.oauthbearer.jwks.endpoint.url";
     let Some(url) = own.get(key) else {
         return Ok(None);
@@ -239,6 +241,7 @@ fn oauth(own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
                 .to_owned(),
             skew_s: number("sasl.oauthbearer.clock.skew.seconds", 30).into(),
         },
+        grants: tokens::grants(keys)?,
     }))
 }
 

@@ -237,3 +237,42 @@ fn super_users_may_be_escaped_as_java_writes_them() {
     .unwrap();
     assert_eq!(settings.acls.unwrap().super_users, ["User:CN=admin"]);
 }
+
+#[test]
+fn a_key_for_scopes_groups_or_the_console_is_obeyed_or_refused() {
+    let tokens = "sasl.oauthbearer.jwks.endpoint.url=https://id/keys|sasl.oauthbearer.expected.audience=a|sasl.oauthbearer.expected.issuer";
+    let groups =
+        format!("{tokens}=i|millrace.oauthbearer.groups.claim=g|millrace.oauthbearer.group.scopes");
+    let client = "millrace.console.oidc.client.id=c";
+    for (listeners, more, expected) in [
+        (
+            "AMQP",
+            "millrace.oauthbearer.groups.claim=g".into(),
+            "no listener takes tokens",
+        ),
+        (
+            "AMQP",
+            format!("{tokens}=i|millrace.oauthbearer.group.scopes=a=tag:b"),
+            "set millrace.oauthbearer.groups.claim",
+        ),
+        ("AMQP", format!("{groups}=ops"), "names no group"),
+        ("AMQP", format!("{groups}=ops=administrator"), "is no scope"),
+        (
+            "MANAGEMENT",
+            format!("{tokens}=http://id|{client}"),
+            "the provider's https address",
+        ),
+        (
+            "MANAGEMENT",
+            format!("{tokens}=https://id|{client}|millrace.console.oidc.url=console"),
+            "write an address",
+        ),
+    ] {
+        let problem = read(listeners, &more).err().unwrap_or_default();
+        assert!(problem.contains(expected), "{more}: {problem}");
+    }
+    let settings = read("AMQP", &format!("{groups}=cn=a b,o=c=tag:x read:*/q;")).unwrap();
+    let oauth = settings.listeners.into_iter().find_map(|own| own.oauth);
+    let expected = ["tag:x", "read:*/q"].map(|scope| ("cn=a b,o=c".to_owned(), scope.to_owned()));
+    assert_eq!(oauth.unwrap().grants.group_scopes, expected);
+}

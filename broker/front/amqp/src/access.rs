@@ -6,8 +6,8 @@ mod topics;
 
 use std::sync::Arc;
 
-use broker_auth::{Login, Origin, Permissions};
-use machine::access::{Action, Rights};
+use broker_auth::{Login, Origin, Permissions, Rights};
+use machine::access::Action;
 use machine::metadata::image::{Exchange, ExchangeKind, Vhost};
 use machine::metadata::user::Granted;
 use parking_lot::Mutex;
@@ -46,7 +46,7 @@ impl<'a> Resource<'a> {
 
 /// The rights of one connection, looked up again when the virtual host has changed.
 pub(super) struct Access {
-    pub(super) login: Login,
+    login: Mutex<Arc<Login>>,
     pub(super) permissions: Permissions,
     known: Mutex<Option<Known>>,
     /// In the last other virtual host that owned a topic of this connection.
@@ -106,14 +106,26 @@ impl Access {
     pub(super) fn new(front: &Front, origin: Origin, login: Login) -> Self {
         Self {
             permissions: Permissions::new(&front.security, origin, &login),
-            login,
+            login: Mutex::new(Arc::new(login)),
             known: Mutex::new(None),
             elsewhere: Mutex::new(None),
         }
     }
 
+    pub(super) fn login(&self) -> Arc<Login> {
+        self.login.lock().clone()
+    }
+
+    /// Takes the scopes, the tags and the groups of the user's newer token.
+    pub(super) fn renew(&self, newer: Login) {
+        self.permissions.renew(&newer);
+        Arc::make_mut(&mut self.login.lock()).renew(newer);
+        *self.known.lock() = None;
+        *self.elsewhere.lock() = None;
+    }
+
     pub(super) fn may_publish_as(&self, user: &str) -> bool {
-        self.login.may_publish_as(user)
+        self.login.lock().may_publish_as(user)
     }
 
     /// Asks the rights that hold in `vhost` as it is now.
@@ -144,15 +156,15 @@ impl Access {
             .as_ref()
             .is_some_and(|known| Arc::ptr_eq(&known.vhost, vhost));
         if !is_newest {
-            let granted = vhost.granted(&self.login.name);
+            let login = self.login();
+            let granted = vhost.granted(&login.name);
             match &mut *known {
                 Some(known) if known.granted == granted => known.vhost = Arc::clone(vhost),
                 known => {
-                    let (user, trusted) = (&self.login.name, self.login.is_trusted());
                     *known = Some(Known {
                         name: name.into(),
                         vhost: Arc::clone(vhost),
-                        rights: Rights::new(user, name, &granted, trusted),
+                        rights: Rights::new(&login, name, &granted),
                         granted,
                     });
                 }

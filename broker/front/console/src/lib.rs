@@ -21,6 +21,7 @@ mod page;
 mod problem;
 mod server;
 mod session;
+mod sign_on;
 mod view;
 mod visit;
 

@@ -20,7 +20,7 @@ use crate::problem::{Problem, Result};
 use crate::session::{self, Browser};
 use crate::view::{Link, Page, Reply, layout};
 use crate::visit::Visit;
-use crate::{Parts, assets, page};
+use crate::{Parts, assets, page, sign_on};
 
 const PAGES_AT_ONCE: usize = 16;
 /// Forms that are in memory at once.
@@ -88,12 +88,20 @@ async fn answer(
     request: Request,
 ) -> Response {
     let browser = Browser::of(&console, listener, client, request.headers());
-    admit(console, browser, request)
+    let mut renewed = Vec::new();
+    let response = admit(console, browser, request, &mut renewed)
         .await
-        .unwrap_or_else(|problem| layout::alone(&Page::of_problem(problem)))
+        .unwrap_or_else(|problem| layout::alone(&Page::of_problem(problem)));
+    session::with_cookies(renewed, response)
 }
 
-async fn admit(console: Arc<Console>, browser: Browser, request: Request) -> Result<Response> {
+/// `renewed` gets the cookies of renewed tokens. The browser needs them also if the page fails.
+async fn admit(
+    console: Arc<Console>,
+    browser: Browser,
+    request: Request,
+    renewed: &mut Vec<String>,
+) -> Result<Response> {
     let (head, body) = request.into_parts();
     let (security, is_post) = (&console.parts.security, head.method == Method::POST);
     let path = head.uri.path().trim_start_matches("/console/");
@@ -111,16 +119,24 @@ async fn admit(console: Arc<Console>, browser: Browser, request: Request) -> Res
     if path == "login" {
         return session::log_in(&console, &browser, &query, is_post.then_some(body)).await;
     }
+    if path == sign_on::START && security.has_sign_on() {
+        return Ok(Box::pin(sign_on::start(&console, &browser, &query)).await);
+    }
+    if path == sign_on::CALLBACK && security.has_sign_on() {
+        let answer = head.uri.query().unwrap_or_default();
+        return Ok(Box::pin(sign_on::finish(&console, &browser, answer)).await);
+    }
     let route =
         page::find(path).ok_or_else(|| Problem::not_found("the console has no such page"))?;
     let login = match &browser.token {
         Some(token) => security
-            .resume_session(&browser.origin, token)
+            .resume_session(&browser.origin, token, &browser.sealed)
             .await
-            .map(|login| (token, login)),
+            .map_err(sign_on::problem)?
+            .map(|resumed| (token, resumed)),
         None => None,
     };
-    let Some((token, login)) = login else {
+    let Some((token, resumed)) = login else {
         if is_post && path != "logout" {
             return Err(Problem::forbidden(
                 "your session has ended, so nothing was changed. Go back and copy your input, then log in again",
@@ -129,6 +145,10 @@ async fn admit(console: Arc<Console>, browser: Browser, request: Request) -> Res
         let back = Link::to(route.path).with_all(&query);
         return Ok(redirect(&Link::to("login").with("next", back)));
     };
+    let login = resumed.login;
+    if let Some(sealed) = resumed.renewed.filter(|_| path != "logout") {
+        *renewed = browser.sealed_cookies(&sealed);
+    }
     browser.client.admit();
     let (mut form, mut _memory) = (None, None);
     if is_post {

@@ -4,24 +4,36 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::http::{HeaderMap, StatusCode, header};
-use axum::response::{IntoResponse as _, Response};
+use axum::response::{AppendHeaders, IntoResponse as _, Response};
 use broker_auth::{Listener, Origin, SessionRefused, SessionToken};
 use broker_net::http::Client;
 
 use crate::assets::short_hash;
 use crate::input::Input;
-use crate::page;
 use crate::problem::{Problem, Result};
 use crate::server::{Console, read_form, redirect};
-use crate::view::{Card, Field, Form, Link, Notice, Page, layout};
+use crate::view::{Card, Field, Form, Link, Notice, Page, Span, layout};
+use crate::{page, sign_on};
 
 /// An access token may be the password.
 const LOGIN_BYTES_MAX: usize = 32 << 10;
+/// Browsers drop a cookie of more than 4,096 bytes.
+const COOKIE_BYTES_MAX: usize = 3_800;
+/// The ends of the names of the cookies that hold the parts of the provider's encrypted tokens.
+const SEALED: [&str; 4] = ["-1", "-2", "-3", "-4"];
+const ATTEMPT: &str = "-login";
+const STRICT: &str = "SameSite=Strict";
 
 pub(crate) struct Browser {
     pub(crate) origin: Origin,
     pub(crate) client: Client,
     pub(crate) token: Option<SessionToken>,
+    /// The provider's tokens, encrypted.
+    pub(crate) sealed: String,
+    /// The login that it has begun at the provider.
+    pub(crate) attempt: Option<String>,
+    /// The scheme and the host by which it has asked.
+    pub(crate) site: String,
     pub(crate) is_same_origin: bool,
     /// The traffic crosses a network without TLS.
     pub(crate) is_exposed: bool,
@@ -42,17 +54,9 @@ impl Browser {
             "millrace-{}",
             short_hash([console.parts.config.cluster_id.as_bytes()])
         );
-        let token = headers.get_all(header::COOKIE).iter().find_map(|line| {
-            let line = String::from_utf8_lossy(line.as_bytes());
-            line.split(';').find_map(|pair| {
-                Some(
-                    pair.trim()
-                        .strip_prefix(&cookie_name)?
-                        .strip_prefix('=')?
-                        .to_owned(),
-                )
-            })
-        });
+        let value = |suffix: &str| cookie(headers, &format!("{cookie_name}{suffix}"));
+        let (token, attempt) = (value(""), value(ATTEMPT));
+        let sealed = SEALED.into_iter().map_while(value).collect();
         let sender = text("origin").and_then(|origin| origin.split_once("://"));
         let has_tls = client.is_tls
             || text("x-forwarded-proto") == Some("https")
@@ -63,6 +67,13 @@ impl Browser {
                 address: client.address,
             },
             token: token.map(SessionToken),
+            sealed,
+            attempt,
+            site: format!(
+                "{}://{}",
+                if has_tls { "https" } else { "http" },
+                text("host").unwrap_or_default()
+            ),
             // The browser's own verdict also holds behind a proxy that rewrites the host.
             is_same_origin: sender.is_some_and(|(_, host)| match text("sec-fetch-site") {
                 Some(site) => site == "same-origin",
@@ -75,16 +86,65 @@ impl Browser {
         }
     }
 
-    /// Without a `Path`, the browser limits the cookie to the console's folder, under any prefix of a proxy.
-    fn set_cookie(&self, value: &str, response: Response) -> Response {
-        let secure = if self.has_tls { "; Secure" } else { "" };
-        let end = if value.is_empty() { "; Max-Age=0" } else { "" };
-        let cookie = format!(
-            "{}={value}; HttpOnly; SameSite=Strict{secure}{end}",
-            self.cookie_name
-        );
-        ([(header::SET_COOKIE, cookie)], response).into_response()
+    /// Empty values remove the cookies.
+    pub(crate) fn session_cookies(&self, token: &str, sealed: &str) -> Vec<String> {
+        let mut cookies = self.sealed_cookies(sealed);
+        cookies.insert(0, self.cookie("", token, STRICT));
+        cookies
     }
+
+    pub(crate) fn sealed_cookies(&self, sealed: &str) -> Vec<String> {
+        if sealed.is_empty() && self.sealed.is_empty() {
+            return Vec::new();
+        }
+        let mut parts = sealed
+            .as_bytes()
+            .chunks(COOKIE_BYTES_MAX)
+            .map(String::from_utf8_lossy);
+        SEALED
+            .map(|suffix| self.cookie(suffix, &parts.next().unwrap_or_default(), STRICT))
+            .into()
+    }
+
+    /// The provider sends the browser back from another site, so this cookie cannot be strict.
+    pub(crate) fn attempt_cookie(&self, value: &str) -> String {
+        self.cookie(ATTEMPT, value, "SameSite=Lax; Max-Age=600")
+    }
+
+    /// Without a `Path`, the browser limits the cookie to the console's folder, under any prefix of a proxy.
+    fn cookie(&self, suffix: &str, value: &str, attributes: &str) -> String {
+        let secure = if self.has_tls { "; Secure" } else { "" };
+        let attributes = if value.is_empty() {
+            "SameSite=Strict; Max-Age=0"
+        } else {
+            attributes
+        };
+        format!(
+            "{}{suffix}={value}; HttpOnly; {attributes}{secure}",
+            self.cookie_name
+        )
+    }
+}
+
+fn cookie(headers: &HeaderMap, name: &str) -> Option<String> {
+    headers.get_all(header::COOKIE).iter().find_map(|line| {
+        let line = String::from_utf8_lossy(line.as_bytes());
+        line.split(';').find_map(|pair| {
+            Some(
+                pair.trim()
+                    .strip_prefix(name)?
+                    .strip_prefix('=')?
+                    .to_owned(),
+            )
+        })
+    })
+}
+
+pub(crate) fn with_cookies(cookies: Vec<String>, response: Response) -> Response {
+    let headers = cookies
+        .into_iter()
+        .map(|cookie| (header::SET_COOKIE, cookie));
+    (AppendHeaders(headers), response).into_response()
 }
 
 pub(crate) async fn log_in(
@@ -94,7 +154,7 @@ pub(crate) async fn log_in(
     body: Option<Body>,
 ) -> Result<Response> {
     let Some(body) = body else {
-        return Ok(layout::alone(&login_page(browser, query, "")));
+        return Ok(layout::alone(&login_page(console, browser, query, "")));
     };
     let form = read_form(body, LOGIN_BYTES_MAX).await?;
     let (user, password) = (form.text("user"), form.text("password").as_bytes());
@@ -104,7 +164,10 @@ pub(crate) async fn log_in(
         .open_session(&browser.origin, user, password)
         .await
     {
-        Ok(token) => Ok(browser.set_cookie(&token.0, redirect(&next(query)))),
+        Ok(opened) => Ok(with_cookies(
+            browser.session_cookies(&opened.token.0, &opened.sealed),
+            redirect(&next(query)),
+        )),
         Err(refused) => {
             tracing::warn!(from = %browser.origin.address.ip(), %user, "login to the console refused");
             let field = if refused == SessionRefused::Password {
@@ -117,7 +180,7 @@ pub(crate) async fn log_in(
                 ..Problem::invalid(field, refused.to_string())
             };
             Ok(layout::alone(
-                &login_page(browser, query, user).problem(problem),
+                &login_page(console, browser, query, user).problem(problem),
             ))
         }
     }
@@ -134,10 +197,10 @@ pub(crate) async fn log_out(
             "this browser is logged out, but the metadata quorum did not answer. A copy of the cookie may stay valid until it expires",
         ))),
     };
-    Ok(browser.set_cookie("", response))
+    Ok(with_cookies(browser.session_cookies("", ""), response))
 }
 
-fn login_page(browser: &Browser, query: &Input, user: &str) -> Page {
+pub(crate) fn login_page(console: &Console, browser: &Browser, query: &Input, user: &str) -> Page {
     let form = Form::login(Link::to("login").with_all(query))
         .field(
             Field::text("user", "User")
@@ -150,13 +213,16 @@ fn login_page(browser: &Browser, query: &Input, user: &str) -> Page {
                 .complete("current-password")
                 .wide(),
         );
-    Page::new("Log in")
-        .notices(browser.is_exposed.then(Notice::without_tls))
-        .card(Card::plain().add(form))
+    let mut page = Page::new("Log in").notices(browser.is_exposed.then(Notice::without_tls));
+    if console.parts.security.has_sign_on() {
+        let start = Link::to(sign_on::START).with("next", query.text("next"));
+        page = page.card(Card::plain().text(Span::primary("Log in with single sign-on", start)));
+    }
+    page.card(Card::plain().add(form))
 }
 
 /// Always a page of the console, whatever the parameter says.
-fn next(query: &Input) -> Link {
+pub(crate) fn next(query: &Input) -> Link {
     let next = query.text("next");
     let (path, query) = next.split_once('?').unwrap_or((next, ""));
     page::find(path).map_or_else(

@@ -74,6 +74,10 @@ async fn issue(
 ) -> Result<(DelegationToken, Vec<u8>), ErrorCode> {
     let (key, rights) = (key(call)?, call.rights());
     let requester = rights.session.permissions.principal();
+    // A delegation token has no groups, so it would lift the ACLs that deny one of them.
+    if owner == requester && rights.session.login.has_groups() {
+        return Err(ErrorCode::DelegationTokenRequestNotAllowed);
+    }
     if owner != requester && !rights.may_grant(Operation::CreateTokens, ResourceType::User, owner) {
         return Err(ErrorCode::DelegationTokenAuthorizationFailed);
     }

@@ -11,6 +11,8 @@ pub(in crate::cluster) const CA: &str = "ca.crt";
 /// The CAs of client certificates.
 pub(in crate::cluster) const CLIENTS_CA: &str = "clients-ca.crt";
 pub(in crate::cluster) const JWKS_CA: &str = "jwks-ca.crt";
+/// The console's secret at the identity provider.
+pub(in crate::cluster) const CLIENT_SECRET: &str = "oidc-client.secret";
 pub(in crate::cluster) const TOKEN_KEY: &str = "token.key";
 /// Name of the certificate of the PEER and ADMIN listeners.
 pub(in crate::cluster) const INTERNAL: &str = "internal";

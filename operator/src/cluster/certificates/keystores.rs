@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crds::broker_cluster::OAuth;
 use uuid::Uuid;
 
 use super::authority::Ca;
@@ -73,6 +74,7 @@ pub(super) fn plan(ca: &Ca, held: &Files, inputs: &Inputs) -> Result<Keystores, 
         let of_issuer = plan.authorities(file::JWKS_CA);
         plan.put(file::JWKS_CA, of_issuer.unwrap_or_else(|| built_in.clone()));
     }
+    plan.client_secret();
     let mut trusted = Vec::new();
     for server in inputs.servers.iter().chain(&leaving(held, inputs)) {
         let ca = plan.server(server)?.unwrap_or_else(|| built_in.clone());
@@ -162,6 +164,32 @@ impl Plan<'_> {
             self.out.problems.push(sentence);
         }
         None
+    }
+
+    /// Without a good one the file is empty. The brokers then start, and only the console's single sign-on fails.
+    fn client_secret(&mut self) {
+        let (name, key) = (file::CLIENT_SECRET, OAuth::CLIENT_SECRET_KEY);
+        let Some(Supplied { subject, files }) = self.inputs.supplied.get(name) else {
+            return;
+        };
+        let given = files.as_ref().map_err(String::clone).and_then(|files| {
+            let text = files.get(key).filter(|text| !text.trim().is_empty());
+            text.cloned().ok_or_else(|| format!("has no key {key}"))
+        });
+        let text = given.unwrap_or_else(|problem| {
+            let last_good = self.held.get(name).cloned().unwrap_or_default();
+            let meanwhile = if last_good.is_empty() {
+                "single sign-on fails until then"
+            } else {
+                "its last good contents stay in use"
+            };
+            self.out.is_incomplete |= last_good.is_empty();
+            self.out
+                .problems
+                .push(format!("{subject} {problem}; {meanwhile}"));
+            last_good
+        });
+        self.put(name, text);
     }
 
     fn authorities(&mut self, name: &str) -> Option<String> {

@@ -37,6 +37,8 @@ pub(super) async fn read(
     let of_issuer = security.and_then(|s| s.oauth.as_ref()?.ca_secret_name.clone());
     named.extend(of_clients.map(|secret| (file::CLIENTS_CA, secret, None)));
     named.extend(of_issuer.map(|secret| (file::JWKS_CA, secret, None)));
+    let of_console = security.and_then(|s| s.oauth.as_ref()?.client_secret_name());
+    named.extend(of_console.map(|secret| (file::CLIENT_SECRET, secret.to_owned(), None)));
 
     let namespace = cluster.namespace().unwrap_or_default();
     let mut supplied = BTreeMap::new();

@@ -9,7 +9,9 @@ fn everything() -> Value {
     json!({
         "security": {
             "keepPlainListeners": true, "clientCertificates": {}, "delegationTokens": true, "superUsers": ["a", "b"],
-            "oauth": { "jwksUrl": "https://id/keys", "issuer": "id", "audience": "m", "usernameClaim": "n", "caSecretName": "c" },
+            "oauth": { "jwksUrl": "https://id/keys", "issuer": "https://id", "audience": "m", "usernameClaim": "n", "caSecretName": "c",
+                "scopePrefix": "", "scopeClaims": ["roles"], "groupsClaim": "g", "groups": [{ "name": "ops", "scopes": ["tag:editor"] }],
+                "console": { "clientId": "c", "clientSecretName": "s", "scopes": ["groups"], "url": "https://m/console/" } },
         },
         "listeners": { "management": { "port": 15672 }, "external": [
             { "name": "one", "type": "LoadBalancer", "routing": "Sni", "brokerHost": "b{id}.example.com",

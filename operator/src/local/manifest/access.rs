@@ -1,7 +1,7 @@
 //! Users and the security block: the operator's verdict on them, and the inputs that local mode needs for them.
 
 use api::secret::Secret;
-use crds::broker_cluster::BrokerCluster;
+use crds::broker_cluster::{BrokerCluster, OAuth};
 use crds::user::User;
 use kube::ResourceExt;
 
@@ -16,6 +16,7 @@ use crate::{credential_key, pki};
 const PASSWORD_FIELD: &str = "spec.password.secretKeyRef";
 const CLIENT_CA_FIELD: &str = "spec.security.clientCertificates.caSecretName";
 const JWKS_CA_FIELD: &str = "spec.security.oauth.caSecretName";
+const CLIENT_SECRET_FIELD: &str = "spec.security.oauth.console.clientSecretName";
 
 /// The reason for which the operator would stall `user`, as far as the manifests tell.
 pub(super) fn judge_user(user: &Located<User>, cluster: Option<&BrokerCluster>) -> Option<Problem> {
@@ -68,6 +69,10 @@ impl Manifests {
                 read.map_err(|problem| problems.push(problem)).ok()
             });
             (settings.client_ca, settings.jwks_ca) = (client_ca, jwks_ca);
+            settings.client_secret = client_secret_name(&cluster.resource).and_then(|name| {
+                let read = self.client_secret(&cluster.document, name);
+                read.map_err(|problem| problems.push(problem)).ok()
+            });
         }
         let mut directories = Seen::new();
         for user in &self.users {
@@ -130,7 +135,25 @@ impl Manifests {
             .flat_map(|Located { resource, document }| {
                 ca_secrets(resource).map(|(_, name)| self.secrets.place(document, name?))
             });
-        of_users.chain(of_cluster.flatten()).collect()
+        let of_console = self.cluster.as_ref().and_then(|cluster| {
+            self.secrets
+                .place(&cluster.document, client_secret_name(&cluster.resource)?)
+        });
+        of_users
+            .chain(of_cluster.flatten())
+            .chain(of_console)
+            .collect()
+    }
+
+    fn client_secret(&self, from: &Document, name: &str) -> Result<Secret, Problem> {
+        let key = OAuth::CLIENT_SECRET_KEY;
+        let bytes = self.secrets.value(from, CLIENT_SECRET_FIELD, name, key)?;
+        parse_password(&bytes).map_err(|fault| {
+            from.problem(
+                CLIENT_SECRET_FIELD,
+                format!("the key '{key}' of the Secret '{name}' {fault}"),
+            )
+        })
     }
 
     fn ca(&self, from: &Document, field: &str, name: &str) -> Result<String, Problem> {
@@ -143,6 +166,16 @@ impl Manifests {
             }
         }
     }
+}
+
+fn client_secret_name(cluster: &BrokerCluster) -> Option<&str> {
+    cluster
+        .spec
+        .security
+        .as_ref()?
+        .oauth
+        .as_ref()?
+        .client_secret_name()
 }
 
 /// Field and value of each name of a Secret with CAs: those of clients, and that of the JWKS address.

@@ -1,10 +1,12 @@
 //! The topic behind a stream or a fed queue. The right to it comes on top of the permission for the queue or the exchange.
 
+use broker_auth::Rights;
 use broker_auth::topics::{self, Use};
+use machine::access::Action;
 use machine::access::acl::{Operation, ResourceType};
-use machine::access::{Action, Rights};
+use machine::metadata::command::Command;
 use machine::metadata::image::{Image, Queue, QueueKind};
-use machine::routing::Routed;
+use machine::routing::{Routed, checks};
 
 use super::{Denied, Resource};
 use crate::topology::Client;
@@ -78,6 +80,26 @@ impl Client {
         }
     }
 
+    /// A check tells publishers of its subject's schemas, and bounds the versions that the subject may get.
+    pub(crate) fn may_attach_check(&self, command: &Command) -> Result<(), Denied> {
+        let (Command::DeclareQueue {
+            name, arguments, ..
+        }
+        | Command::DeclareStream {
+            name, arguments, ..
+        }
+        | Command::DeclareExchange {
+            name, arguments, ..
+        }) = command
+        else {
+            return Ok(());
+        };
+        let is_guarded = self.access.permissions.origin.listener.checks_acls
+            && !self.access.login().has_tag("administrator");
+        let topic = checks::guarding_topic(name, arguments).filter(|_| is_guarded);
+        topic.map_or(Ok(()), |topic| self.may_topic(Operation::Describe, &topic))
+    }
+
     fn topic_use<'a>(&'a self, operation: Operation, topic: &'a str) -> Use<'a> {
         Use {
             operation,
@@ -97,7 +119,7 @@ impl Client {
         let (access, image) = (&self.access, self.front.metadata.image());
         let asked = self.topic_use(operation, topic);
         let permits = |vhost: &str, action, name: &str| self.permits(&image, vhost, action, name);
-        if asked.is_allowed(&image, &access.login, &access.permissions, permits) {
+        if asked.is_allowed(&image, &access.login(), &access.permissions, permits) {
             return Ok(());
         }
         let action = topics::action(operation).unwrap_or(Action::Read);

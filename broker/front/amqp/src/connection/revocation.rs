@@ -34,7 +34,7 @@ impl AccessState {
         Self {
             changes,
             needs_lease: listener.needs_lease(),
-            token_expires: client.access.login.ends,
+            token_expires: client.access.login().ends,
             new_secret: None,
             is_lost: false,
         }
@@ -83,7 +83,7 @@ impl Connection {
     /// Closes each channel that consumes, or holds an uncommitted publish, without the right to.
     pub(super) fn review_access(&mut self) {
         let image = self.client.front.metadata.image();
-        if self.client.access.login.is_revoked(&image) {
+        if self.client.access.login().is_revoked(&image) {
             let text = format!("user '{}' is deleted", self.client.user);
             return self.close_with(ReplyCode::ConnectionForced, &text);
         }
@@ -104,7 +104,7 @@ impl Connection {
 
     /// Only a token has a secret to update. After any other login the request changes nothing, as in RabbitMQ.
     pub(super) fn update_secret(&mut self, secret: Bytes) {
-        if self.client.access.login.proof != Proof::Token
+        if self.client.access.login().proof != Proof::Token
             || self.access_state.new_secret.replace(secret).is_some()
         {
             self.wire.send(0, &UpdateSecretOk {});
@@ -125,7 +125,9 @@ impl Connection {
         {
             Some(login) => {
                 self.access_state.token_expires = login.ends;
+                client.access.renew(login);
                 self.wire.send(0, &UpdateSecretOk {});
+                self.review_access();
             }
             None => self.close_with(
                 ReplyCode::NotAllowed,

@@ -4,6 +4,7 @@ use super::*;
 
 const ANN: Subject<'_> = Subject {
     principal: "User:ann",
+    groups: &[],
     address: IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1)),
     host: "10.0.0.1",
     is_allowed_without_acl: false,

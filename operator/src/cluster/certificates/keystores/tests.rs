@@ -175,3 +175,31 @@ fn clients_trust_the_ca_of_a_removed_listener_while_a_pod_serves_it() {
     assert_eq!(after.bundle[CA_BUNDLE_KEY], corporate.bundle());
     assert_eq!(changed(&after.brokers, &before.brokers), [""; 0]);
 }
+
+#[test]
+fn the_consoles_client_secret_is_copied_and_survives_a_broken_secret() {
+    let ca = ca();
+    let with = |held: &Files, key: &str| {
+        let mut inputs = inputs(&json!({}));
+        let supplied = Supplied {
+            subject: "Secret own".to_owned(),
+            files: Ok([(key.to_owned(), "s3cret".to_owned())].into()),
+        };
+        inputs.supplied = [(file::CLIENT_SECRET.to_owned(), supplied)].into();
+        plan(&ca, held, &inputs).unwrap()
+    };
+    let waiting = with(&Files::new(), "other");
+    let good = with(&waiting.brokers, "client-secret");
+    let broken = with(&good.brokers, "other");
+    for (planned, expected) in [
+        (waiting, ("", true, 1)),
+        (good, ("s3cret", false, 0)),
+        (broken, ("s3cret", false, 1)),
+    ] {
+        let text = planned.brokers[file::CLIENT_SECRET].as_str();
+        assert_eq!(
+            (text, planned.is_incomplete, planned.problems.len()),
+            expected
+        );
+    }
+}
