@@ -47,5 +47,5 @@ fn create_and_describe_stand_for_put_and_show() {
     let text = refused(&mut broker.verb(&["group", "create", "billing"]));
     assert!(text.contains("millrace group show billing"), "{text}");
     let text = succeeded(&mut millrace(&["group", "describe", "--help"]));
-    assert!(text.contains("The members of one group"), "{text}");
+    assert!(text.contains("One group: its members"), "{text}");
 }
