@@ -71,7 +71,7 @@ spec:
       name: Message
       priority: 1
       type: string
-    name: v1alpha1
+    name: v1
     schema:
       openAPIV3Schema:
         description: A cluster of brokers that serve Kafka and AMQP clients.
@@ -959,7 +959,9 @@ spec:
                 minimum: 1
                 type: integer
               resources:
-                description: Compute resources of each broker.
+                description: |-
+                  Compute resources of each broker. Absent: requests of 100m CPU and 256Mi memory, unless the cluster is
+                  from a release without this default or was created in a namespace with a LimitRange. {} sets none.
                 properties:
                   limits:
                     additionalProperties:
@@ -1075,6 +1077,71 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      console:
+                        description: Lets users log in to the console at the issuer,
+                          by OpenID Connect.
+                        properties:
+                          clientId:
+                            description: The client's id at the provider.
+                            maxLength: 255
+                            pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                            type: string
+                          clientSecretName:
+                            description: 'Secret of this namespace with the key client-secret.
+                              Absent: the console is a public client.'
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          scopes:
+                            description: Scopes that the console asks for beside openid.
+                            items:
+                              maxLength: 255
+                              pattern: ^[^\s,\\]+$
+                              type: string
+                            maxItems: 64
+                            type: array
+                          url:
+                            description: 'The console''s address in a browser. Absent:
+                              /console/ at the request''s host.'
+                            maxLength: 1024
+                            pattern: ^https?://[^\s?#\\]+$
+                            type: string
+                        required:
+                        - clientId
+                        type: object
+                      groups:
+                        description: The tags and permissions that the members of
+                          groups have. Needs groupsClaim.
+                        items:
+                          description: A group of the identity provider.
+                          properties:
+                            name:
+                              description: As the token has it.
+                              maxLength: 255
+                              pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                              type: string
+                            scopes:
+                              description: Scopes without a prefix, such as tag:monitoring
+                                or read:VHOST/NAME.
+                              items:
+                                maxLength: 255
+                                pattern: ^(tag:[^\s;=\\]+|(configure|write|read):[^\s;=/\\]*(/[^\s;=/\\]*){1,2})$
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                          required:
+                          - name
+                          - scopes
+                          type: object
+                        maxItems: 256
+                        type: array
+                      groupsClaim:
+                        description: The claim that lists the user's groups. ACLs
+                          name them as Group:NAME.
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
                       issuer:
                         description: A token must have this iss claim.
                         maxLength: 1024
@@ -1085,6 +1152,21 @@ spec:
                           tokens.
                         maxLength: 1024
                         pattern: ^https?://[^\s\\]+$
+                        type: string
+                      scopeClaims:
+                        description: Claims that hold scopes beside the claim scope.
+                        items:
+                          maxLength: 255
+                          pattern: ^[^\s,\\]+$
+                          type: string
+                        maxItems: 16
+                        type: array
+                      scopePrefix:
+                        description: |-
+                          Scopes with this prefix, such as "rabbitmq.", are permissions and tags, as in RabbitMQ. Absent:
+                          scopes grant nothing.
+                        maxLength: 255
+                        pattern: ^[^\s\\]*$
                         type: string
                       usernameClaim:
                         description: 'The claim that holds the user''s name. Absent:
@@ -1154,6 +1236,10 @@ spec:
                     maxItems: 64
                     type: array
                 type: object
+              stopped:
+                description: With true, all brokers stop and keep their volumes. Other
+                  edits take effect when they start again.
+                type: boolean
               storage:
                 description: The disk of each broker. Its size can grow; its class
                   is immutable.
@@ -3757,6 +3843,14 @@ spec:
                     - Paused
                     - Supervised
                     type: string
+                  upgradeWindow:
+                    description: |-
+                      When the brokers may begin to follow an upgrade of the operator, in UTC, such as "Sat,Sun 02:00-06:00".
+                      Edits of the spec do not wait for it. Absent: the operator's window, or else any time.
+                    maxLength: 80
+                    pattern: ^((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6}
+                      )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$
+                    type: string
                 type: object
             required:
             - storage
@@ -4389,6 +4483,26 @@ spec:
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              stop:
+                description: The effect of spec.stopped. Absent while the cluster
+                  runs.
+                properties:
+                  phase:
+                    description: Starting lasts until every broker is ready, and at
+                      most 5 minutes.
+                    enum:
+                    - Stopping
+                    - Stopped
+                    - Starting
+                    type: string
+                  since:
+                    description: When the phase began.
+                    format: date-time
+                    type: string
+                required:
+                - phase
+                - since
+                type: object
               storage:
                 description: The brokers' volumes.
                 properties:
@@ -4408,6 +4522,2632 @@ spec:
                 description: The highest feature level that every broker supports.
                 format: int32
                 type: integer
+              upgrade:
+                description: The move of the brokers to the operator's image. Absent
+                  when they run it, or when spec.image is set.
+                properties:
+                  blocksOthers:
+                    default: false
+                    description: |-
+                      Other clusters wait for the end of this upgrade. They do not wait for a cluster that was stalled or had a
+                      broker down before its turn.
+                    type: boolean
+                  image:
+                    description: The image that the brokers get.
+                    type: string
+                  phase:
+                    description: 'Waiting: the brokers keep their image. Rolling:
+                      it is this cluster''s turn.'
+                    enum:
+                    - Waiting
+                    - Rolling
+                    type: string
+                  waitingFor:
+                    description: Why the upgrade has not begun.
+                    type: string
+                required:
+                - image
+                - phase
+                type: object
+            type: object
+        required:
+        - spec
+        title: BrokerCluster
+        type: object
+        x-kubernetes-validations:
+        - fieldPath: .metadata.name
+          message: 'metadata.name also names Services and pods: start it with a letter,
+            use only a-z, 0-9 and ''-'', and at most 40 characters'
+          optionalOldSelf: true
+          rule: (size(self.metadata.name) <= 40 && self.metadata.name.matches('^[a-z][-a-z0-9]*$'))
+            || (oldSelf != null && oldSelf.hasValue())
+        - fieldPath: .spec.storage.size
+          message: 'storage.size cannot shrink, because Kubernetes cannot shrink a
+            volume: keep at least status.storage.size'
+          rule: '!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size)))
+            || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))'
+    served: true
+    storage: false
+    subresources:
+      scale:
+        labelSelectorPath: .status.selector
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.replicas
+      name: Brokers
+      type: integer
+    - description: Brokers that are ready
+      jsonPath: .status.readyReplicas
+      name: Up
+      type: integer
+    - description: What the rolling restart does
+      jsonPath: .status.roll.phase
+      name: Phase
+      type: string
+    - jsonPath: .status.health.underMinInSync
+      name: UnderMinISR
+      type: integer
+    - jsonPath: .status.health.offline
+      name: Offline
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.image
+      name: Image
+      priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        properties:
+          metadata:
+            properties:
+              name:
+                type: string
+            type: object
+          spec:
+            properties:
+              allowedNamespaces:
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
+              amqp:
+                properties:
+                  usersSecret:
+                    properties:
+                      key:
+                        default: users
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                required:
+                - usersSecret
+                type: object
+              ca:
+                properties:
+                  certificateLifetime:
+                    default: 8760h
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.certificateLifetime must be between 720h and 8760h
+                      rule: duration(self) >= duration('720h') && duration(self) <=
+                        duration('8760h')
+                  clientGrace:
+                    default: 24h
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.clientGrace can be at most 2160h
+                      rule: duration(self) <= duration('2160h')
+                  rotate:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                type: object
+              clusterId:
+                maxLength: 63
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
+              config:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  pattern: ^[^\n]*$
+                  x-kubernetes-preserve-unknown-fields: true
+                maxProperties: 128
+                type: object
+              defaults:
+                properties:
+                  minInSync:
+                    format: int32
+                    maximum: 15
+                    minimum: 1
+                    type: integer
+                  partitions:
+                    format: int32
+                    maximum: 10000
+                    minimum: 1
+                    type: integer
+                  replicationFactor:
+                    format: int32
+                    maximum: 15
+                    minimum: 1
+                    type: integer
+                type: object
+                x-kubernetes-validations:
+                - message: defaults.minInSync cannot be above defaults.replicationFactor
+                  rule: '!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync
+                    <= self.replicationFactor'
+              featureLevel:
+                format: int32
+                maximum: 1000
+                minimum: 1
+                type: integer
+              image:
+                maxLength: 512
+                minLength: 1
+                type: string
+              imagePullPolicy:
+                default: IfNotPresent
+                enum:
+                - IfNotPresent
+                - Always
+                - Never
+                type: string
+              imagePullSecrets:
+                items:
+                  properties:
+                    name:
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              listeners:
+                default:
+                  amqp:
+                    port: 5672
+                  kafka:
+                    port: 9092
+                properties:
+                  amqp:
+                    default:
+                      port: 5672
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  external:
+                    items:
+                      properties:
+                        access:
+                          default: Sasl
+                          enum:
+                          - Sasl
+                          - ClientCertificate
+                          - InsecurePlaintext
+                          type: string
+                        amqp:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        brokerHost:
+                          maxLength: 253
+                          pattern: ^([-a-z0-9.:]|\{id(\+[0-9]{1,5})?\}|\{node\})+$
+                          type: string
+                        brokerPort:
+                          x-kubernetes-int-or-string: true
+                        brokerService:
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the annotations millrace.dev/*:
+                                  use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the labels millrace.dev/*
+                                  and app.kubernetes.io/name, component, instance,
+                                  part-of and managed-by: use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/') &&
+                                  !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                                  'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                                  'app.kubernetes.io/managed-by']))
+                          type: object
+                        certificate:
+                          properties:
+                            extraNames:
+                              items:
+                                maxLength: 253
+                                pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                                type: string
+                              maxItems: 32
+                              type: array
+                            issuerRef:
+                              properties:
+                                group:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                                kind:
+                                  maxLength: 63
+                                  minLength: 1
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretName:
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          type: object
+                          x-kubernetes-validations:
+                          - message: 'a certificate comes from issuerRef or from secretName:
+                              remove one of them'
+                            rule: '!has(self.issuerRef) || !has(self.secretName)'
+                        externalTrafficPolicy:
+                          enum:
+                          - Cluster
+                          - Local
+                          - null
+                          type: string
+                        firstBrokerNodePort:
+                          format: int32
+                          maximum: 65435
+                          minimum: 1
+                          type: integer
+                        host:
+                          maxLength: 253
+                          pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        kafka:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        loadBalancerClass:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        loadBalancerSourceRanges:
+                          items:
+                            maxLength: 43
+                            type: string
+                          maxItems: 64
+                          type: array
+                        name:
+                          maxLength: 12
+                          pattern: ^[a-z][a-z0-9]*$
+                          type: string
+                        routing:
+                          default: PerBroker
+                          enum:
+                          - PerBroker
+                          - Sni
+                          type: string
+                        service:
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the annotations millrace.dev/*:
+                                  use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: 'the operator sets the labels millrace.dev/*
+                                  and app.kubernetes.io/name, component, instance,
+                                  part-of and managed-by: use other keys'
+                                rule: self.all(k, !k.startsWith('millrace.dev/') &&
+                                  !(k in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                                  'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                                  'app.kubernetes.io/managed-by']))
+                          type: object
+                        type:
+                          enum:
+                          - LoadBalancer
+                          - NodePort
+                          - ClusterIP
+                          type: string
+                      required:
+                      - name
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: an external listener needs kafka or amqp
+                        rule: has(self.kafka) || has(self.amqp)
+                      - message: routing Sni needs a brokerHost with {id}, such as
+                          broker-{id}.example.com
+                        rule: self.routing != 'Sni' || (has(self.brokerHost) && self.brokerHost.contains('{id'))
+                      - message: routing Sni needs TLS, and access InsecurePlaintext
+                          has none
+                        rule: self.routing != 'Sni' || self.access != 'InsecurePlaintext'
+                      - message: a listener with access InsecurePlaintext has no certificate
+                        rule: '!has(self.certificate) || self.access != ''InsecurePlaintext'''
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  kafka:
+                    default:
+                      port: 9092
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  management:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  registry:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: listeners need ports of their own
+                  rule: self.kafka.port != self.amqp.port
+                - message: ports 9644 (admin) and 7644 (peers) are taken
+                  rule: '![self.kafka.port, self.amqp.port].exists(p, p in [9644,
+                    7644])'
+                - message: the port of listeners.management is taken
+                  rule: '!has(self.management) || !(self.management.port in [9644,
+                    7644, self.kafka.port, self.amqp.port])'
+                - message: the port of listeners.registry is taken
+                  rule: '!has(self.registry) || !(self.registry.port in [9644, 7644,
+                    self.kafka.port, self.amqp.port] || has(self.management) && self.management.port
+                    == self.registry.port)'
+              networkPolicy:
+                properties:
+                  admin:
+                    items:
+                      properties:
+                        ipBlock:
+                          properties:
+                            cidr:
+                              type: string
+                            except:
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                        podSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  clients:
+                    items:
+                      properties:
+                        ipBlock:
+                          properties:
+                            cidr:
+                              type: string
+                            except:
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                        podSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
+              nodeSelector:
+                additionalProperties:
+                  type: string
+                maxProperties: 32
+                type: object
+              rack:
+                default:
+                  key: topology.kubernetes.io/zone
+                properties:
+                  key:
+                    default: topology.kubernetes.io/zone
+                    maxLength: 317
+                    minLength: 1
+                    type: string
+                type: object
+              rebalance:
+                properties:
+                  action:
+                    default: Run
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    type: string
+                  id:
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - id
+                type: object
+              rebuild:
+                properties:
+                  after:
+                    default: 10m
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rebuild.after must be at least 10s
+                      rule: duration(self) >= duration('10s')
+                  policy:
+                    default: Auto
+                    enum:
+                    - Auto
+                    - Never
+                    type: string
+                type: object
+              recovery:
+                properties:
+                  clusterId:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  dryRun:
+                    default: false
+                    type: boolean
+                  name:
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                required:
+                - clusterId
+                - name
+                type: object
+              replicas:
+                default: 3
+                format: int32
+                maximum: 100
+                minimum: 1
+                type: integer
+              resources:
+                properties:
+                  limits:
+                    additionalProperties:
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    maxProperties: 16
+                    type: object
+                  requests:
+                    additionalProperties:
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    maxProperties: 16
+                    type: object
+                type: object
+              security:
+                properties:
+                  certificate:
+                    properties:
+                      extraNames:
+                        items:
+                          maxLength: 253
+                          pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        maxItems: 32
+                        type: array
+                      issuerRef:
+                        properties:
+                          group:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          kind:
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          name:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'a certificate comes from issuerRef or from secretName:
+                        remove one of them'
+                      rule: '!has(self.issuerRef) || !has(self.secretName)'
+                  clientCertificates:
+                    properties:
+                      caSecretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                  delegationTokens:
+                    type: boolean
+                  keepPlainListeners:
+                    type: boolean
+                  mechanisms:
+                    default:
+                    - SCRAM-SHA-512
+                    - SCRAM-SHA-256
+                    items:
+                      enum:
+                      - SCRAM-SHA-512
+                      - SCRAM-SHA-256
+                      - PLAIN
+                      type: string
+                    maxItems: 3
+                    minItems: 1
+                    type: array
+                  oauth:
+                    properties:
+                      audience:
+                        maxLength: 1024
+                        pattern: ^[^\s,\\]+$
+                        type: string
+                      caSecretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      console:
+                        properties:
+                          clientId:
+                            maxLength: 255
+                            pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                            type: string
+                          clientSecretName:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          scopes:
+                            items:
+                              maxLength: 255
+                              pattern: ^[^\s,\\]+$
+                              type: string
+                            maxItems: 64
+                            type: array
+                          url:
+                            maxLength: 1024
+                            pattern: ^https?://[^\s?#\\]+$
+                            type: string
+                        required:
+                        - clientId
+                        type: object
+                      groups:
+                        items:
+                          properties:
+                            name:
+                              maxLength: 255
+                              pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                              type: string
+                            scopes:
+                              items:
+                                maxLength: 255
+                                pattern: ^(tag:[^\s;=\\]+|(configure|write|read):[^\s;=/\\]*(/[^\s;=/\\]*){1,2})$
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                          required:
+                          - name
+                          - scopes
+                          type: object
+                        maxItems: 256
+                        type: array
+                      groupsClaim:
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      issuer:
+                        maxLength: 1024
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      jwksUrl:
+                        maxLength: 1024
+                        pattern: ^https?://[^\s\\]+$
+                        type: string
+                      scopeClaims:
+                        items:
+                          maxLength: 255
+                          pattern: ^[^\s,\\]+$
+                          type: string
+                        maxItems: 16
+                        type: array
+                      scopePrefix:
+                        maxLength: 255
+                        pattern: ^[^\s\\]*$
+                        type: string
+                      usernameClaim:
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                    required:
+                    - audience
+                    - issuer
+                    - jwksUrl
+                    type: object
+                  ports:
+                    default:
+                      amqp: 5671
+                      kafka: 9093
+                      kafkaCertificates: 9094
+                      management: 15671
+                      registry: 8443
+                    properties:
+                      amqp:
+                        default: 5671
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafka:
+                        default: 9093
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafkaCertificates:
+                        default: 9094
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      management:
+                        default: 15671
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      registry:
+                        default: 8443
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    type: object
+                  superUsers:
+                    items:
+                      maxLength: 255
+                      pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                      type: string
+                    maxItems: 64
+                    type: array
+                type: object
+              stopped:
+                type: boolean
+              storage:
+                properties:
+                  class:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  reclaim:
+                    default: Retain
+                    enum:
+                    - Delete
+                    - Retain
+                    type: string
+                  size:
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: storage.size must be at least 64Mi
+                      rule: '!quantity(string(self)).isLessThan(quantity(''64Mi''))'
+                required:
+                - size
+                type: object
+                x-kubernetes-validations:
+                - message: storage.class is fixed when the cluster is created
+                  rule: has(self.class) == has(oldSelf.class) && (!has(self.class)
+                    || self.class == oldSelf.class)
+              template:
+                properties:
+                  brokersService:
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                    type: object
+                  pod:
+                    properties:
+                      affinity:
+                        properties:
+                          nodeAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    preference:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - preference
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                properties:
+                                  nodeSelectorTerms:
+                                    items:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                required:
+                                - nodeSelectorTerms
+                                type: object
+                            type: object
+                          podAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      containerSecurityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            format: int64
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  properties:
+                                    apiVersion:
+                                      type: string
+                                    fieldPath:
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                fileKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                    path:
+                                      type: string
+                                    volumeName:
+                                      type: string
+                                  required:
+                                  - key
+                                  - path
+                                  - volumeName
+                                  type: object
+                                resourceFieldRef:
+                                  properties:
+                                    containerName:
+                                      type: string
+                                    divisor:
+                                      x-kubernetes-int-or-string: true
+                                    resource:
+                                      type: string
+                                  required:
+                                  - resource
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                      priorityClassName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      securityContext:
+                        properties:
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          fsGroup:
+                            format: int64
+                            type: integer
+                          fsGroupChangePolicy:
+                            type: string
+                          runAsGroup:
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            format: int64
+                            type: integer
+                          seLinuxChangePolicy:
+                            type: string
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          supplementalGroups:
+                            items:
+                              format: int64
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            type: string
+                          sysctls:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              required:
+                              - name
+                              - value
+                              type: object
+                            type: array
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      sidecars:
+                        items:
+                          properties:
+                            args:
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              items:
+                                properties:
+                                  name:
+                                    type: string
+                                  value:
+                                    type: string
+                                  valueFrom:
+                                    properties:
+                                      configMapKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          name:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        properties:
+                                          apiVersion:
+                                            type: string
+                                          fieldPath:
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      fileKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                          path:
+                                            type: string
+                                          volumeName:
+                                            type: string
+                                        required:
+                                        - key
+                                        - path
+                                        - volumeName
+                                        type: object
+                                      resourceFieldRef:
+                                        properties:
+                                          containerName:
+                                            type: string
+                                          divisor:
+                                            x-kubernetes-int-or-string: true
+                                          resource:
+                                            type: string
+                                        required:
+                                        - resource
+                                        type: object
+                                      secretKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          name:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              maxLength: 512
+                              minLength: 1
+                              type: string
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            ports:
+                              items:
+                                properties:
+                                  containerPort:
+                                    format: int32
+                                    type: integer
+                                  hostIP:
+                                    type: string
+                                  hostPort:
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    type: string
+                                  protocol:
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 16
+                              type: array
+                            resources:
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                              type: object
+                            volumeMounts:
+                              items:
+                                properties:
+                                  mountPath:
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                  name:
+                                    maxLength: 63
+                                    minLength: 1
+                                    type: string
+                                  readOnly:
+                                    type: boolean
+                                  subPath:
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 32
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      terminationGracePeriodSeconds:
+                        format: int64
+                        maximum: 3600
+                        minimum: 45
+                        type: integer
+                      topologySpreadConstraints:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            maxSkew:
+                              format: int32
+                              type: integer
+                            minDomains:
+                              format: int32
+                              type: integer
+                            nodeAffinityPolicy:
+                              type: string
+                            nodeTaintsPolicy:
+                              type: string
+                            topologyKey:
+                              type: string
+                            whenUnsatisfiable:
+                              type: string
+                          required:
+                          - maxSkew
+                          - topologyKey
+                          - whenUnsatisfiable
+                          type: object
+                        maxItems: 8
+                        type: array
+                      userIds:
+                        enum:
+                        - Fixed
+                        - Platform
+                        - null
+                        type: string
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            readOnly:
+                              type: boolean
+                            subPath:
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
+                      volumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  format: int32
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            csi:
+                              properties:
+                                driver:
+                                  type: string
+                                fsType:
+                                  type: string
+                                nodePublishSecretRef:
+                                  properties:
+                                    name:
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                readOnly:
+                                  type: boolean
+                                volumeAttributes:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              required:
+                              - driver
+                              type: object
+                            emptyDir:
+                              properties:
+                                medium:
+                                  type: string
+                                sizeLimit:
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            secret:
+                              properties:
+                                defaultMode:
+                                  format: int32
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
+                    type: object
+                  service:
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the annotations millrace.dev/*:
+                            use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'the operator sets the labels millrace.dev/* and
+                            app.kubernetes.io/name, component, instance, part-of and
+                            managed-by: use other keys'
+                          rule: self.all(k, !k.startsWith('millrace.dev/') && !(k
+                            in ['app.kubernetes.io/name', 'app.kubernetes.io/component',
+                            'app.kubernetes.io/instance', 'app.kubernetes.io/part-of',
+                            'app.kubernetes.io/managed-by']))
+                    type: object
+                type: object
+              tenants:
+                items:
+                  properties:
+                    namespace:
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    prefixes:
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 32
+                      type: array
+                    quotas:
+                      properties:
+                        consumerByteRate:
+                          maxLength: 32
+                          pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        maxConnections:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        partitions:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        producerByteRate:
+                          maxLength: 32
+                          pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        queues:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        topics:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        users:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                      type: object
+                    readPrefixes:
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 64
+                      type: array
+                    vhosts:
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      maxItems: 32
+                      type: array
+                  required:
+                  - namespace
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                x-kubernetes-list-type: map
+              tolerations:
+                items:
+                  properties:
+                    effect:
+                      type: string
+                    key:
+                      type: string
+                    operator:
+                      type: string
+                    tolerationSeconds:
+                      format: int64
+                      type: integer
+                    value:
+                      type: string
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
+              trustedNamespaces:
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
+              update:
+                default:
+                  minReady: 30s
+                  strategy: Auto
+                properties:
+                  minReady:
+                    default: 30s
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: update.minReady must be at most 5m
+                      rule: duration(self) <= duration('5m')
+                  restart:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  strategy:
+                    default: Auto
+                    enum:
+                    - Auto
+                    - Paused
+                    - Supervised
+                    type: string
+                  upgradeWindow:
+                    maxLength: 80
+                    pattern: ^((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6}
+                      )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$
+                    type: string
+                type: object
+            required:
+            - storage
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .config
+              message: node.id, cluster.id, broker.rack, listeners, advertised.listeners,
+                log.dirs, controller.quorum.voters and millrace.amqp.users.file are
+                set by the operator
+              rule: '!has(dyn(self).config) || ![''node.id'', ''broker.id'', ''cluster.id'',
+                ''broker.rack'', ''listeners'', ''advertised.listeners'', ''log.dirs'',
+                ''log.dir'', ''controller.quorum.voters'', ''millrace.amqp.users.file''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state default.replication.factor, min.insync.replicas and num.partitions
+                as spec.defaults
+              rule: '!has(dyn(self).config) || ![''default.replication.factor'', ''min.insync.replicas'',
+                ''num.partitions''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .defaults
+              message: defaults.replicationFactor cannot be above replicas
+              rule: '!has(self.defaults) || !has(self.defaults.replicationFactor)
+                || self.defaults.replicationFactor <= self.replicas'
+            - fieldPath: .defaults
+              message: defaults.minInSync cannot be above replicas
+              rule: '!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync
+                <= self.replicas'
+            - fieldPath: .security
+              message: 'security closes the plain listeners of this cluster: set security.keepPlainListeners
+                to true while clients move, or to false to close them now'
+              rule: '!has(self.security) || has(oldSelf.security) || has(self.security.keepPlainListeners)'
+            - fieldPath: .security
+              message: 'removing security opens the cluster to everybody: set security.keepPlainListeners
+                to true first'
+              rule: has(self.security) || !has(oldSelf.security) || (has(oldSelf.security.keepPlainListeners)
+                && oldSelf.security.keepPlainListeners)
+            - fieldPath: .listeners
+              message: 'an external listener needs spec.security, unless it has access:
+                InsecurePlaintext'
+              rule: has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l,
+                l.access == 'InsecurePlaintext')
+            - fieldPath: .listeners
+              message: an external listener with access ClientCertificate needs security.clientCertificates
+              rule: '!has(self.listeners.external) || self.listeners.external.all(l,
+                l.access != ''ClientCertificate'') || (has(self.security) && has(self.security.clientCertificates))'
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              amqpAddress:
+                type: string
+              brokers:
+                items:
+                  properties:
+                    id:
+                      format: int32
+                      type: integer
+                    lostSince:
+                      format: date-time
+                      type: string
+                    pod:
+                      type: string
+                    problem:
+                      type: string
+                    ready:
+                      type: boolean
+                    zone:
+                      type: string
+                  required:
+                  - id
+                  - pod
+                  - ready
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - id
+                x-kubernetes-list-type: map
+              certificates:
+                properties:
+                  caBundleSecret:
+                    type: string
+                  caFingerprint:
+                    type: string
+                  caNotAfter:
+                    format: date-time
+                    type: string
+                  issued:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        notAfter:
+                          format: date-time
+                          type: string
+                        request:
+                          type: string
+                      required:
+                      - name
+                      - notAfter
+                      type: object
+                    type: array
+                  rotated:
+                    type: string
+                  rotation:
+                    properties:
+                      phase:
+                        enum:
+                        - TrustBoth
+                        - Reissue
+                        - DropOld
+                        type: string
+                      since:
+                        format: date-time
+                        type: string
+                      waitingFor:
+                        type: string
+                    required:
+                    - phase
+                    - since
+                    - waitingFor
+                    type: object
+                required:
+                - caBundleSecret
+                - caFingerprint
+                - caNotAfter
+                type: object
+              clusterId:
+                type: string
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      type: integer
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              controllerId:
+                format: int32
+                type: integer
+              featureLevel:
+                format: int32
+                type: integer
+              health:
+                properties:
+                  offline:
+                    format: int32
+                    type: integer
+                  underMinInSync:
+                    format: int32
+                    type: integer
+                  underReplicated:
+                    format: int32
+                    type: integer
+                required:
+                - offline
+                - underMinInSync
+                - underReplicated
+                type: object
+              image:
+                type: string
+              kafkaBootstrap:
+                type: string
+              listeners:
+                items:
+                  properties:
+                    access:
+                      enum:
+                      - Sasl
+                      - ClientCertificate
+                      - InsecurePlaintext
+                      type: string
+                    address:
+                      type: string
+                    brokers:
+                      items:
+                        properties:
+                          host:
+                            type: string
+                          id:
+                            format: int32
+                            type: integer
+                          port:
+                            format: int32
+                            type: integer
+                        required:
+                        - host
+                        - id
+                        - port
+                        type: object
+                      type: array
+                    external:
+                      type: boolean
+                    name:
+                      type: string
+                    protocol:
+                      enum:
+                      - Kafka
+                      - Amqp
+                      - Management
+                      - Registry
+                      type: string
+                  required:
+                  - access
+                  - name
+                  - protocol
+                  type: object
+                type: array
+              liveConfig:
+                items:
+                  type: string
+                type: array
+              observedGeneration:
+                format: int64
+                type: integer
+              peerTls:
+                enum:
+                - "Off"
+                - Optional
+                - Required
+                - null
+                type: string
+              pendingRestart:
+                items:
+                  type: string
+                type: array
+              readyReplicas:
+                format: int32
+                type: integer
+              rebalance:
+                properties:
+                  action:
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    - null
+                    type: string
+                  blocked:
+                    items:
+                      type: string
+                    type: array
+                  bytesLeft:
+                    default: 0
+                    format: int64
+                    type: integer
+                  cause:
+                    type: string
+                  id:
+                    type: string
+                  movesLeft:
+                    default: 0
+                    format: int64
+                    type: integer
+                  plan:
+                    properties:
+                      brokers:
+                        items:
+                          properties:
+                            id:
+                              format: int32
+                              type: integer
+                            leadersAfter:
+                              format: int64
+                              type: integer
+                            leadersBefore:
+                              format: int64
+                              type: integer
+                            replicasAfter:
+                              format: int64
+                              type: integer
+                            replicasBefore:
+                              format: int64
+                              type: integer
+                          required:
+                          - id
+                          - leadersAfter
+                          - leadersBefore
+                          - replicasAfter
+                          - replicasBefore
+                          type: object
+                        type: array
+                      bytes:
+                        format: int64
+                        type: integer
+                      moves:
+                        format: int64
+                        type: integer
+                    required:
+                    - bytes
+                    - moves
+                    type: object
+                  state:
+                    type: string
+                type: object
+              rebuild:
+                properties:
+                  broker:
+                    format: int32
+                    type: integer
+                  claimUid:
+                    type: string
+                  podUid:
+                    type: string
+                required:
+                - broker
+                - podUid
+                type: object
+              recovery:
+                properties:
+                  generation:
+                    format: int64
+                    type: integer
+                  message:
+                    type: string
+                  name:
+                    type: string
+                  phase:
+                    enum:
+                    - Waiting
+                    - Planned
+                    - Started
+                    - Refused
+                    type: string
+                  time:
+                    format: date-time
+                    type: string
+                  usedNames:
+                    items:
+                      type: string
+                    type: array
+                required:
+                - message
+                - name
+                - phase
+                - time
+                type: object
+              relocation:
+                properties:
+                  broker:
+                    format: int32
+                    type: integer
+                  claimUid:
+                    type: string
+                  failures:
+                    format: int32
+                    type: integer
+                  nodes:
+                    items:
+                      type: string
+                    type: array
+                  phase:
+                    enum:
+                    - Moving
+                    - Cancelled
+                    - Failed
+                    type: string
+                  podUid:
+                    type: string
+                  sharedPairs:
+                    format: int64
+                    type: integer
+                required:
+                - broker
+                - failures
+                - nodes
+                - phase
+                - podUid
+                - sharedPairs
+                type: object
+              replicas:
+                format: int32
+                type: integer
+              roll:
+                properties:
+                  approval:
+                    type: string
+                  current:
+                    properties:
+                      permit:
+                        type: string
+                      pod:
+                        type: string
+                      uid:
+                        type: string
+                    required:
+                    - pod
+                    - uid
+                    type: object
+                  done:
+                    format: int32
+                    type: integer
+                  exposed:
+                    items:
+                      type: string
+                    type: array
+                  phase:
+                    enum:
+                    - Idle
+                    - Rolling
+                    - Paused
+                    - Blocked
+                    type: string
+                  target:
+                    type: string
+                  total:
+                    format: int32
+                    type: integer
+                  waitingFor:
+                    items:
+                      type: string
+                    type: array
+                  waitingSince:
+                    format: date-time
+                    type: string
+                required:
+                - done
+                - phase
+                - target
+                - total
+                type: object
+              scaleIn:
+                properties:
+                  brokers:
+                    items:
+                      properties:
+                        cordonedBefore:
+                          type: boolean
+                        id:
+                          format: int32
+                          type: integer
+                        partitions:
+                          format: int64
+                          type: integer
+                        queues:
+                          format: int64
+                          type: integer
+                        shards:
+                          format: int64
+                          type: integer
+                        voter:
+                          type: boolean
+                      required:
+                      - cordonedBefore
+                      - id
+                      - partitions
+                      - queues
+                      - shards
+                      - voter
+                      type: object
+                    type: array
+                  phase:
+                    enum:
+                    - Emptying
+                    - Removing
+                    - Refused
+                    type: string
+                required:
+                - phase
+                type: object
+              selector:
+                type: string
+              stop:
+                properties:
+                  phase:
+                    enum:
+                    - Stopping
+                    - Stopped
+                    - Starting
+                    type: string
+                  since:
+                    format: date-time
+                    type: string
+                required:
+                - phase
+                - since
+                type: object
+              storage:
+                properties:
+                  capacity:
+                    type: string
+                  size:
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                required:
+                - size
+                type: object
+              supportedFeatureLevel:
+                format: int32
+                type: integer
+              upgrade:
+                properties:
+                  blocksOthers:
+                    default: false
+                    type: boolean
+                  image:
+                    type: string
+                  phase:
+                    enum:
+                    - Waiting
+                    - Rolling
+                    type: string
+                  waitingFor:
+                    type: string
+                required:
+                - image
+                - phase
+                type: object
             type: object
         required:
         - spec
@@ -4455,6 +7195,599 @@ spec:
     singular: consumergroup
   scope: Namespaced
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.state
+      name: State
+      type: string
+    - jsonPath: .status.members
+      name: Members
+      type: integer
+    - description: Age of the oldest record not committed yet
+      jsonPath: .status.lag.maxTime
+      name: Lag(s)
+      type: string
+    - description: Records not committed yet
+      jsonPath: .status.lag.records
+      name: Lag
+      type: integer
+    - description: Dead letters that were neither replayed nor dropped
+      jsonPath: .status.failures.deadLetters
+      name: DLQ
+      priority: 1
+      type: integer
+    - description: Parked keys
+      jsonPath: .status.failures.parkedKeys
+      name: Parked
+      priority: 1
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="LagWithinSLO")].status
+      name: SLO
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: 'A consumer group that is watched: what it should read and how
+          far behind it may be.'
+        properties:
+          spec:
+            description: A consumer group that is watched.
+            properties:
+              clusterRef:
+                description: The BrokerCluster that serves the group. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deadLetter:
+                description: Takes a record after its last attempt. A group with retries,
+                  orderBy or park has the defaults.
+                properties:
+                  retention:
+                    description: 'Deletes dead letters of this age. Absent: they stay
+                      until they are replayed or dropped.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: retention must be at least 1s, like 336h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                  topic:
+                    description: 'Created if it does not exist. Absent: PREFIX.dlq.'
+                    maxLength: 249
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                type: object
+              deletionPolicy:
+                default: Retain
+                description: |-
+                  What happens to the group and its offsets when this resource is deleted. Delete and DeleteIfUnused
+                  both wait until the group has no members, and delete the topics of its retries and dead letters too.
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                type: string
+                x-kubernetes-validations:
+                - message: 'DeleteIfEmpty is for topics and queues: use DeleteIfUnused'
+                  rule: self != 'DeleteIfEmpty'
+              groupId:
+                description: The group's id, where it differs from metadata.name.
+                  Immutable.
+                maxLength: 249
+                minLength: 1
+                type: string
+              maxHeldRecords:
+                description: 'Unfinished records of one partition in a share group
+                  or an ordered group. Absent: 10000.'
+                format: int32
+                maximum: 1000000
+                minimum: 1
+                type: integer
+              orderBy:
+                description: With Key, a record is delivered only after the one before
+                  it with the same key is finished.
+                enum:
+                - Key
+                - null
+                type: string
+              park:
+                description: After its last attempt a record is parked, and later
+                  records of its key wait behind it. Implies orderBy Key.
+                properties:
+                  maxKeys:
+                    description: 'Parked keys of one partition. Absent: 1000.'
+                    format: int32
+                    maximum: 1000000
+                    minimum: 1
+                    type: integer
+                  onLimit:
+                    default: Block
+                    description: At maxKeys or spec.maxHeldRecords, Block stops the
+                      partition. DeadLetter goes on, and gives up the order of a key.
+                    enum:
+                    - Block
+                    - DeadLetter
+                    type: string
+                type: object
+              paused:
+                description: The members get no partitions while this is true.
+                type: boolean
+              reset:
+                description: Moves the committed offsets, once for each requestId.
+                properties:
+                  dryRun:
+                    default: true
+                    description: Only writes the plan into the status. Set it to false
+                      to apply the reset.
+                    type: boolean
+                  position:
+                    description: To the first record of each partition, or to its
+                      end.
+                    enum:
+                    - Earliest
+                    - Latest
+                    - null
+                    type: string
+                  requestId:
+                    description: The brokers apply each id once. Give another reset
+                      another id.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._:-]+$
+                    type: string
+                  shiftBy:
+                    description: By this many records on each partition with a commit.
+                      A negative number reads records again.
+                    format: int64
+                    type: integer
+                  time:
+                    description: To the first record of this time or later.
+                    format: date-time
+                    type: string
+                  topics:
+                    description: 'The topics to reset. Absent: spec.topics.'
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 200
+                    type: array
+                  undo:
+                    description: Back to the offsets before the group's last reset.
+                    type: boolean
+                  whenActive:
+                    default: Wait
+                    description: Wait applies the reset once the group has no members.
+                      Fence removes the members, which then join again.
+                    enum:
+                    - Wait
+                    - Fence
+                    type: string
+                required:
+                - requestId
+                type: object
+                x-kubernetes-validations:
+                - message: a reset has exactly one of position, time, shiftBy and
+                    undo
+                  rule: '[has(self.position), has(self.time), has(self.shiftBy), has(self.undo)
+                    && self.undo].filter(given, given).size() == 1'
+              retries:
+                description: Delivers a failed record again.
+                properties:
+                  maxAttempts:
+                    description: 'Deliveries of a record before it becomes a dead
+                      letter, the first included. Absent: one more than the tiers.'
+                    format: int32
+                    maximum: 1000
+                    minimum: 1
+                    type: integer
+                  tiers:
+                    description: 'The delay after the first failure, after the second,
+                      and so on. The last one repeats. Absent: no delay.'
+                    items:
+                      properties:
+                        delay:
+                          description: How long a failed record waits.
+                          maxLength: 32
+                          pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                          type: string
+                          x-kubernetes-validations:
+                          - message: delay must be 1ms to 8760h, like 30s or 10m
+                            rule: duration(self) >= duration('1ms') && duration(self)
+                              <= duration('8760h')
+                      required:
+                      - delay
+                      type: object
+                    maxItems: 10
+                    minItems: 1
+                    type: array
+                    x-kubernetes-validations:
+                    - message: each tier needs a longer delay than the one before
+                        it
+                      rule: self.map(t, duration(t.delay)).isSorted() && self.all(a,
+                        self.exists_one(b, duration(a.delay) == duration(b.delay)))
+                type: object
+                x-kubernetes-validations:
+                - message: retries needs tiers or maxAttempts
+                  rule: has(self.tiers) || has(self.maxAttempts)
+                - fieldPath: .maxAttempts
+                  message: maxAttempts counts the first delivery, so it must be greater
+                    than the number of tiers
+                  rule: '!has(self.tiers) || !has(self.maxAttempts) || self.maxAttempts
+                    > self.tiers.size()'
+              slo:
+                description: How far behind the group may be.
+                properties:
+                  maxDeadLetterAge:
+                    description: 'Greatest age of a dead letter that is neither replayed
+                      nor dropped. Absent: 24h.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxDeadLetterAge must be at least 1s and below
+                        292 years, like 30m or 24h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                  maxLagRecords:
+                    description: Greatest number of records not committed yet, over
+                      all declared topics.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  maxLagTime:
+                    description: Greatest age of the oldest record not committed yet.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxLagTime must be at least 1s and below 292 years,
+                        like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                  maxRetentionUsedPercent:
+                    description: 'Greatest share of a topic''s retention that an unread
+                      record may use. Absent: 50.'
+                    format: int32
+                    maximum: 99
+                    minimum: 1
+                    type: integer
+                  maxStallTime:
+                    description: 'Longest time for which a partition may have lag
+                      and no new commit. Absent: 10m.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: slo.maxStallTime must be at least 1s and below 292
+                        years, like 90s or 1h30m
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                type: object
+                x-kubernetes-validations:
+                - message: slo needs maxLagTime or maxLagRecords, or maxRetentionUsedPercent,
+                    maxStallTime or maxDeadLetterAge
+                  rule: has(self.maxLagTime) || has(self.maxLagRecords) || has(self.maxRetentionUsedPercent)
+                    || has(self.maxStallTime) || has(self.maxDeadLetterAge)
+              startFrom:
+                description: 'Where the group starts on a partition without a commit.
+                  Absent: its clients decide by auto.offset.reset.'
+                properties:
+                  ago:
+                    description: The first record that is at most this old.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ago must be at least 1s, like 90s, 1h30m or 168h
+                      rule: duration(self) >= duration('1s') && duration(self) <=
+                        duration('2562047h')
+                  position:
+                    description: The first record that the partition has, or its end.
+                    enum:
+                    - Earliest
+                    - Latest
+                    - null
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: startFrom has either position or ago
+                  rule: has(self.position) != has(self.ago)
+              topicPrefix:
+                description: 'Begins the names PREFIX.failed, PREFIX.retry.DELAY,
+                  PREFIX.inbox and PREFIX.dlq. Absent: the group''s id.'
+                maxLength: 220
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
+              topics:
+                description: Topics that the group is expected to read, by their names
+                  in the brokers.
+                items:
+                  maxLength: 249
+                  minLength: 1
+                  type: string
+                maxItems: 200
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: set
+              type:
+                description: 'Share for a share group, which needs no topics for its
+                  retries. Absent: Consumer, in either group protocol.'
+                enum:
+                - Consumer
+                - Share
+                - null
+                type: string
+            required:
+            - clusterRef
+            - topics
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .groupId
+              message: groupId is immutable
+              rule: has(self.groupId) == has(oldSelf.groupId) && (!has(self.groupId)
+                || self.groupId == oldSelf.groupId)
+            - fieldPath: .deadLetter.topic
+              message: the dead-letter topic must not be a topic that the group reads
+              rule: '!has(self.deadLetter) || !has(self.deadLetter.topic) || !(self.deadLetter.topic
+                in self.topics)'
+            - fieldPath: .reset
+              message: reset a share group with millrace group seek
+              rule: '!has(self.reset) || !has(self.type) || self.type != ''Share'''
+            - message: topicPrefix and maxHeldRecords need retries, deadLetter, orderBy
+                or park
+              rule: has(self.retries) || has(self.deadLetter) || has(self.park) ||
+                has(self.orderBy) || (!has(self.topicPrefix) && !has(self.maxHeldRecords))
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw.
+            properties:
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              failures:
+                description: The topics and the counts of the group's failed records.
+                properties:
+                  deadLetterTopic:
+                    description: Takes a record after its last attempt.
+                    type: string
+                  deadLetters:
+                    description: Dead letters that were neither replayed nor dropped.
+                    format: int64
+                    type: integer
+                  failureTopic:
+                    description: A consumer produces a failed record to this topic.
+                      Absent for a share group.
+                    type: string
+                  inbox:
+                    description: A consumer gets retries and replays from this topic.
+                      Absent for a share group.
+                    type: string
+                  parkedKeys:
+                    description: Keys that wait for an administrator.
+                    format: int64
+                    type: integer
+                  retries:
+                    description: Records in the failure topic and in the tiers.
+                    format: int64
+                    type: integer
+                required:
+                - deadLetterTopic
+                type: object
+              groupId:
+                description: The group's id in the brokers.
+                type: string
+              lag:
+                description: Lag over the declared topics.
+                properties:
+                  maxTime:
+                    description: Age of the oldest record not committed yet.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                  records:
+                    description: Records not committed yet.
+                    format: int64
+                    type: integer
+                required:
+                - maxTime
+                - records
+                type: object
+              members:
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that the rest speaks of.
+                format: int64
+                type: integer
+              reset:
+                description: The plan or the result of spec.reset.
+                properties:
+                  generation:
+                    description: Generation of the spec that the plan was made for.
+                    format: int64
+                    type: integer
+                  partitions:
+                    description: The first 500 partitions of the reset.
+                    items:
+                      properties:
+                        from:
+                          description: The committed offset before the reset, if there
+                            is one.
+                          format: int64
+                          type: integer
+                        partition:
+                          description: Number of the partition.
+                          format: int32
+                          type: integer
+                        to:
+                          description: The offset after the reset. Absent where an
+                            undo removes the commit.
+                          format: int64
+                          type: integer
+                        topic:
+                          description: Name of the topic.
+                          type: string
+                      required:
+                      - partition
+                      - topic
+                      type: object
+                    type: array
+                  phase:
+                    description: Planned is a dry run. Waiting waits for the members
+                      to leave. A Refused reset is tried again after an edit of the
+                      spec.
+                    enum:
+                    - Planned
+                    - Waiting
+                    - Applied
+                    - Refused
+                    type: string
+                  refusal:
+                    description: The reason for Refused.
+                    type: string
+                  repeatedRecords:
+                    description: Records that the group reads again.
+                    format: int64
+                    type: integer
+                  requestId:
+                    description: The id of the reset.
+                    type: string
+                  skippedRecords:
+                    description: Records that the group skips.
+                    format: int64
+                    type: integer
+                required:
+                - phase
+                - repeatedRecords
+                - requestId
+                - skippedRecords
+                type: object
+              retention:
+                description: How close the group is to losing records of the declared
+                  topics. Absent where retention deletes nothing.
+                properties:
+                  lostRecords:
+                    description: Records that were deleted before the group committed
+                      them.
+                    format: int64
+                    type: integer
+                  timeToLoss:
+                    description: Until retention may delete an unread record, if the
+                      group commits nothing.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                  usedPercent:
+                    description: The share of its topic's retention that the oldest
+                      unread record has used.
+                    format: int32
+                    type: integer
+                required:
+                - lostRecords
+                - usedPercent
+                type: object
+              state:
+                description: State as Kafka's tools name it; absent while no client
+                  has made the group.
+                type: string
+              uncommitted:
+                description: Declared topics without any committed offset of this
+                  group.
+                items:
+                  type: string
+                type: array
+            type: object
+        required:
+        - spec
+        title: ConsumerGroup
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .spec.clusterRef.name
       name: Cluster
@@ -5093,6 +8426,390 @@ spec:
       name: Message
       priority: 1
       type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: 'A contract for events: their envelope, their schema, and the
+          consumers that keep a ledger of them.'
+        properties:
+          spec:
+            description: A contract for events.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a contract that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it only if
+                  nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              appliesTo:
+                description: 'Where the brokers check publishes. Absent: nowhere,
+                  and only the ledgers refuse events.'
+                properties:
+                  exchanges:
+                    description: Exchanges, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                  queues:
+                    description: Queues, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                  topics:
+                    description: Topics, by their names in the brokers.
+                    items:
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                type: object
+              clusterRef:
+                description: The BrokerCluster that holds the contract. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              consumers:
+                description: Each consumer has a ledger, under the id NAME@RESULTVERSION.
+                items:
+                  description: One consumer in one result version.
+                  properties:
+                    accepts:
+                      description: The schema versions that the consumer understands.
+                      items:
+                        format: int32
+                        minimum: 1
+                        type: integer
+                      maxItems: 100
+                      minItems: 1
+                      type: array
+                    effect:
+                      default: Internal
+                      description: 'External: the effect must not be repeated, so
+                        an event whose handling was cut off waits for a decision.'
+                      enum:
+                      - Internal
+                      - External
+                      type: string
+                    group:
+                      description: The Kafka group that reads an inbox. A commit without
+                        a failure report gives the receipt.
+                      properties:
+                        from:
+                          description: The topic that has the events.
+                          maxLength: 249
+                          minLength: 1
+                          type: string
+                        id:
+                          description: The group's id.
+                          maxLength: 249
+                          minLength: 1
+                          type: string
+                        inbox:
+                          description: The topic that the brokers create and fill
+                            with admitted events. The group reads it in place of the
+                            original.
+                          maxLength: 249
+                          minLength: 1
+                          pattern: ^[a-zA-Z0-9._-]+$
+                          type: string
+                      required:
+                      - from
+                      - id
+                      - inbox
+                      type: object
+                    http:
+                      description: The consumer claims and confirms events over HTTP.
+                        Write {}.
+                      type: object
+                    keep:
+                      description: 'How long receipts are kept. Absent: 168h.'
+                      maxLength: 32
+                      pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                      - message: keep must be at least 1s, like 90s, 1h30m or 168h
+                        rule: duration(self) >= duration('1s') && duration(self) <=
+                          duration('2562047h')
+                    maxReceipts:
+                      description: 'Beyond this number the oldest receipts go, or
+                        an External consumer gets no more events. Absent: 100000000.'
+                      format: int64
+                      minimum: 1
+                      type: integer
+                    name:
+                      description: Unique in the cluster, together with resultVersion.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9-]+$
+                      type: string
+                    queue:
+                      description: The quorum queue that the consumer reads. Its acknowledgement
+                        is the receipt.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    reads:
+                      description: The fields of the data that the consumer reads.
+                        Each must be in at least one accepted version.
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      maxItems: 100
+                      type: array
+                    refuseRenamed:
+                      default: false
+                      description: Refuses an event that equals an earlier one in
+                        all but its id. It doubles the size of the ledger.
+                      type: boolean
+                    resultVersion:
+                      description: The version of the result that the consumer makes
+                        of an event. A new one starts with an empty ledger.
+                      format: int32
+                      minimum: 1
+                      type: integer
+                  required:
+                  - accepts
+                  - name
+                  - resultVersion
+                  type: object
+                  x-kubernetes-validations:
+                  - message: a consumer has exactly one of queue, group and http
+                    rule: '[has(self.queue), has(self.group), has(self.http)].filter(given,
+                      given).size() == 1'
+                  - fieldPath: .effect
+                    message: 'a group reads records again after a crash: use queue
+                      or http for an External effect'
+                    rule: '!has(self.group) || self.effect != ''External'''
+                  - message: 'only accepts, reads, keep and maxReceipts can change:
+                      add an entry with another resultVersion'
+                    rule: has(self.queue) == has(oldSelf.queue) && (!has(self.queue)
+                      || self.queue == oldSelf.queue) && has(self.group) == has(oldSelf.group)
+                      && (!has(self.group) || self.group == oldSelf.group) && self.effect
+                      == oldSelf.effect && self.refuseRenamed == oldSelf.refuseRenamed
+                maxItems: 100
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                - resultVersion
+                x-kubernetes-list-type: map
+              deletionPolicy:
+                description: 'Delete ends the checks; ledgers stay until their .refused
+                  queues are deleted. Absent: Delete if this resource created the
+                  contract.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  What to do when the contract is changed or deleted directly in the brokers. Correct: undo that. Report: set the condition
+                  Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              mode:
+                default: Enforce
+                description: Enforce refuses a publish that breaks the contract. Observe
+                  only counts it. Ledgers refuse such an event in both modes.
+                enum:
+                - Enforce
+                - Observe
+                type: string
+              optional:
+                description: Attributes that an envelope may lack.
+                items:
+                  enum:
+                  - subject
+                  - occurredAt
+                  type: string
+                maxItems: 2
+                type: array
+                x-kubernetes-list-type: set
+              sourcePrefixes:
+                description: 'The source of an event begins with one of these. Absent:
+                  every source.'
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 100
+                type: array
+              subject:
+                description: The registry's subject. The data of an event is checked
+                  against the version that the event names.
+                maxLength: 255
+                minLength: 1
+                type: string
+              types:
+                description: 'The types of events. Absent: every type.'
+                items:
+                  maxLength: 255
+                  minLength: 1
+                  type: string
+                maxItems: 100
+                type: array
+              vhost:
+                default: /
+                description: The virtual host of its exchanges and queues, and of
+                  the queues of its consumers. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: vhost is immutable
+                  rule: self == oldSelf
+            required:
+            - clusterRef
+            type: object
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied.
+                format: int64
+                type: integer
+              behind:
+                description: The consumers that do not accept that version.
+                items:
+                  type: string
+                type: array
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              newestVersion:
+                description: The newest version of the subject.
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+            type: object
+        required:
+        - spec
+        title: EventContract
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.mode
+      name: Mode
+      type: string
+    - jsonPath: .spec.subject
+      name: Subject
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -5476,6 +9193,692 @@ spec:
     singular: exchange
   scope: Namespaced
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.vhost
+      name: Vhost
+      type: string
+    - jsonPath: .spec.type
+      name: Type
+      type: string
+    - description: Declared bindings that are in place
+      jsonPath: .status.bound
+      name: Bound
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: An AMQP exchange and the bindings that leave it.
+        properties:
+          spec:
+            description: An AMQP exchange and the bindings that leave it.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with an exchange that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              alternateExchange:
+                description: Exchange that takes what no binding here matches. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+              arguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: Other exchange arguments by their AMQP names. Immutable.
+                maxProperties: 64
+                type: object
+              autoDelete:
+                description: |-
+                  The brokers delete the exchange when its last binding goes. The operator then declares it again, unless
+                  driftPolicy is Report. Immutable.
+                type: boolean
+              bindingPolicy:
+                default: Additive
+                description: 'Additive: bindings made by others stay. Exclusive: a
+                  binding that is not listed here goes.'
+                enum:
+                - Additive
+                - Exclusive
+                type: string
+              bindings:
+                description: Where messages go. Merged by name, so that several owners
+                  can each apply their own entries.
+                items:
+                  description: One binding from the exchange to a queue or another
+                    exchange.
+                  properties:
+                    arguments:
+                      additionalProperties:
+                        additionalProperties:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        items:
+                          additionalProperties:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          items:
+                            maxItems: 0
+                            maxLength: 1024
+                            maxProperties: 0
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxLength: 1024
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxLength: 1024
+                        x-kubernetes-preserve-unknown-fields: true
+                      description: The binding's arguments by their AMQP names, in
+                        place of headers.
+                      maxProperties: 64
+                      type: object
+                    destination:
+                      description: A queue or an exchange of the same vhost, by its
+                        name in the brokers.
+                      properties:
+                        exchange:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                        queue:
+                          maxLength: 255
+                          minLength: 1
+                          type: string
+                      type: object
+                      x-kubernetes-validations:
+                      - message: a destination is exactly one of queue and exchange
+                        rule: has(self.queue) != has(self.exchange)
+                    headers:
+                      description: Headers to match, at an exchange of type Headers.
+                      properties:
+                        match:
+                          default: All
+                          description: x-match of the binding.
+                          enum:
+                          - All
+                          - Any
+                          - AllWithX
+                          - AnyWithX
+                          type: string
+                        values:
+                          additionalProperties:
+                            additionalProperties:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            items:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxLength: 1024
+                            x-kubernetes-preserve-unknown-fields: true
+                          maxProperties: 64
+                          type: object
+                      required:
+                      - values
+                      type: object
+                    name:
+                      description: Name of the entry in this list.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    routingKey:
+                      default: ""
+                      description: Routing key, pattern or weight, at most 255 bytes.
+                      maxLength: 255
+                      type: string
+                  required:
+                  - destination
+                  - name
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              clusterRef:
+                description: The BrokerCluster that holds the exchange. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              delayedType:
+                description: How an exchange of type DelayedMessage routes. Required
+                  for that type. Immutable.
+                enum:
+                - Direct
+                - Fanout
+                - Topic
+                - Headers
+                - null
+                type: string
+              deletionPolicy:
+                description: |-
+                  What happens to the exchange when this resource is deleted. DeleteIfUnused waits until it has no
+                  bindings but those of this resource. Absent: Delete if this resource
+                  created the exchange, Retain if it was there before.
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: 'DeleteIfEmpty is for topics and queues: use DeleteIfUnused'
+                  rule: self != 'DeleteIfEmpty'
+              driftPolicy:
+                description: |-
+                  What to do when the exchange is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              durable:
+                default: true
+                description: Whether the exchange outlives a restart of the brokers.
+                  Immutable.
+                type: boolean
+                x-kubernetes-validations:
+                - message: durable is fixed when the exchange is declared
+                  rule: self == oldSelf
+              hashOn:
+                description: |-
+                  What of a message decides where it goes, at an exchange of type ConsistentHash. Absent: the routing
+                  key. Immutable.
+                properties:
+                  header:
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                  property:
+                    enum:
+                    - CorrelationId
+                    - MessageId
+                    - Timestamp
+                    - null
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: hashOn is exactly one of header and property
+                  rule: has(self.header) != has(self.property)
+              historyLength:
+                description: 'Messages that an exchange of type RecentHistory remembers.
+                  Absent: 20. Immutable.'
+                format: int64
+                maximum: 1000000
+                minimum: 1
+                type: integer
+              internal:
+                description: Only other exchanges can send to it; clients cannot publish
+                  to it. Immutable.
+                type: boolean
+              name:
+                description: |-
+                  Name of the exchange in the brokers, where it differs from metadata.name. A predefined exchange such as
+                  amq.topic gets the bindings and is never deleted. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: names that begin with 'amq.' belong to the broker; only
+                    amq.direct, amq.fanout, amq.topic, amq.headers and amq.match can
+                    be given bindings
+                  rule: '!self.startsWith(''amq.'') || self in [''amq.direct'', ''amq.fanout'',
+                    ''amq.topic'', ''amq.headers'', ''amq.match'']'
+              schema:
+                description: The brokers check each message against the schema registry.
+                  Immutable; a policy can change the check of a live exchange.
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
+              type:
+                description: How a message finds its bindings. Immutable.
+                enum:
+                - Direct
+                - Fanout
+                - Topic
+                - Headers
+                - ConsistentHash
+                - ModulusHash
+                - Random
+                - LocalRandom
+                - DelayedMessage
+                - RecentHistory
+                type: string
+                x-kubernetes-validations:
+                - message: type is fixed when the exchange is declared
+                  rule: self == oldSelf
+              vhost:
+                default: /
+                description: Virtual host. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: vhost is immutable
+                  rule: self == oldSelf
+            required:
+            - clusterRef
+            - type
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .name
+              message: 'name is immutable: another name is another exchange'
+              rule: has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name
+                == oldSelf.name)
+            - fieldPath: .alternateExchange
+              message: alternateExchange is fixed when the exchange is declared
+              rule: has(self.alternateExchange) == has(oldSelf.alternateExchange)
+                && (!has(self.alternateExchange) || self.alternateExchange == oldSelf.alternateExchange)
+            - fieldPath: .bindings
+              message: a binding has headers only at an exchange of type Headers,
+                or with delayedType Headers
+              rule: self.type == 'Headers' || (has(self.delayedType) && self.delayedType
+                == 'Headers') || !has(self.bindings) || self.bindings.all(b, !has(b.headers))
+            - fieldPath: .bindings
+              message: a binding has either headers or arguments
+              rule: '!has(self.bindings) || self.bindings.all(b, !has(b.headers) ||
+                !has(dyn(b).arguments))'
+            - fieldPath: .bindings
+              message: at an exchange of type ConsistentHash the routing key of a
+                binding is its weight, 1 to 10000
+              rule: self.type != 'ConsistentHash' || !has(self.bindings) || self.bindings.all(b,
+                b.routingKey.matches('^([1-9][0-9]{0,3}|10000)$'))
+            - fieldPath: .bindings
+              message: an exchange of type LocalRandom has bindings to queues, without
+                a routing key
+              rule: self.type != 'LocalRandom' || !has(self.bindings) || self.bindings.all(b,
+                b.routingKey == '' && has(b.destination.queue))
+            - fieldPath: .hashOn
+              message: only an exchange of type ConsistentHash has hashOn
+              rule: self.type == 'ConsistentHash' || !has(self.hashOn)
+            - fieldPath: .hashOn
+              message: hashOn is fixed when the exchange is declared
+              rule: has(self.hashOn) == has(oldSelf.hashOn) && (!has(self.hashOn)
+                || self.hashOn == oldSelf.hashOn)
+            - fieldPath: .delayedType
+              message: an exchange of type DelayedMessage needs delayedType, and no
+                other type has it
+              rule: (self.type == 'DelayedMessage') == has(self.delayedType)
+            - fieldPath: .historyLength
+              message: only an exchange of type RecentHistory has historyLength
+              rule: self.type == 'RecentHistory' || !has(self.historyLength)
+            - fieldPath: .delayedType
+              message: delayedType is fixed when the exchange is declared
+              rule: has(self.delayedType) == has(oldSelf.delayedType) && (!has(self.delayedType)
+                || self.delayedType == oldSelf.delayedType)
+            - fieldPath: .historyLength
+              message: historyLength is fixed when the exchange is declared
+              rule: has(self.historyLength) == has(oldSelf.historyLength) && (!has(self.historyLength)
+                || self.historyLength == oldSelf.historyLength)
+            - fieldPath: .autoDelete
+              message: autoDelete is fixed when the exchange is declared
+              rule: (has(self.autoDelete) && self.autoDelete) == (has(oldSelf.autoDelete)
+                && oldSelf.autoDelete)
+            - fieldPath: .internal
+              message: internal is fixed when the exchange is declared
+              rule: (has(self.internal) && self.internal) == (has(oldSelf.internal)
+                && oldSelf.internal)
+            - fieldPath: .arguments
+              message: arguments are fixed when the exchange is declared
+              rule: has(dyn(self).arguments) == has(dyn(oldSelf).arguments) && (!has(dyn(self).arguments)
+                || [dyn(self).arguments] == [dyn(oldSelf).arguments])
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
+                ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .schema
+              message: schema is fixed when the exchange is declared
+              rule: has(self.schema) == has(oldSelf.schema) && (!has(self.schema)
+                || self.schema == oldSelf.schema)
+            - fieldPath: .arguments
+              message: alternateExchange, hashOn, delayedType and historyLength are
+                fields of their own
+              rule: '!has(dyn(self).arguments) || ![''alternate-exchange'', ''hash-header'',
+                ''hash-property'', ''x-delayed-type'', ''x-recent-history-length''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
+              bindings:
+                description: |-
+                  Bindings that this resource has made or is waiting to make. An entry that leaves the spec is
+                  unbound by what is remembered here.
+                items:
+                  properties:
+                    binding:
+                      description: What was bound.
+                      properties:
+                        arguments:
+                          additionalProperties:
+                            additionalProperties:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            items:
+                              additionalProperties:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              items:
+                                maxItems: 0
+                                maxLength: 1024
+                                maxProperties: 0
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxLength: 1024
+                              x-kubernetes-preserve-unknown-fields: true
+                            maxLength: 1024
+                            x-kubernetes-preserve-unknown-fields: true
+                          description: The binding's arguments by their AMQP names,
+                            in place of headers.
+                          maxProperties: 64
+                          type: object
+                        destination:
+                          description: A queue or an exchange of the same vhost, by
+                            its name in the brokers.
+                          properties:
+                            exchange:
+                              maxLength: 255
+                              minLength: 1
+                              type: string
+                            queue:
+                              maxLength: 255
+                              minLength: 1
+                              type: string
+                          type: object
+                          x-kubernetes-validations:
+                          - message: a destination is exactly one of queue and exchange
+                            rule: has(self.queue) != has(self.exchange)
+                        headers:
+                          description: Headers to match, at an exchange of type Headers.
+                          properties:
+                            match:
+                              default: All
+                              description: x-match of the binding.
+                              enum:
+                              - All
+                              - Any
+                              - AllWithX
+                              - AnyWithX
+                              type: string
+                            values:
+                              additionalProperties:
+                                additionalProperties:
+                                  additionalProperties:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  items:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  maxLength: 1024
+                                  x-kubernetes-preserve-unknown-fields: true
+                                items:
+                                  additionalProperties:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  items:
+                                    maxItems: 0
+                                    maxLength: 1024
+                                    maxProperties: 0
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  maxLength: 1024
+                                  x-kubernetes-preserve-unknown-fields: true
+                                maxLength: 1024
+                                x-kubernetes-preserve-unknown-fields: true
+                              maxProperties: 64
+                              type: object
+                          required:
+                          - values
+                          type: object
+                        name:
+                          description: Name of the entry in this list.
+                          maxLength: 63
+                          minLength: 1
+                          type: string
+                        routingKey:
+                          default: ""
+                          description: Routing key, pattern or weight, at most 255
+                            bytes.
+                          maxLength: 255
+                          type: string
+                      required:
+                      - destination
+                      - name
+                      type: object
+                    name:
+                      type: string
+                    state:
+                      enum:
+                      - Bound
+                      - DestinationAbsent
+                      type: string
+                  required:
+                  - binding
+                  - name
+                  - state
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              bound:
+                description: Declared bindings that are in place.
+                format: int32
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              name:
+                description: Name in the brokers.
+                type: string
+              observedGeneration:
+                description: Generation of the spec that the rest speaks of.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+            type: object
+        required:
+        - spec
+        title: Exchange
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .spec.clusterRef.name
       name: Cluster
@@ -6217,6 +10620,527 @@ spec:
       name: Message
       priority: 1
       type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: An AMQP queue that any AMQP 0-9-1 client publishes to and consumes
+          from.
+        properties:
+          spec:
+            description: An AMQP queue.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a queue that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              arguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: |-
+                  Other queue arguments by their AMQP names: strings, numbers, booleans, lists or tables. Only x-expires,
+                  x-max-length-bytes, x-overflow and x-dead-letter-strategy can change.
+                maxProperties: 64
+                type: object
+              clusterRef:
+                description: The BrokerCluster that holds the queue. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deadLetter:
+                description: Where rejected, expired, overflowing and too often delivered
+                  messages go.
+                properties:
+                  exchange:
+                    description: |-
+                      Exchange that dead letters are published to; empty = the default exchange, which takes the
+                      routing key for a queue name.
+                    maxLength: 255
+                    type: string
+                  routingKey:
+                    description: 'Routing key of the dead letters. Absent: the message''s
+                      own.'
+                    maxLength: 255
+                    type: string
+                  strategy:
+                    description: With AtLeastOnce the queue keeps a dead letter until
+                      a destination has confirmed it. Quorum only.
+                    enum:
+                    - AtMostOnce
+                    - AtLeastOnce
+                    - null
+                    type: string
+                required:
+                - exchange
+                type: object
+              deletionPolicy:
+                description: |-
+                  What happens to the queue and its messages when this resource is deleted. DeleteIfEmpty waits until
+                  the queue has no messages, DeleteIfUnused until it has no consumers. Absent: Delete if
+                  this resource created the queue, Retain if it was there before.
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+              deliveryLimit:
+                description: Deliveries of one message before it is dead-lettered
+                  or dropped; -1 is no limit. Quorum only.
+                format: int64
+                maximum: 1000000
+                minimum: -1
+                type: integer
+              driftPolicy:
+                description: |-
+                  What to do when the queue is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              durable:
+                default: true
+                description: Whether the queue outlives a restart of its broker. Immutable.
+                type: boolean
+                x-kubernetes-validations:
+                - message: durable is fixed when the queue is declared
+                  rule: self == oldSelf
+              expires:
+                description: |-
+                  Time without use after which the brokers delete the queue and its messages. The operator then declares it
+                  again, unless driftPolicy is Report.
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: expires must be at least 1s and below 292 years, like 90s,
+                    168h or 1h30m
+                  rule: duration(self) >= duration('1s') && duration(self) <= duration('2562047h')
+              maxLength:
+                description: Ready messages kept; see overflow.
+                format: int64
+                maximum: 1000000000000
+                minimum: 0
+                type: integer
+              maxLengthBytes:
+                description: Bytes of ready messages kept; see overflow.
+                maxLength: 32
+                pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - message: maxLengthBytes must be above 0, like 1048576, 500M or 10Gi
+                  rule: quantity(string(self)).isGreaterThan(quantity('0'))
+              maxPriority:
+                description: Highest message priority that the queue tells apart.
+                  Classic only. Immutable.
+                format: int32
+                maximum: 255
+                minimum: 1
+                type: integer
+              messageTtl:
+                description: Age at which a message expires. With 0s a message expires
+                  unless a consumer takes it at once.
+                maxLength: 32
+                pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                type: string
+                x-kubernetes-validations:
+                - message: messageTtl must be below 292 years, like 90s, 168h or 1h30m
+                  rule: duration(self) >= duration('0s') && duration(self) <= duration('2562047h')
+              name:
+                description: Name of the queue in the brokers, where it differs from
+                  metadata.name. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: names that begin with 'amq.' belong to the broker
+                  rule: '!self.startsWith(''amq.'')'
+              overflow:
+                description: |-
+                  What a full queue does. DropHead: drops or dead-letters its oldest message. RejectPublish: refuses the new
+                  one. RejectPublishDlx (Classic only): refuses and dead-letters the new one. Absent: DropHead.
+                enum:
+                - DropHead
+                - RejectPublish
+                - RejectPublishDlx
+                - null
+                type: string
+              schema:
+                description: 'The brokers check each message against the schema registry.
+                  Absent: they do not.'
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
+              singleActiveConsumer:
+                description: One consumer gets all messages, and the next takes over
+                  when it leaves. Immutable.
+                type: boolean
+              type:
+                default: Quorum
+                description: |-
+                  Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker.
+                  Stream: a topic, which consumers read without taking anything away. A change from Classic to Quorum converts the queue, and
+                  the change back cancels a conversion that has not ended.
+                enum:
+                - Quorum
+                - Classic
+                - Stream
+                type: string
+                x-kubernetes-validations:
+                - message: type is fixed when the queue is declared; only Classic
+                    can become Quorum
+                  rule: (self == 'Stream') == (oldSelf == 'Stream')
+              vhost:
+                default: /
+                description: Virtual host. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: vhost is immutable
+                  rule: self == oldSelf
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .name
+              message: 'name is immutable: another name is another queue'
+              rule: has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name
+                == oldSelf.name)
+            - fieldPath: .durable
+              message: a Quorum queue or Stream is always durable
+              rule: self.type == 'Classic' || self.durable
+            - fieldPath: .deliveryLimit
+              message: deliveryLimit needs type Quorum
+              rule: self.type == 'Quorum' || !has(self.deliveryLimit)
+            - fieldPath: .type
+              message: 'a Stream has no deadLetter, maxLength or messageTtl: bound
+                it by the arguments x-max-age and x-max-length-bytes'
+              rule: self.type != 'Stream' || (!has(self.deadLetter) && !has(self.maxLength)
+                && !has(self.messageTtl))
+            - fieldPath: .type
+              message: 'a Stream has no expires, overflow or singleActiveConsumer:
+                remove them, or use type Quorum'
+              rule: self.type != 'Stream' || (!has(self.expires) && !has(self.overflow)
+                && !(has(self.singleActiveConsumer) && self.singleActiveConsumer))
+            - fieldPath: .maxPriority
+              message: maxPriority needs type Classic; a Quorum queue has the priorities
+                0 to 31 without it
+              rule: self.type == 'Classic' || !has(self.maxPriority)
+            - fieldPath: .overflow
+              message: overflow RejectPublishDlx needs type Classic; use RejectPublish
+              rule: self.type == 'Classic' || !has(self.overflow) || self.overflow
+                != 'RejectPublishDlx'
+            - fieldPath: .deadLetter
+              message: deadLetter.strategy needs type Quorum
+              rule: self.type == 'Quorum' || !has(self.deadLetter) || !has(self.deadLetter.strategy)
+            - fieldPath: .maxPriority
+              message: 'maxPriority (x-max-priority) is fixed when the queue is declared:
+                create another queue'
+              rule: '[has(self.maxPriority) ? dyn(self.maxPriority) : (has(dyn(self).arguments)
+                ? optional.of(dyn(self).arguments)[''x-max-priority''].orValue(dyn(0))
+                : dyn(0))] == [has(oldSelf.maxPriority) ? dyn(oldSelf.maxPriority)
+                : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[''x-max-priority''].orValue(dyn(0))
+                : dyn(0))]'
+            - fieldPath: .singleActiveConsumer
+              message: 'singleActiveConsumer (x-single-active-consumer) is fixed when
+                the queue is declared: create another queue'
+              rule: '[has(self.singleActiveConsumer) ? dyn(self.singleActiveConsumer)
+                : (has(dyn(self).arguments) ? optional.of(dyn(self).arguments)[''x-single-active-consumer''].orValue(dyn(false))
+                : dyn(false))] == [has(oldSelf.singleActiveConsumer) ? dyn(oldSelf.singleActiveConsumer)
+                : (has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[''x-single-active-consumer''].orValue(dyn(false))
+                : dyn(false))]'
+            - fieldPath: .arguments
+              message: 'arguments are fixed when the queue is declared, except x-expires,
+                x-max-length-bytes, x-overflow and x-dead-letter-strategy: create
+                another queue'
+              rule: '[''x-consumer-disconnected-timeout'', ''x-consumer-timeout'',
+                ''x-delayed-retry-jitter'', ''x-delayed-retry-max'', ''x-delayed-retry-min'',
+                ''x-delayed-retry-multiplier'', ''x-delayed-retry-type'', ''x-group-key'',
+                ''x-initial-cluster-size'', ''x-max-age'', ''x-max-in-memory-bytes'',
+                ''x-max-in-memory-length'', ''x-max-parked'', ''x-nack-counts'', ''x-queue-leader-locator'',
+                ''x-queue-master-locator'', ''x-queue-mode'', ''x-queue-version'',
+                ''x-quorum-initial-group-size'', ''x-retain'', ''x-retain-bytes'',
+                ''x-source-headers'', ''x-source-key'', ''x-source-offset'', ''x-source-topic'',
+                ''x-stream-filter-size-bytes'', ''x-stream-max-segment-size-bytes'',
+                ''x-topic''].all(k, [(has(dyn(self).arguments) ? optional.of(dyn(self).arguments)[k].orValue(dyn(''absent''))
+                : dyn(''absent''))] == [(has(dyn(oldSelf).arguments) ? optional.of(dyn(oldSelf).arguments)[k].orValue(dyn(''absent''))
+                : dyn(''absent''))])'
+            - fieldPath: .arguments
+              message: state either spec.expires or the argument x-expires
+              rule: '!(has(self.expires)) || !has(dyn(self).arguments) || ![''x-expires''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.maxLengthBytes or the argument x-max-length-bytes
+              rule: '!(has(self.maxLengthBytes)) || !has(dyn(self).arguments) || ![''x-max-length-bytes''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.overflow or the argument x-overflow
+              rule: '!(has(self.overflow)) || !has(dyn(self).arguments) || ![''x-overflow''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.maxPriority or the argument x-max-priority
+              rule: '!(has(self.maxPriority)) || !has(dyn(self).arguments) || ![''x-max-priority''].exists(k,
+                optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.singleActiveConsumer or the argument x-single-active-consumer
+              rule: '!(has(self.singleActiveConsumer)) || !has(dyn(self).arguments)
+                || ![''x-single-active-consumer''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.deadLetter.strategy or the argument x-dead-letter-strategy
+              rule: '!(has(self.deadLetter) && has(self.deadLetter.strategy)) || !has(dyn(self).arguments)
+                || ![''x-dead-letter-strategy''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: state either spec.schema or the arguments x-schema-*
+              rule: '!(has(self.schema)) || !has(dyn(self).arguments) || ![''x-schema-check'',
+                ''x-schema-mode'', ''x-schema-subject''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+            - fieldPath: .arguments
+              message: type, deadLetter, deliveryLimit, maxLength and messageTtl are
+                fields of their own
+              rule: '!has(dyn(self).arguments) || ![''x-queue-type'', ''x-dead-letter-exchange'',
+                ''x-dead-letter-routing-key'', ''x-delivery-limit'', ''x-max-length'',
+                ''x-message-ttl''].exists(k, optional.of(dyn(self).arguments)[k].hasValue())'
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              consumers:
+                format: int64
+                type: integer
+              effectiveArguments:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: The arguments in effect, without those that a policy
+                  in the brokers adds.
+                type: object
+              name:
+                description: Name in the brokers.
+                type: string
+              observedGeneration:
+                description: Generation of the spec that the rest speaks of.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              overriddenArguments:
+                description: Arguments that were changed after the queue was declared.
+                  Applications may declare any value for them.
+                items:
+                  type: string
+                type: array
+              ready:
+                description: Messages ready to be delivered.
+                format: int64
+                type: integer
+              unacked:
+                description: Messages delivered and not settled yet.
+                format: int64
+                type: integer
+            type: object
+        required:
+        - spec
+        title: Queue
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.vhost
+      name: Vhost
+      type: string
+    - jsonPath: .spec.type
+      name: Type
+      type: string
+    - description: Messages ready to be delivered
+      jsonPath: .status.ready
+      name: Messages
+      type: integer
+    - jsonPath: .status.unacked
+      name: Unacked
+      type: integer
+    - jsonPath: .status.consumers
+      name: Consumers
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -6450,15 +11374,17 @@ spec:
                 default: Quorum
                 description: |-
                   Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker.
-                  Stream: a topic, which consumers read without taking anything away. Immutable.
+                  Stream: a topic, which consumers read without taking anything away. A change from Classic to Quorum converts the queue, and
+                  the change back cancels a conversion that has not ended.
                 enum:
                 - Quorum
                 - Classic
                 - Stream
                 type: string
                 x-kubernetes-validations:
-                - message: type is fixed when the queue is declared
-                  rule: self == oldSelf
+                - message: type is fixed when the queue is declared; only Classic
+                    can become Quorum
+                  rule: (self == 'Stream') == (oldSelf == 'Stream')
               vhost:
                 default: /
                 description: Virtual host. Immutable.
@@ -6725,6 +11651,308 @@ spec:
     singular: schema
   scope: Namespaced
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.type
+      name: Type
+      type: string
+    - jsonPath: .status.latestVersion
+      name: Latest
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: A subject of the schema registry, with its versions and its compatibility
+          level.
+        properties:
+          spec:
+            description: A subject of the schema registry.
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a subject that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it only if
+                  nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              clusterRef:
+                description: The BrokerCluster that holds the subject. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              compatibility:
+                description: 'Which versions must be able to read each other''s data.
+                  Absent: the subject''s level stays, which is Backward at first.'
+                enum:
+                - None
+                - Backward
+                - BackwardTransitive
+                - Forward
+                - ForwardTransitive
+                - Full
+                - FullTransitive
+                - null
+                type: string
+              compatibilityPolicy:
+                description: |-
+                  Lenient lets optional properties of a JSON Schema come and go. NoReuse keeps the removed numbers of a Protobuf schema reserved.
+                  Absent: the subject's policy stays, which is Strict at first.
+                enum:
+                - Strict
+                - Lenient
+                - NoReuse
+                - null
+                type: string
+              deletionPolicy:
+                description: 'Delete: deleting this resource soft-deletes the subject.
+                  Absent: Retain.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of this kind is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  What to do when the subject is changed or deleted directly in the brokers. Correct: undo that. Report: set the condition
+                  Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              subject:
+                description: Name of the subject, where it differs from metadata.name.
+                  Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+              type:
+                description: The format of all versions.
+                enum:
+                - Avro
+                - Protobuf
+                - Json
+                type: string
+              versions:
+                description: Oldest first, so that a new cluster gives them the same
+                  numbers. A version that leaves this list stays registered.
+                items:
+                  description: One version of a subject.
+                  properties:
+                    configMapRef:
+                      description: The entry of a ConfigMap in this namespace that
+                        holds the schema.
+                      properties:
+                        key:
+                          description: Key of the entry.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        name:
+                          description: Name of the ConfigMap.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - key
+                      - name
+                      type: object
+                    references:
+                      description: The versions of other subjects that the schema
+                        uses.
+                      items:
+                        properties:
+                          name:
+                            description: An Avro type's full name, a Protobuf import
+                              path, or the URI of a $ref.
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          subject:
+                            description: The subject that has the schema.
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                          version:
+                            description: Its version there.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                        required:
+                        - name
+                        - subject
+                        - version
+                        type: object
+                      maxItems: 100
+                      type: array
+                    text:
+                      description: The schema.
+                      maxLength: 1048576
+                      minLength: 1
+                      type: string
+                  type: object
+                  x-kubernetes-validations:
+                  - message: a version has either text or configMapRef
+                    rule: has(self.text) != has(self.configMapRef)
+                maxItems: 100
+                minItems: 1
+                type: array
+            required:
+            - clusterRef
+            - type
+            - versions
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .subject
+              message: 'subject is immutable: another name is another subject'
+              rule: has(self.subject) == has(oldSelf.subject) && (!has(self.subject)
+                || self.subject == oldSelf.subject)
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              configMapsHash:
+                description: A hash of the texts that were last registered from ConfigMaps.
+                  Another text counts as an edit of the spec.
+                type: string
+              latestVersion:
+                description: The highest of those numbers.
+                format: int32
+                type: integer
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              versions:
+                description: The number and the id of each registered entry of spec.versions.
+                items:
+                  properties:
+                    id:
+                      description: The id that serializers write.
+                      format: int32
+                      type: integer
+                    version:
+                      description: The number in the subject.
+                      format: int32
+                      type: integer
+                  required:
+                  - id
+                  - version
+                  type: object
+                type: array
+            type: object
+        required:
+        - spec
+        title: Schema
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .spec.clusterRef.name
       name: Cluster
@@ -7049,6 +12277,530 @@ spec:
     singular: topic
   scope: Namespaced
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .status.partitions
+      name: Partitions
+      type: integer
+    - description: Replicas of each partition
+      jsonPath: .status.replicationFactor
+      name: RF
+      type: integer
+    - jsonPath: .spec.minInSync
+      name: MinISR
+      type: integer
+    - jsonPath: .spec.retention.time
+      name: Retention
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: 'A topic: a partitioned, replicated log that any Kafka client
+          reads and writes.'
+        properties:
+          spec:
+            description: 'A topic: a partitioned, replicated log.'
+            properties:
+              adoptionPolicy:
+                description: |-
+                  What to do with a topic that exists already. Adopt: change it to match this spec. AdoptIfIdentical: manage it
+                  only if nothing has to change. Fail: leave it alone and stall. Absent: Adopt.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              cleanup:
+                description: |-
+                  How old records go (cleanup.policy). Delete: by retention. Compact: the latest record of each key stays.
+                  CompactDelete: both. Absent: the cluster's default.
+                enum:
+                - Delete
+                - Compact
+                - CompactDelete
+                - null
+                type: string
+              clusterRef:
+                description: The BrokerCluster that holds the topic. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              compaction:
+                description: When a compacted topic drops superseded records.
+                properties:
+                  deleteRetention:
+                    description: Time for which a tombstone stays readable (delete.retention.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.deleteRetention must be below 292 years,
+                        like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('0s') && duration(self) <=
+                        duration('2562047h')
+                  maxLag:
+                    description: Age at which a record is due for compaction, however
+                      little of the log is dirty (max.compaction.lag.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.maxLag must be at least 1ms and below 292
+                        years, like 90s, 168h or 1h30m
+                      rule: duration(self) >= duration('1ms') && duration(self) <=
+                        duration('2562047h')
+                  minDirtyPercent:
+                    description: Share of the log, in percent, that must be uncompacted
+                      before a pass starts (min.cleanable.dirty.ratio).
+                    format: int32
+                    maximum: 100
+                    minimum: 0
+                    type: integer
+                  minLag:
+                    description: Age below which a record is never compacted (min.compaction.lag.ms).
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: compaction.minLag must be below 292 years, like 90s,
+                        168h or 1h30m
+                      rule: duration(self) >= duration('0s') && duration(self) <=
+                        duration('2562047h')
+                type: object
+                x-kubernetes-validations:
+                - message: compaction.minLag cannot be above compaction.maxLag
+                  rule: '!has(self.minLag) || !has(self.maxLag) || duration(self.minLag)
+                    <= duration(self.maxLag)'
+              config:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  x-kubernetes-preserve-unknown-fields: true
+                description: 'Other topic configs by their Kafka names, e.g. `max.message.bytes`:
+                  strings, numbers, booleans or lists.'
+                maxProperties: 64
+                type: object
+              deletionPolicy:
+                description: |-
+                  What happens to the topic and its records when this resource is deleted. DeleteIfEmpty waits until the
+                  topic has no records, DeleteIfUnused until no group with members reads it. Absent: Delete if
+                  this resource created the topic, Retain if the topic was there before.
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                - null
+                type: string
+              driftPolicy:
+                description: |-
+                  What to do when the topic is changed or deleted directly in the brokers. Correct: undo that. Report: set the
+                  condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              minInSync:
+                description: |-
+                  Replicas that must hold a record before a write with acks=all succeeds
+                  (min.insync.replicas). Absent: the cluster's default.
+                format: int32
+                maximum: 15
+                minimum: 1
+                type: integer
+              name:
+                description: Name of the topic in the brokers, where it differs from
+                  metadata.name. Immutable.
+                maxLength: 249
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
+                x-kubernetes-validations:
+                - message: a topic cannot be named '.' or '..'
+                  rule: self != '.' && self != '..'
+                - message: names that begin with '__' belong to the cluster
+                  rule: '!self.startsWith(''__'')'
+              partitions:
+                description: |-
+                  Number of partitions; grows only. Adding some changes which partition a key goes to. Absent:
+                  the cluster's default at creation.
+                format: int32
+                maximum: 10000
+                minimum: 1
+                type: integer
+                x-kubernetes-validations:
+                - message: 'partitions cannot shrink: records of a removed partition
+                    would be lost; create another topic instead'
+                  rule: self >= oldSelf
+              placement:
+                description: 'The zones of replicas and leaders. Absent: replicas
+                  are spread over all zones.'
+                properties:
+                  avoidedZones:
+                    description: No replica is placed in these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                  leaderZones:
+                    description: The preferred leader of each partition is in one
+                      of these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                  requiredZones:
+                    description: Each partition has a replica in each of these zones.
+                    items:
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([a-zA-Z0-9._-]*[a-zA-Z0-9])?$
+                      type: string
+                    maxItems: 15
+                    type: array
+                    x-kubernetes-list-type: set
+                type: object
+                x-kubernetes-validations:
+                - message: 'a zone cannot be both required and avoided: remove it
+                    from one list'
+                  rule: '!has(self.avoidedZones) || !has(self.requiredZones) || self.requiredZones.all(z,
+                    !(z in self.avoidedZones))'
+                - message: 'an avoided zone has no replica that could lead: remove
+                    it from one list'
+                  rule: '!has(self.avoidedZones) || !has(self.leaderZones) || self.leaderZones.all(z,
+                    !(z in self.avoidedZones))'
+              replicationFactor:
+                description: |-
+                  Replicas of each partition, at most the number of brokers. After a change the brokers add or remove
+                  replicas while the topic serves. Absent: the cluster's default at creation.
+                format: int32
+                maximum: 15
+                minimum: 1
+                type: integer
+              retention:
+                description: 'How long and how much is kept. Absent: the cluster''s
+                  default.'
+                properties:
+                  bytes:
+                    description: Bytes kept per partition (retention.bytes), or Unlimited.
+                    maxLength: 32
+                    pattern: ^Unlimited$|^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: retention.bytes must be above 0, like 1048576, 500M
+                        or 10Gi, or Unlimited; leave it out for the default of the
+                        cluster
+                      rule: string(self) == 'Unlimited' || quantity(string(self)).isGreaterThan(quantity('0'))
+                  time:
+                    description: |-
+                      Age of the newest record of a segment at which the segment goes (retention.ms), or
+                      Unlimited.
+                    maxLength: 32
+                    pattern: ^(Unlimited|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: retention.time must be at least 1s and below 292 years,
+                        like 90s, 168h or 1h30m, or Unlimited
+                      rule: self == 'Unlimited' || duration(self) >= duration('1s')
+                        && duration(self) <= duration('2562047h')
+                type: object
+              schema:
+                description: 'The brokers check each record against the schema registry.
+                  Absent: they do not.'
+                properties:
+                  check:
+                    description: 'Id: the value names a version of the subject. Payload:
+                      it also decodes with that version.'
+                    enum:
+                    - Id
+                    - Payload
+                    type: string
+                  key:
+                    default: false
+                    description: Checks keys too, by the subject with the topic's
+                      name and the suffix -key.
+                    type: boolean
+                  mode:
+                    default: Enforce
+                    description: Enforce refuses a value that fails. Observe only
+                      counts it.
+                    enum:
+                    - Enforce
+                    - Observe
+                    type: string
+                  subject:
+                    description: 'The registry''s subject. Absent: the object''s name
+                      with the suffix -value.'
+                    maxLength: 255
+                    minLength: 1
+                    type: string
+                required:
+                - check
+                type: object
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .name
+              message: 'name is immutable: another name is another topic'
+              rule: has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name
+                == oldSelf.name)
+            - fieldPath: .partitions
+              message: partitions cannot be taken back once stated
+              rule: '!has(oldSelf.partitions) || has(self.partitions)'
+            - fieldPath: .minInSync
+              message: 'minInSync cannot be above replicationFactor: no write with
+                acks=all could ever succeed'
+              rule: '!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync
+                <= self.replicationFactor'
+            - fieldPath: .config
+              message: state min.insync.replicas as spec.minInSync
+              rule: '!has(dyn(self).config) || ![''min.insync.replicas''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state retention.ms as spec.retention.time
+              rule: '!has(dyn(self).config) || ![''retention.ms''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state retention.bytes as spec.retention.bytes
+              rule: '!has(dyn(self).config) || ![''retention.bytes''].exists(k, optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.cleanup or cleanup.policy in spec.config
+              rule: '!(has(self.cleanup)) || !has(dyn(self).config) || ![''cleanup.policy''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: 'state either spec.compaction or the compaction configs in
+                spec.config: min.compaction.lag.ms, max.compaction.lag.ms, delete.retention.ms,
+                min.cleanable.dirty.ratio'
+              rule: '!(has(self.compaction)) || !has(dyn(self).config) || ![''min.compaction.lag.ms'',
+                ''max.compaction.lag.ms'', ''delete.retention.ms'', ''min.cleanable.dirty.ratio''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.placement or millrace.placement.* in spec.config
+              rule: '!(has(self.placement)) || !has(dyn(self).config) || ![''millrace.placement.required.zones'',
+                ''millrace.placement.avoided.zones'', ''millrace.placement.leader.zones''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .config
+              message: state either spec.schema or millrace.schema.* in spec.config
+              rule: '!(has(self.schema)) || !has(dyn(self).config) || ![''millrace.schema.check'',
+                ''millrace.schema.mode'', ''millrace.schema.subject'', ''millrace.schema.key''].exists(k,
+                optional.of(dyn(self).config)[k].hasValue())'
+            - fieldPath: .compaction
+              message: 'compaction has no effect with cleanup Delete: set cleanup
+                to Compact or CompactDelete'
+              rule: '!has(self.compaction) || !has(self.cleanup) || self.cleanup !=
+                ''Delete'''
+            - fieldPath: .placement
+              message: 'each required zone needs a replica: raise replicationFactor
+                or require fewer zones'
+              rule: '!has(self.placement) || !has(self.placement.requiredZones) ||
+                !has(self.replicationFactor) || size(self.placement.requiredZones)
+                <= self.replicationFactor'
+          status:
+            default:
+              observedGeneration: -1
+            description: What the operator last saw and did.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied. A difference
+                  from that spec is drift.
+                format: int64
+                type: integer
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              health:
+                description: Partitions that are not as they should be.
+                properties:
+                  offline:
+                    description: Partitions without a leader.
+                    format: int32
+                    type: integer
+                  underMinInSync:
+                    description: Partitions that refuse acks=all.
+                    format: int32
+                    type: integer
+                  underReplicated:
+                    description: Partitions with fewer in-sync replicas than replicas.
+                    format: int32
+                    type: integer
+                required:
+                - offline
+                - underMinInSync
+                - underReplicated
+                type: object
+              managedConfigs:
+                description: Configs that this resource has set. One that leaves the
+                  spec goes back to its default.
+                items:
+                  type: string
+                type: array
+              name:
+                description: Name in the brokers.
+                type: string
+              observedGeneration:
+                description: Generation of the spec that the rest speaks of.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              partitions:
+                format: int32
+                type: integer
+              replicationChange:
+                description: Present while the brokers change the replication factor.
+                properties:
+                  partitionsLeft:
+                    description: Partitions that do not have that number of complete
+                      replicas yet.
+                    format: int32
+                    type: integer
+                  target:
+                    description: The factor that the topic will have.
+                    format: int32
+                    type: integer
+                required:
+                - partitionsLeft
+                - target
+                type: object
+              replicationFactor:
+                format: int32
+                type: integer
+              topicId:
+                description: The brokers' id of the topic; another one means that
+                  it was deleted and created anew.
+                type: string
+              zones:
+                additionalProperties:
+                  format: int32
+                  type: integer
+                description: Replicas in each zone. Present only with spec.placement.
+                type: object
+            type: object
+        required:
+        - spec
+        title: Topic
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .spec.clusterRef.name
       name: Cluster
@@ -7595,6 +13347,587 @@ spec:
     singular: user
   scope: Namespaced
   versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.clusterRef.name
+      name: Cluster
+      type: string
+    - jsonPath: .spec.authentication
+      name: Authentication
+      type: string
+    - jsonPath: .status.binding.name
+      name: Secret
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: A user of Kafka, AMQP and the HTTP APIs, with its credentials
+          and its rights.
+        properties:
+          spec:
+            description: A user of the brokers.
+            properties:
+              acls:
+                description: All Kafka ACLs of this user. They also decide AMQP's
+                  use of streams and of queues that a topic feeds.
+                items:
+                  description: Allows or denies operations on one resource, or on
+                    all resources with a prefix.
+                  properties:
+                    effect:
+                      default: Allow
+                      description: Deny wins over Allow.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
+                    host:
+                      description: 'The IP address of the client, or a CIDR range.
+                        Absent or *: every address.'
+                      maxLength: 49
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: host is an IP address, a CIDR range or *, not a host
+                          name
+                        rule: self.matches('^([*]|[0-9a-fA-F]*[.:][0-9a-fA-F:.]+(/[0-9]+)?)$')
+                    name:
+                      description: The name of the resource, or its prefix. The literal
+                        name * matches every resource of the type.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    operations:
+                      description: Kafka's operations. Read, Write, Delete and Alter
+                        also allow Describe.
+                      items:
+                        enum:
+                        - All
+                        - Read
+                        - Write
+                        - Create
+                        - Delete
+                        - Alter
+                        - Describe
+                        - ClusterAction
+                        - DescribeConfigs
+                        - AlterConfigs
+                        - IdempotentWrite
+                        - CreateTokens
+                        - DescribeTokens
+                        - TwoPhaseCommit
+                        type: string
+                      maxItems: 14
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    pattern:
+                      default: Literal
+                      description: Whether name is the whole name or a prefix.
+                      enum:
+                      - Literal
+                      - Prefix
+                      type: string
+                    resource:
+                      description: The type of the resource.
+                      enum:
+                      - Topic
+                      - Group
+                      - Cluster
+                      - TransactionalId
+                      - DelegationToken
+                      - User
+                      type: string
+                  required:
+                  - operations
+                  - resource
+                  type: object
+                  x-kubernetes-validations:
+                  - message: an ACL needs a name, except for the resource Cluster,
+                      which has none
+                    rule: (self.resource == 'Cluster') != has(self.name)
+                  - message: 'pattern Prefix needs a name without *: for orders.*
+                      write orders.'
+                    rule: self.pattern == 'Literal' || (has(self.name) && !self.name.endsWith('*'))
+                  - fieldPath: .operations
+                    message: the operations on a Topic are All, Read, Write, Create,
+                      Delete, Alter, Describe, DescribeConfigs, AlterConfigs
+                    rule: self.resource != 'Topic' || self.operations.all(o, o in
+                      ['All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe',
+                      'DescribeConfigs', 'AlterConfigs'])
+                  - fieldPath: .operations
+                    message: the operations on a Group are All, Read, Delete, Describe,
+                      DescribeConfigs, AlterConfigs
+                    rule: self.resource != 'Group' || self.operations.all(o, o in
+                      ['All', 'Read', 'Delete', 'Describe', 'DescribeConfigs', 'AlterConfigs'])
+                  - fieldPath: .operations
+                    message: the operations on a Cluster are All, Create, Alter, Describe,
+                      ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite
+                    rule: self.resource != 'Cluster' || self.operations.all(o, o in
+                      ['All', 'Create', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs',
+                      'AlterConfigs', 'IdempotentWrite'])
+                  - fieldPath: .operations
+                    message: the operations on a TransactionalId are All, Write, Describe,
+                      TwoPhaseCommit
+                    rule: self.resource != 'TransactionalId' || self.operations.all(o,
+                      o in ['All', 'Write', 'Describe', 'TwoPhaseCommit'])
+                  - fieldPath: .operations
+                    message: the operations on a DelegationToken are All, Describe
+                    rule: self.resource != 'DelegationToken' || self.operations.all(o,
+                      o in ['All', 'Describe'])
+                  - fieldPath: .operations
+                    message: the operations on a User are All, CreateTokens, DescribeTokens
+                    rule: self.resource != 'User' || self.operations.all(o, o in ['All',
+                      'CreateTokens', 'DescribeTokens'])
+                maxItems: 256
+                type: array
+              adoptionPolicy:
+                description: |-
+                  The treatment of a user that exists already. Adopt: replace its password and rights. AdoptIfIdentical: manage it only
+                  if nothing has to change; setting a password is a change. Fail: leave it alone and stall. Absent: AdoptIfIdentical.
+                enum:
+                - Adopt
+                - AdoptIfIdentical
+                - Fail
+                - null
+                type: string
+              authentication:
+                default: Password
+                description: |-
+                  The credentials that the operator provides. External provides none: the user logs in with a token, or with a
+                  certificate of another CA.
+                enum:
+                - Password
+                - Certificate
+                - PasswordAndCertificate
+                - External
+                type: string
+              certificate:
+                description: The client certificate from the cluster's built-in CA.
+                properties:
+                  validity:
+                    default: 2160h
+                    description: How long a certificate is valid. It is renewed after
+                      two thirds of that time.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: validity must be at least 1h and below 292 years, like
+                        2160h
+                      rule: duration(self) >= duration('1h') && duration(self) <=
+                        duration('2562047h')
+                type: object
+              clusterRef:
+                description: The BrokerCluster that holds the user. Immutable.
+                properties:
+                  name:
+                    description: Name of the BrokerCluster.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                  namespace:
+                    description: |-
+                      Namespace of the BrokerCluster, which must list this resource's namespace in spec.allowedNamespaces.
+                      Absent: this resource's namespace.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                type: object
+                x-kubernetes-validations:
+                - message: clusterRef is immutable
+                  rule: self == oldSelf
+              deletionPolicy:
+                default: Delete
+                description: 'Delete: deleting this resource deletes the user and
+                  its Secret, also if the user was adopted. Retain: both stay.'
+                enum:
+                - Delete
+                - Retain
+                - DeleteIfEmpty
+                - DeleteIfUnused
+                type: string
+                x-kubernetes-validations:
+                - message: the deletionPolicy of a User is Delete or Retain
+                  rule: self in ['Delete', 'Retain']
+              driftPolicy:
+                description: |-
+                  The response to a change of the user's rights, or a deletion of the user, directly in the brokers. Correct: undo that.
+                  Report: set the condition Drifted until the next edit of the spec. Absent: Correct.
+                enum:
+                - Correct
+                - Report
+                - null
+                type: string
+              limits:
+                description: AMQP limits, over all brokers.
+                properties:
+                  maxChannels:
+                    description: AMQP channels of the user.
+                    format: int32
+                    maximum: 1000000000
+                    minimum: 0
+                    type: integer
+                  maxConnections:
+                    description: AMQP connections of the user.
+                    format: int32
+                    maximum: 1000000000
+                    minimum: 0
+                    type: integer
+                type: object
+              name:
+                description: Name of the user in the brokers, where it differs from
+                  metadata.name. Kafka's principal is User:NAME. Immutable.
+                maxLength: 255
+                minLength: 1
+                type: string
+                x-kubernetes-validations:
+                - message: 'write the name without the prefix User:'
+                  rule: '!self.startsWith(''User:'')'
+                - message: '* stands for every user in an ACL, so it cannot be a name'
+                  rule: self != '*'
+              password:
+                description: 'The source and the rotation of the password. Absent:
+                  it is generated once.'
+                properties:
+                  overlap:
+                    default: 1h
+                    description: How long the previous password stays valid after
+                      a change. 0s ends it at once.
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: overlap is at most 8760h
+                      rule: duration(self) <= duration('8760h')
+                  revision:
+                    description: Any change of this number generates a new password.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  rotateEvery:
+                    description: 'The age at which a generated password is replaced.
+                      Absent: never.'
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rotateEvery must be at least 10m and below 292 years,
+                        like 720h
+                      rule: duration(self) >= duration('10m') && duration(self) <=
+                        duration('2562047h')
+                  secretKeyRef:
+                    description: 'A Secret of this namespace that holds the password.
+                      Absent: the operator generates the password.'
+                    properties:
+                      key:
+                        default: password
+                        description: The key that holds the password. A line break
+                          at the end of the value is not part of the password.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: revision and rotateEvery are for a generated password;
+                    with secretKeyRef, change that Secret
+                  rule: '!has(self.secretKeyRef) || !(has(self.revision) || has(self.rotateEvery))'
+                - fieldPath: .overlap
+                  message: 'overlap cannot be longer than rotateEvery: only two passwords
+                    are valid at a time'
+                  rule: '!has(self.rotateEvery) || duration(self.overlap) <= duration(self.rotateEvery)'
+              permissions:
+                description: The virtual hosts that the user may open, with RabbitMQ's
+                  permissions. A missing virtual host is created.
+                items:
+                  description: RabbitMQ's regular expressions for the names of queues
+                    and exchanges. An empty one matches nothing.
+                  properties:
+                    configure:
+                      default: ""
+                      description: Names that the user may declare and delete.
+                      maxLength: 1024
+                      type: string
+                    read:
+                      default: ""
+                      description: Names that the user may consume from.
+                      maxLength: 1024
+                      type: string
+                    vhost:
+                      default: /
+                      description: The virtual host.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    write:
+                      default: ""
+                      description: Names that the user may publish to. The default
+                        exchange is amq.default.
+                      maxLength: 1024
+                      type: string
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - vhost
+                x-kubernetes-list-type: map
+              quotas:
+                description: Kafka's quotas, for each broker.
+                properties:
+                  consumerByteRate:
+                    description: Bytes each second that the user may fetch from one
+                      broker.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                  controllerMutationRate:
+                    description: Partitions each second that the user may create or
+                      delete.
+                    format: double
+                    maximum: 1000000
+                    minimum: 0.001
+                    type: number
+                  producerByteRate:
+                    description: Bytes each second that the user may produce to one
+                      broker.
+                    maxLength: 32
+                    pattern: ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                  requestPercentage:
+                    description: Percent of one thread's time that the user's requests
+                      may take on one broker.
+                    format: int32
+                    maximum: 100000
+                    minimum: 1
+                    type: integer
+                type: object
+              secret:
+                description: The Secret into which the operator writes the credentials
+                  and the cluster's addresses.
+                properties:
+                  bindingType:
+                    default: kafka
+                    description: The value of the key `type`, by which Service Binding
+                      libraries choose the client to configure.
+                    enum:
+                    - kafka
+                    - rabbitmq
+                    type: string
+                  name:
+                    description: 'Name of the Secret, in this namespace. Absent: metadata.name
+                      followed by -credentials. Immutable.'
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                type: object
+              tags:
+                description: Roles in the admin API and the management API.
+                items:
+                  enum:
+                  - administrator
+                  - editor
+                  - monitoring
+                  - policymaker
+                  - management
+                  - impersonator
+                  type: string
+                maxItems: 6
+                type: array
+                x-kubernetes-list-type: set
+              topicPermissions:
+                description: Restricts the routing keys that the user may use at topic
+                  exchanges.
+                items:
+                  description: RabbitMQ's regular expressions for the routing keys
+                    of one topic exchange. An empty one matches nothing.
+                  properties:
+                    exchange:
+                      description: The name of the exchange.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    read:
+                      default: ""
+                      description: Routing keys that the user may bind with.
+                      maxLength: 1024
+                      type: string
+                    vhost:
+                      default: /
+                      description: The virtual host.
+                      maxLength: 255
+                      minLength: 1
+                      type: string
+                    write:
+                      default: ""
+                      description: Routing keys that the user may publish with.
+                      maxLength: 1024
+                      type: string
+                  required:
+                  - exchange
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - vhost
+                - exchange
+                x-kubernetes-list-type: map
+            required:
+            - clusterRef
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .name
+              message: 'name is immutable: another name is another user'
+              rule: has(self.name) == has(oldSelf.name) && (!has(self.name) || self.name
+                == oldSelf.name)
+            - fieldPath: .password
+              message: password needs authentication Password or PasswordAndCertificate
+              rule: '!has(self.password) || self.authentication in [''Password'',
+                ''PasswordAndCertificate'']'
+            - fieldPath: .certificate
+              message: certificate needs authentication Certificate or PasswordAndCertificate
+              rule: '!has(self.certificate) || self.authentication in [''Certificate'',
+                ''PasswordAndCertificate'']'
+            - fieldPath: .name
+              message: the name ANONYMOUS and names with a colon need authentication
+                External
+              rule: '!has(self.name) || self.authentication == ''External'' || !(self.name
+                == ''ANONYMOUS'' || self.name.contains('':''))'
+            - fieldPath: .secret
+              message: secret.name is immutable
+              rule: '(has(self.secret) && has(self.secret.name) ? self.secret.name
+                : '''') == (has(oldSelf.secret) && has(oldSelf.secret.name) ? oldSelf.secret.name
+                : '''')'
+          status:
+            default:
+              observedGeneration: -1
+            description: The state of the user. It holds no credential.
+            properties:
+              appliedGeneration:
+                description: Generation of the spec that was last applied completely.
+                format: int64
+                type: integer
+              binding:
+                description: The Secret with the credentials, as Service Binding expects
+                  it.
+                properties:
+                  name:
+                    description: Name of the Secret, in the namespace of this resource.
+                    type: string
+                required:
+                - name
+                type: object
+              certificateExpiresAt:
+                description: When the client certificate in the Secret expires.
+                format: date-time
+                type: string
+              conditions:
+                items:
+                  description: Condition contains details for one aspect of the current
+                    state of this API Resource.
+                  properties:
+                    lastTransitionTime:
+                      description: lastTransitionTime is the last time the condition
+                        transitioned from one status to another. This should be when
+                        the underlying condition changed.  If that is not known, then
+                        using the time when the API field changed is acceptable.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message is a human readable message indicating
+                        details about the transition. This may be an empty string.
+                      type: string
+                    observedGeneration:
+                      description: observedGeneration represents the .metadata.generation
+                        that the condition was set based upon. For instance, if .metadata.generation
+                        is currently 12, but the .status.conditions[x].observedGeneration
+                        is 9, the condition is out of date with respect to the current
+                        state of the instance.
+                      format: int64
+                      type: integer
+                    reason:
+                      description: reason contains a programmatic identifier indicating
+                        the reason for the condition's last transition. Producers
+                        of specific condition types may define expected values and
+                        meanings for this field, and whether the values are considered
+                        a guaranteed API. The value should be a CamelCase string.
+                        This field may not be empty.
+                      type: string
+                    status:
+                      description: status of the condition, one of True, False, Unknown.
+                      type: string
+                    type:
+                      description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              name:
+                description: Name of the user in the brokers.
+                type: string
+              observedGeneration:
+                description: Generation of the spec that this status describes.
+                format: int64
+                type: integer
+              origin:
+                description: Who brought the broker's object into being, as far as
+                  a resource knows.
+                enum:
+                - Created
+                - Adopted
+                type: string
+              passwordChangedAt:
+                description: When the password in the Secret last changed.
+                format: date-time
+                type: string
+              previousPasswordValidUntil:
+                description: The end of the overlap, while the previous password is
+                  still valid.
+                format: date-time
+                type: string
+            type: object
+        required:
+        - spec
+        title: User
+        type: object
+    selectableFields:
+    - jsonPath: .spec.clusterRef.name
+    served: true
+    storage: false
+    subresources:
+      status: {}
   - additionalPrinterColumns:
     - jsonPath: .spec.clusterRef.name
       name: Cluster
@@ -8247,6 +14580,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, create, patch, delete]
+  # A new cluster gets default requests, unless its namespace has a LimitRange.
+  - apiGroups: [""]
+    resources: [limitranges]
+    verbs: [list]
   # Reads why a StatefulSet cannot create a pod, and why a pod cannot mount its volume.
   - apiGroups: [""]
     resources: [events]

@@ -13,6 +13,12 @@ disruptionBudget: false
 
 # Namespaces to watch. false: only the release's own, with a Role and no rights elsewhere but to read nodes and volumes.
 watchAllNamespaces: true
+# Only these namespaces, with a Role in each, whatever watchAllNamespaces says. They must exist.
+watchNamespaces: []
+
+# When clusters may begin to follow a new image, in UTC, such as "Sat,Sun 02:00-06:00". Empty: at any time.
+# spec.update.upgradeWindow of a cluster replaces it.
+upgradeWindow: ""
 
 crds:
   # Install the definitions with the chart, and upgrade them with it.

@@ -16,6 +16,8 @@ pub const DEGRADED: &str = "Degraded";
 pub const PROGRESSING: &str = "Progressing";
 /// The annotation [`PAUSE`] holds the operator back. Present only when true.
 pub const PAUSED: &str = "Paused";
+/// The cluster, or the resource's cluster, is stopped as its spec asks. Present only when true.
+pub const STOPPED: &str = "Stopped";
 /// The brokers differ from the spec, and the operator only reports it. Present only when true.
 pub const DRIFTED: &str = "Drifted";
 /// With the value `true`, the operator observes the resource and changes nothing for it.
@@ -84,6 +86,11 @@ pub enum Summary {
     },
     /// Goes no further until somebody changes something.
     Stalled { reason: String, message: String },
+    /// Does not serve, and is not meant to.
+    Stopped {
+        reason: &'static str,
+        message: String,
+    },
 }
 
 impl Summary {
@@ -104,6 +111,10 @@ impl Summary {
             Self::Stalled { reason, message } => vec![
                 finding(READY, false, reason, message),
                 finding(STALLED, true, reason, message),
+            ],
+            Self::Stopped { reason, message } => vec![
+                finding(READY, false, reason, message),
+                finding(STOPPED, true, reason, message),
             ],
         }
     }

@@ -42,7 +42,41 @@ fn definition<K: Resource<DynamicType = ()> + CustomResourceExt>() -> Definition
     Definition {
         kind: K::kind(&()).into_owned(),
         file: format!("{}.yaml", K::plural(&())),
-        crd: plain(&K::crd()),
+        crd: with_stable_version(plain(&K::crd())),
+    }
+}
+
+/// Serves the derived version as [`crate::VERSION`] too, and puts that first.
+///
+/// The stored version of a `BrokerCluster` loses its descriptions: a client-side `kubectl apply` copies the whole
+/// definition into an annotation of at most 256 KiB. The other kinds are small, and must keep theirs: the API server
+/// refuses versions that have the same `selectableFields` and different schemas.
+fn with_stable_version(mut crd: Value) -> Value {
+    let mut stored = crd["spec"]["versions"][0].take();
+    let mut stable = stored.clone();
+    stable["name"] = crate::VERSION.into();
+    stable["storage"] = false.into();
+    if stored.get("selectableFields").is_none() {
+        drop_descriptions(&mut stored["schema"]["openAPIV3Schema"]);
+    }
+    crd["spec"]["versions"] = json!([stable, stored]);
+    crd
+}
+
+/// Follows the keywords that hold schemas, because a field may have the name `description` too.
+fn drop_descriptions(schema: &mut Value) {
+    let Some(schema) = schema.as_object_mut() else {
+        return;
+    };
+    schema.retain(|keyword, _| keyword != "description");
+    for (keyword, value) in schema {
+        match (keyword.as_str(), value) {
+            ("properties", Value::Object(fields)) => {
+                fields.values_mut().for_each(drop_descriptions)
+            }
+            ("items" | "additionalProperties", inner) => drop_descriptions(inner),
+            _ => {}
+        }
     }
 }
 

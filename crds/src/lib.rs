@@ -37,8 +37,21 @@ pub mod duration;
 pub mod policy;
 pub mod quantity;
 pub mod schema_check;
+pub mod window;
 
 /// API group of every kind.
 pub const GROUP: &str = "millrace.dev";
-/// The only version so far.
-pub const VERSION: &str = "v1alpha1";
+/// The version that new manifests get.
+pub const VERSION: &str = "v1";
+/// The same schema under its first name. The API server stores this version and the types request it, so the
+/// definitions and the operator of an earlier release still read every resource.
+pub const STORED_VERSION: &str = "v1alpha1";
+
+/// Whether `api_version` is a version of [`GROUP`] that the definitions serve.
+#[must_use]
+pub fn is_served(api_version: &str) -> bool {
+    matches!(
+        api_version.split_once('/'),
+        Some((GROUP, VERSION | STORED_VERSION))
+    )
+}

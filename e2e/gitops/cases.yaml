@@ -229,3 +229,16 @@
   argo: Healthy
   message: "Declared: as declared"
   flux: Current
+
+- name: stopped
+  metadata: { generation: 2 }
+  status:
+    observedGeneration: 2
+    conditions:
+      - { type: Ready, status: "False", reason: Stopped, message: no broker runs, observedGeneration: 2 }
+      - { type: Stopped, status: "True", reason: Stopped, message: no broker runs, observedGeneration: 2 }
+      - { type: Available, status: "False", reason: Stopped, message: spec.stopped is true, observedGeneration: 2 }
+      - { type: Degraded, status: "False", reason: Stopped, message: spec.stopped is true, observedGeneration: 2 }
+  argo: Suspended
+  message: "Stopped: no broker runs"
+  flux: Current

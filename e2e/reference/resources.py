@@ -26,7 +26,8 @@ class Field(NamedTuple):
 
 def sections(wording: Wording) -> dict[str, str]:
     definitions = [yaml.safe_load(file.read_text(encoding="utf-8"))["spec"] for file in sorted(ROOT.glob("crds/yaml/*.yaml"))]
-    served = [(spec, version) for spec in definitions for version in spec["versions"] if version["served"]]
+    # The other version has the same fields.
+    served = [(spec, spec["versions"][0]) for spec in definitions]
     kinds, pages = [], []
     conditions: dict[str, Field] = {}
     for spec, version in served:

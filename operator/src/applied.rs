@@ -45,6 +45,9 @@ pub(crate) fn of_stored<K: DeserializeOwned + serde::Serialize>(mut resource: Va
     let meaning = |resource: &Value| Some(json!(K::deserialize(resource).ok()?)["spec"].take());
     let written = resource["metadata"]["annotations"][LAST_APPLIED].as_str();
     let written = written.and_then(|text| serde_json::from_str::<Value>(text).ok());
+    if let Some(version) = written_version(&resource, written.as_ref()) {
+        resource["apiVersion"] = version;
+    }
     let stored = meaning(&resource);
     if let Some(written) = written.filter(|w| stored.is_some() && meaning(w) == stored) {
         resource["spec"] = written["spec"].clone();
@@ -52,6 +55,15 @@ pub(crate) fn of_stored<K: DeserializeOwned + serde::Serialize>(mut resource: Va
         drop_defaults(&mut resource["spec"], schema);
     }
     of_written(&resource)
+}
+
+/// The API server answers in the version that the operator asks for, whichever the user has written.
+fn written_version(resource: &Value, last_applied: Option<&Value>) -> Option<Value> {
+    let managers = resource["metadata"]["managedFields"].as_array();
+    let mut managers = managers.into_iter().flatten();
+    let writer = last_applied.or_else(|| managers.find(|m| m["fieldsV1"]["f:spec"].is_object()))?;
+    let version = writer["apiVersion"].as_str()?;
+    crds::is_served(version).then(|| version.into())
 }
 
 /// Keeps `type`, which nearly every manifest states.

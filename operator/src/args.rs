@@ -3,16 +3,21 @@
 use std::net::SocketAddr;
 
 use clap::value_parser;
+use crds::window::Window;
 
 /// Watches resources of millrace.dev and reconciles them.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Args {
-    /// Namespace to watch; all of them when left out.
-    #[arg(long, env = "MILLRACE_NAMESPACE")]
-    pub namespace: Option<String>,
+    /// Namespaces to watch, separated by commas; all of them when left out.
+    #[arg(long, env = "MILLRACE_NAMESPACE", value_delimiter = ',', value_parser = namespace)]
+    pub namespace: Vec<String>,
     /// Image of brokers whose BrokerCluster names none.
     #[arg(long, env = "MILLRACE_BROKER_IMAGE", default_value = "millrace:latest")]
     pub broker_image: String,
+    /// When clusters without spec.update.upgradeWindow may begin to move to a new --broker-image, in UTC, such as
+    /// "Sat,Sun 02:00-06:00"; at any time when left out.
+    #[arg(long, env = "MILLRACE_UPGRADE_WINDOW")]
+    pub upgrade_window: Option<Window>,
     /// Where /metrics and /healthz are served. [::] is every address, IPv4 and IPv6.
     #[arg(long, default_value = "[::]:8080")]
     pub listen: SocketAddr,
@@ -38,4 +43,12 @@ pub struct Args {
     /// This operator among several; its pod's name.
     #[arg(long, env = "POD_NAME", default_value = "operator")]
     pub identity: String,
+}
+
+fn namespace(name: &str) -> Result<String, &'static str> {
+    let name = name.trim();
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    ((1..=63).contains(&name.len()) && name.chars().all(is_allowed))
+        .then(|| name.to_owned())
+        .ok_or("a namespace has 1 to 63 of a-z, 0-9 and '-'; leave the option out to watch all")
 }

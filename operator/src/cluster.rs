@@ -13,6 +13,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use kube::runtime::reflector::Store;
 use kube::{Api, Resource, ResourceExt};
 
+use crate::args::Args;
 use crate::controller::Reconciler;
 use crate::desk::Desk;
 use crate::error::{Doing, Error};
@@ -24,6 +25,7 @@ mod certificates;
 pub mod client_access;
 mod conditions;
 mod config;
+mod default_requests;
 mod deploy;
 mod deployed;
 mod exposure;
@@ -57,9 +59,11 @@ pub mod security_config;
 mod security_gate;
 pub(crate) mod single_replica;
 mod spread;
+mod stop;
 mod storage;
 mod trouble;
 mod unconfined;
+mod upgrade;
 mod validated;
 mod view;
 pub(crate) mod volumes;
@@ -77,8 +81,7 @@ pub(crate) use validated::{check_access, check_name, check_resources};
 
 pub(crate) struct Brokers {
     desk: Desk,
-    /// Image of brokers whose spec names none.
-    image: String,
+    upgrades: upgrade::Upgrades,
     /// The operator's own namespace, if it is known.
     namespace: Option<String>,
     applied: apply::Applied,
@@ -135,14 +138,14 @@ impl Reconciler for Brokers {
 impl Brokers {
     pub(crate) fn new(
         desk: Desk,
-        image: String,
-        namespace: Option<String>,
+        args: &Args,
+        clusters: Store<Parsed<BrokerCluster>>,
         topics: Store<Parsed<Topic>>,
     ) -> Self {
         Self {
             desk,
-            image,
-            namespace,
+            upgrades: upgrade::Upgrades::new(args, clusters),
+            namespace: args.lease_namespace.clone(),
             applied: apply::Applied::default(),
             topics,
         }
@@ -192,6 +195,9 @@ impl Brokers {
             load_credentials(&self.desk, &namespace, &name).await;
         }
         let view = Box::pin(View::read(&self.desk, pass.object)).await?;
+        if Box::pin(stop::step(pass, &view, set)).await? {
+            return Ok(());
+        }
         let requested = rebalance::step(pass, &view).await;
         pass.attempt(requested);
 
@@ -201,6 +207,8 @@ impl Brokers {
             return Ok(());
         };
         let deployed = Deployed::of(set);
+        let started = stop::start(pass, &deployed).await;
+        pass.attempt(started);
         pass.attempt(pods::place(client, &deployed, &view.pods).await);
         let recovered = Box::pin(recovery::step(pass, &view, &deployed)).await;
         pass.attempt(recovered);

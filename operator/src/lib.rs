@@ -32,6 +32,7 @@ mod queue;
 mod registry;
 mod release;
 mod run;
+mod scope;
 mod served;
 mod status;
 mod telemetry;

@@ -8,38 +8,37 @@ use crds::queue::Queue;
 use crds::schema::Schema;
 use crds::topic::Topic;
 use crds::user::User;
+use kube::Client;
 use kube::api::ListParams;
-use kube::{Api, Client};
 
 use crate::error::{Doing, Error};
 use crate::finalizer;
 use crate::parsed::Parsed;
+use crate::scope::Scope;
 use crate::status::Kind;
 
-/// Removes the finalizer from every resource of `namespace`, or of all. What they stand for in the
+/// Removes the finalizer from every resource in `scope`. What they stand for in the
 /// brokers stays.
-pub(crate) async fn all(client: &Client, namespace: Option<&str>) -> Result<(), Error> {
-    kind::<Topic>(client, namespace).await?;
-    kind::<Queue>(client, namespace).await?;
-    kind::<Exchange>(client, namespace).await?;
-    kind::<ConsumerGroup>(client, namespace).await?;
-    kind::<Schema>(client, namespace).await?;
-    kind::<EventContract>(client, namespace).await?;
-    kind::<User>(client, namespace).await
+pub(crate) async fn all(client: &Client, scope: &Scope) -> Result<(), Error> {
+    kind::<Topic>(client, scope).await?;
+    kind::<Queue>(client, scope).await?;
+    kind::<Exchange>(client, scope).await?;
+    kind::<ConsumerGroup>(client, scope).await?;
+    kind::<Schema>(client, scope).await?;
+    kind::<EventContract>(client, scope).await?;
+    kind::<User>(client, scope).await
 }
 
-async fn kind<K: Kind>(client: &Client, namespace: Option<&str>) -> Result<(), Error> {
-    let api: Api<Parsed<K>> = match namespace {
-        Some(namespace) => Api::namespaced(client.clone(), namespace),
-        None => Api::all(client.clone()),
-    };
-    let objects = match api.list(&ListParams::default()).await {
-        // The definition is gone already.
-        Err(kube::Error::Api(e)) if e.code == 404 => return Ok(()),
-        answer => answer.doing("list the resources")?,
-    };
-    for object in objects {
-        finalizer::set(client, &object, false).await?;
+async fn kind<K: Kind>(client: &Client, scope: &Scope) -> Result<(), Error> {
+    for api in scope.apis::<Parsed<K>>() {
+        let objects = match api.list(&ListParams::default()).await {
+            // The definition is gone already.
+            Err(kube::Error::Api(e)) if e.code == 404 => return Ok(()),
+            answer => answer.doing("list the resources")?,
+        };
+        for object in objects {
+            finalizer::set(client, &object, false).await?;
+        }
     }
     Ok(())
 }

@@ -16,13 +16,12 @@ use crds::topic::Topic;
 use crds::user::User;
 use futures::FutureExt;
 use futures::future::Shared;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use kube::runtime::events::{Recorder, Reporter};
 use kube::runtime::reflector::{self, store::Writer};
 use kube::runtime::watcher::Event;
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Client, ResourceExt};
 use prometheus_client::registry::Registry;
 
 use crate::args::Args;
@@ -34,6 +33,7 @@ use crate::drift::{self, Resources};
 use crate::lease::Election;
 use crate::metrics::Metrics;
 use crate::parsed::Parsed;
+use crate::scope::Scope;
 use crate::status::Kind;
 use crate::watch::{Requests, Watched};
 use crate::{MANAGER, cluster, release, served, telemetry};
@@ -53,7 +53,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         .await
         .context("cannot find the API server: run in a pod, or set KUBECONFIG")?;
     if args.release {
-        return release::all(&client, args.namespace.as_deref())
+        return release::all(&client, &Scope::new(client.clone(), &args.namespace))
             .await
             .context("cannot let go of the resources");
     }
@@ -108,10 +108,7 @@ async fn lead(client: Client, args: Args, metrics: Metrics, kinds: Kinds) -> any
 }
 
 async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop: Stop) {
-    let scope = Scope {
-        client: client.clone(),
-        namespace: args.namespace.clone(),
-    };
+    let scope = Scope::new(client.clone(), &args.namespace);
     let resources = kinds.resources();
     let clusters = &resources.clusters;
     let (pods, pod_writer) = reflector::store::<Pod>();
@@ -127,11 +124,10 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         reporter,
         metrics,
     };
-    let (image, namespace) = (args.broker_image.clone(), args.lease_namespace.clone());
     let brokers = cluster::Brokers::new(
         desk.clone(),
-        image,
-        namespace,
+        args,
+        clusters.store.clone(),
         resources.topics.store.clone(),
     );
     let controllers = async {
@@ -141,7 +137,7 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
             return;
         }
         tracing::info!(
-            namespace = args.namespace.as_deref().unwrap_or("all"),
+            namespace = %scope,
             "reconciling"
         );
         let declared = async {
@@ -190,8 +186,8 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
     };
     tokio::select! {
         () = controllers => {}
-        () = clusters.fill_labelled(scope.api(), pod_writer) => {}
-        () = clusters.fill_labelled(scope.api(), set_writer) => {}
+        () = clusters.fill_labelled(scope.apis(), pod_writer) => {}
+        () = clusters.fill_labelled(scope.apis(), set_writer) => {}
         () = drift::follow(&resources, &desk.directory) => {}
     }
 }
@@ -253,7 +249,7 @@ impl<K: Kind> Controller<K> {
         let (store, metrics) = (self.watched.store.clone(), desk.metrics.clone());
         tokio::select! {
             () = Box::pin(controller::run(reconciler, store, self.requests, metrics, stop)) => {}
-            () = Box::pin(self.watched.fill(scope.api(), self.writer, index)) => {}
+            () = Box::pin(self.watched.fill(scope.apis(), self.writer, index)) => {}
         }
         tracing::debug!(kind = %K::kind(&()), "stopped");
     }
@@ -268,9 +264,9 @@ impl<K: Declared> Controller<K> {
         own: &Arc<Installation>,
         stop: Stop,
     ) {
-        let api = scope.api::<Parsed<K>>();
+        let apis = scope.apis::<Parsed<K>>();
         tokio::select! {
-            () = served::wait(&api) => {}
+            () = served::wait(&apis) => {}
             () = stop.clone() => return,
         }
         Box::pin(self.declare(scope, desk, own, stop)).await;
@@ -284,24 +280,6 @@ impl<K: Declared> Controller<K> {
             crate::declared::manifest::withdraw_deleted(&desk.directory, event);
         };
         self.run(declarer, index, scope, desk, stop).await;
-    }
-}
-
-/// What is watched: one namespace or all.
-struct Scope {
-    client: Client,
-    namespace: Option<String>,
-}
-
-impl Scope {
-    fn api<K>(&self) -> Api<K>
-    where
-        K: Resource<DynamicType = (), Scope = NamespaceResourceScope>,
-    {
-        match &self.namespace {
-            Some(namespace) => Api::namespaced(self.client.clone(), namespace),
-            None => Api::all(self.client.clone()),
-        }
     }
 }
 

@@ -29,6 +29,8 @@ data:
     -- A healthy roll leaves topics and queues degraded but available, which must not fail a sync.
     if is(conditions.Paused, "True") then
       return health("Suspended", conditions.Paused)
+    elseif is(conditions.Stopped, "True") then
+      return health("Suspended", conditions.Stopped)
     elseif is(conditions.Stalled, "True") then
       return health("Degraded", conditions.Stalled)
     elseif is(conditions.Degraded, "True") and is(conditions.Available, "False") then

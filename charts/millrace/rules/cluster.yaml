@@ -14,6 +14,7 @@ groups:
             ),
             "name", "$1", "cluster", "(.+)"
           )
+          unless on (namespace, name) last_over_time(millrace_resource_condition_seconds{kind="BrokerCluster",condition="Stopped"}[3m])
         for: 5m
         labels: { severity: critical }
         annotations:

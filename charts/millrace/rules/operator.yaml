@@ -51,7 +51,7 @@ groups:
       - alert: MillraceResourceNotReady
         expr: |
           last_over_time((max by (kind, namespace, name) (millrace_resource_ready{kind!="BrokerCluster"}))[2m:15s]) == 0
-          unless on (kind, namespace, name) last_over_time(millrace_resource_condition_seconds{condition="Paused"}[3m])
+          unless on (kind, namespace, name) last_over_time(millrace_resource_condition_seconds{condition=~"Paused|Stopped"}[3m])
           unless on (kind, namespace, name)
             last_over_time(millrace_resource_condition_seconds{condition="Reconciling",reason=~"ChangingReplicationFactor|Placing"}[3m])
         for: 15m

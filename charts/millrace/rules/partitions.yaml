@@ -10,6 +10,7 @@ groups:
             last_over_time(millrace_cluster_roll_healthy[2m]) == 1
             unless on (namespace, cluster) ALERTS{alertname="MillracePartitionUnderMinIsr",alertstate="firing"}
           )
+          unless on (namespace, cluster) last_over_time(millrace_cluster_stopped[2m]) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -26,6 +27,7 @@ groups:
             last_over_time(millrace_cluster_roll_healthy[2m]) == 1
             unless on (namespace, cluster) ALERTS{alertname="MillracePartitionOffline",alertstate="firing"}
           )
+          unless on (namespace, cluster) last_over_time(millrace_cluster_stopped[2m]) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -43,6 +45,7 @@ groups:
           unless on (namespace, cluster) (
             last_over_time(millrace_cluster_roll_healthy[2m]) == 1 and last_over_time(millrace_cluster_brokers_wanted[2m]) < 3
           )
+          unless on (namespace, cluster) last_over_time(millrace_cluster_stopped[2m]) == 1
         for: 30s
         labels: { severity: critical }
         annotations:

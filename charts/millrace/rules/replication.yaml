@@ -10,6 +10,7 @@ groups:
             last_over_time(millrace_cluster_roll_healthy[2m]) == 1
             unless on (namespace, cluster) ALERTS{alertname="MillraceQueueNoQuorum",alertstate="firing"}
           )
+          unless on (namespace, cluster) last_over_time(millrace_cluster_stopped[2m]) == 1
         for: 1m
         labels: { severity: critical }
         annotations:

@@ -57,3 +57,17 @@ seccompProfile: { type: RuntimeDefault }
 {{- if and $role $root.Release.IsUpgrade (not (include "millrace.otherRelease" (list $root $role))) }}{{ $short }}
 {{- else }}{{ include "millrace.globalName" $root }}-{{ last . }}{{ end }}
 {{- end }}
+
+{{- /* The watched namespaces, separated by commas. Empty is all of them. */}}
+{{- define "millrace.watched" -}}
+{{ if .Values.watchNamespaces }}{{ join "," .Values.watchNamespaces }}{{ else if not .Values.watchAllNamespaces }}{{ .Release.Namespace }}{{ end }}
+{{- end }}
+
+{{- /* The variable that tells the operator where it watches. Only for a release that does not watch all namespaces. */}}
+{{- define "millrace.namespaceVariable" -}}
+{{- if .Values.watchNamespaces -}}
+{ name: MILLRACE_NAMESPACE, value: {{ include "millrace.watched" . | quote }} }
+{{- else -}}
+{ name: MILLRACE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+{{- end }}
+{{- end }}

@@ -33,8 +33,11 @@ spec:
             - { name: MILLRACE_DELETION_LIMIT, value: {{ .limit | int | quote }} }
             - { name: MILLRACE_DELETION_WINDOW_MINUTES, value: {{ .windowMinutes | int | quote }} }
             {{- end }}
-            {{- if not .Values.watchAllNamespaces }}
-            - { name: MILLRACE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            {{- with .Values.upgradeWindow }}
+            - { name: MILLRACE_UPGRADE_WINDOW, value: {{ quote . }} }
+            {{- end }}
+            {{- if include "millrace.watched" . }}
+            - {{ include "millrace.namespaceVariable" . }}
             {{- end }}
           ports:
             - { name: metrics, containerPort: 8080 }

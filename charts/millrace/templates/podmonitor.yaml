@@ -21,7 +21,7 @@ metadata:
   labels: {{- include "millrace.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-  namespaceSelector: {{ if .Values.watchAllNamespaces }}{ any: true }{{ else }}{ matchNames: [{{ .Release.Namespace | quote }}] }{{ end }}
+  namespaceSelector: {{ with include "millrace.watched" . }}{ matchNames: {{ splitList "," . | toJson }} }{{ else }}{ any: true }{{ end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: millrace

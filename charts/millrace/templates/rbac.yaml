@@ -1,23 +1,25 @@
 {{- $name := include "millrace.name" . }}
-{{- $scope := ternary "Cluster" "" .Values.watchAllNamespaces }}
 {{- $global := include "millrace.globalName" . }}
-{{- $role := ternary $global $name .Values.watchAllNamespaces }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "millrace.labels" . | nindent 4 }}
+{{- /* Once for each watched namespace, or once without a namespace. */}}
+{{- range $namespace := splitList "," (include "millrace.watched" .) }}
+{{- $scope := ternary "Cluster" "" (empty $namespace) }}
+{{- $role := ternary $name $global (eq $namespace $.Release.Namespace) }}
 ---
 # What the operator does where it watches, verb by verb.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Role
 metadata:
   name: {{ $role | quote }}
-  {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace | quote }}
+  {{- if $namespace }}
+  namespace: {{ $namespace | quote }}
   {{- end }}
-  labels: {{- include "millrace.labels" . | nindent 4 }}
+  labels: {{- include "millrace.labels" $ | nindent 4 }}
 rules:
   # Reads the resources.
   - apiGroups: [millrace.dev]
@@ -78,6 +80,10 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch, create, patch, delete]
+  # A new cluster gets default requests, unless its namespace has a LimitRange.
+  - apiGroups: [""]
+    resources: [limitranges]
+    verbs: [list]
   # Reads why a StatefulSet cannot create a pod, and why a pod cannot mount its volume.
   - apiGroups: [""]
     resources: [events]
@@ -90,12 +96,13 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}RoleBinding
 metadata:
   name: {{ $role | quote }}
-  {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace | quote }}
+  {{- if $namespace }}
+  namespace: {{ $namespace | quote }}
   {{- end }}
-  labels: {{- include "millrace.labels" . | nindent 4 }}
+  labels: {{- include "millrace.labels" $ | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $role | quote }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace | quote }} }]
+{{- end }}
 ---
 # Reads that no namespace can grant.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -1,7 +1,5 @@
 {{- /* After an uninstall nobody would remove a finalizer: this lets go of all resources, once the operator is gone. */}}
 {{- $name := printf "%s-release" (include "millrace.name" .) }}
-{{- $scope := ternary "Cluster" "" .Values.watchAllNamespaces }}
-{{- $role := ternary (printf "%s-release" (include "millrace.globalName" .)) $name .Values.watchAllNamespaces }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -12,15 +10,19 @@ metadata:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- /* Once for each watched namespace, or once without a namespace. */}}
+{{- range $namespace := splitList "," (include "millrace.watched" .) }}
+{{- $scope := ternary "Cluster" "" (empty $namespace) }}
+{{- $role := ternary $name (printf "%s-release" (include "millrace.globalName" $)) (eq $namespace $.Release.Namespace) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}Role
 metadata:
   name: {{ $role | quote }}
-  {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace | quote }}
+  {{- if $namespace }}
+  namespace: {{ $namespace | quote }}
   {{- end }}
-  labels: {{- include "millrace.labels" . | nindent 4 }}
+  labels: {{- include "millrace.labels" $ | nindent 4 }}
   annotations:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: "-1"
@@ -34,16 +36,17 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $scope }}RoleBinding
 metadata:
   name: {{ $role | quote }}
-  {{- if not .Values.watchAllNamespaces }}
-  namespace: {{ .Release.Namespace | quote }}
+  {{- if $namespace }}
+  namespace: {{ $namespace | quote }}
   {{- end }}
-  labels: {{- include "millrace.labels" . | nindent 4 }}
+  labels: {{- include "millrace.labels" $ | nindent 4 }}
   annotations:
     helm.sh/hook: post-delete
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: {{ $scope }}Role, name: {{ $role | quote }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }]
+subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ $.Release.Namespace | quote }} }]
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -74,9 +77,9 @@ spec:
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/millrace]
           args: [operator, --release]
-          {{- if not .Values.watchAllNamespaces }}
+          {{- if include "millrace.watched" . }}
           env:
-            - { name: MILLRACE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - {{ include "millrace.namespaceVariable" . }}
           {{- end }}
           securityContext:
             allowPrivilegeEscalation: false

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::duration::Duration;
+use crate::window::Window;
 
 /// Annotation of a `BrokerCluster`. With the value of `status.roll.approval` it allows one restart.
 pub const APPROVE_RESTART: &str = "millrace.dev/approve-restart";
@@ -28,6 +29,10 @@ pub struct Update {
     #[x_kube(validation = Rule::new("duration(self) <= duration('5m')")
         .message("update.minReady must be at most 5m"))]
     pub min_ready: Duration,
+    /// When the brokers may begin to follow an upgrade of the operator, in UTC, such as "Sat,Sun 02:00-06:00".
+    /// Edits of the spec do not wait for it. Absent: the operator's window, or else any time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade_window: Option<Window>,
 }
 
 impl Default for Update {
@@ -36,6 +41,7 @@ impl Default for Update {
             strategy: UpdateStrategy::default(),
             restart: None,
             min_ready: dns_cache_time(),
+            upgrade_window: None,
         }
     }
 }

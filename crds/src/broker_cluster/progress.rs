@@ -54,6 +54,54 @@ pub struct Restart {
     pub permit: Option<String>,
 }
 
+/// The move of the brokers to the operator's image. Absent when they run it, or when spec.image is set.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Upgrade {
+    /// The image that the brokers get.
+    pub image: String,
+    /// Waiting: the brokers keep their image. Rolling: it is this cluster's turn.
+    pub phase: UpgradePhase,
+    /// Why the upgrade has not begun.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_for: Option<String>,
+    /// Other clusters wait for the end of this upgrade. They do not wait for a cluster that was stalled or had a
+    /// broker down before its turn.
+    #[serde(default)]
+    pub blocks_others: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum UpgradePhase {
+    Waiting,
+    Rolling,
+}
+
+/// The effect of spec.stopped. Absent while the cluster runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Stop {
+    /// Starting lasts until every broker is ready, and at most 5 minutes.
+    pub phase: StopPhase,
+    /// When the phase began.
+    pub since: Time,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum StopPhase {
+    Stopping,
+    Stopped,
+    Starting,
+}
+
+impl Stop {
+    /// Whether no broker should run.
+    #[must_use]
+    pub fn is_down(&self) -> bool {
+        self.phase != StopPhase::Starting
+    }
+}
+
 /// The removal of brokers. Absent when none is under way.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]

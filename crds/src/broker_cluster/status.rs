@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     CertificatesStatus, ListenerStatus, PeerTls, RebalanceStatus, RebuildStatus, RecoveryStatus,
-    Relocation, Roll, ScaleIn,
+    Relocation, Roll, ScaleIn, Stop, Upgrade,
 };
 use crate::quantity::Bytes;
 
@@ -60,6 +60,10 @@ pub struct BrokerClusterStatus {
     pub brokers: Vec<BrokerStatus>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roll: Option<Roll>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop: Option<Stop>,
     /// Config keys that take effect only when the brokers have restarted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_restart: Vec<String>,

@@ -5,3 +5,4 @@ mod fresh;
 mod names;
 mod rules;
 mod server;
+mod versions;

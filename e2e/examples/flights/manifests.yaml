@@ -1,5 +1,5 @@
 # The flights example: one cluster, a topic and its dead letters, an exchange, a quorum queue, a group.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: BrokerCluster
 metadata:
   name: flights
@@ -12,7 +12,7 @@ spec:
     minInSync: 2
 ---
 # Every flight, keyed by tail number.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Topic
 metadata:
   name: flights
@@ -26,7 +26,7 @@ spec:
     time: 168h
 ---
 # Flights that fail the check of flights.py, with the cause in headers.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Topic
 metadata:
   name: flights.dlq
@@ -40,7 +40,7 @@ spec:
     time: Unlimited
 ---
 # Cancelled flights, by airport of origin.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Exchange
 metadata:
   name: flights.events
@@ -54,7 +54,7 @@ spec:
         queue: flights.cancelled
       routingKey: cancelled.*
 ---
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Queue
 metadata:
   name: flights.cancelled
@@ -65,7 +65,7 @@ spec:
   deliveryLimit: 20
 ---
 # The consumers of the topic. Their lag is watched, and the flights that they report as failed become dead letters.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: ConsumerGroup
 metadata:
   name: flight-book

@@ -1,5 +1,5 @@
 # The events of an order service, with three schema versions and two consumers that accept the first two.
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Schema
 metadata:
   name: orders-value
@@ -18,7 +18,7 @@ spec:
         {"type": "object", "required": ["orderId", "status"],
          "properties": {"orderId": {"type": "string"}, "status": {"type": "string"}, "currency": {"type": "string"}}}
 ---
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Topic
 metadata:
   name: orders
@@ -26,7 +26,7 @@ spec:
   clusterRef: { name: shop }
   partitions: 3
 ---
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: Queue
 metadata:
   name: projection
@@ -35,7 +35,7 @@ spec:
   type: Quorum
   arguments: { x-source-topic: orders, x-source-offset: first }
 ---
-apiVersion: millrace.dev/v1alpha1
+apiVersion: millrace.dev/v1
 kind: EventContract
 metadata:
   name: orders

@@ -44,9 +44,14 @@ BrokerCluster:
     meaning: The spec is in effect, and every broker is ready. A rebalance does not change it.
     "True":
       BrokersReady: All brokers are ready.
+      UpgradePending: All brokers are ready. They get the operator's image [in their window and turn](../upgrades.md#one-cluster-at-a-time).
       UpdatePaused:
         - Brokers need a restart, and the roll is paused or waits for an approval.
         - Set `spec.update.strategy` to `Auto`, or add the annotation that the message names.
+    Stopped:
+      Stopped:
+        - The cluster is [stopped](../cluster.md#stopping-and-starting), and keeps its volumes.
+        - Remove `spec.stopped` to start it.
     True or Reconciling:
       Paused:
         - The cluster is paused, and changes of the spec are not applied. A cluster that has no brokers yet is not ready.
@@ -61,6 +66,9 @@ BrokerCluster:
       NoController:
         - The metadata quorum has no leader.
         - See the [runbook](../runbooks/no-controller.md).
+      Stopping:
+        - "`spec.stopped` is true, and the named pods still exist."
+        - If it lasts beyond the pods' grace period, look at their nodes.
       Growing: The cluster has got more brokers, and the controller still adds voters or replicas.
       Rolling: The operator restarts the brokers, one at a time.
       RollBlocked:
@@ -150,6 +158,7 @@ BrokerCluster:
       Serving: The cluster serves clients.
     "False":
       Starting: No broker has been created yet.
+      Stopped: "`spec.stopped` is true."
       NoBrokerReady:
         - No broker is ready.
         - See `Ready`.
@@ -198,6 +207,8 @@ BrokerCluster:
     "False":
       Healthy: Every replica is in sync.
       Starting: The brokers of a new cluster are starting.
+      Stopped: "`spec.stopped` is true."
+      Resuming: The brokers start after a stop. This lasts for at most 5 minutes.
       Rolling: At most the broker that a roll restarts is down, and everything serves.
     Unknown:
       BrokersUnreachable: *unreachable
@@ -291,6 +302,10 @@ Every kind but BrokerCluster:
     meaning: The spec is applied.
     "True":
       Declared: The brokers have the object.
+    Stopped:
+      ClusterStopped:
+        - The cluster is [stopped](../cluster.md#stopping-and-starting). The operator applies the spec when it starts.
+        - Remove `spec.stopped` from the `BrokerCluster`.
     Reconciling:
       ClusterNotFound:
         - The `BrokerCluster` does not exist.
@@ -312,7 +327,7 @@ Every kind but BrokerCluster:
     Stalled:
       NamespaceNotWatched:
         - The cluster is in a namespace that this operator does not watch.
-        - Install the chart with `watchAllNamespaces=true`, or move the resource.
+        - Add that namespace to the chart's `watchNamespaces`, or move the resource.
       NamespaceNotAllowed:
         - The cluster does not allow the namespace of the resource.
         - Add the namespace to `spec.allowedNamespaces` of the `BrokerCluster`.
@@ -357,6 +372,7 @@ Every kind but BrokerCluster:
       Serving: The object serves.
     False, False:
       Absent: The object is not in the brokers.
+      ClusterStopped: The cluster is stopped.
       ClusterNotFound:
         - The `BrokerCluster` does not exist.
         - See `Ready`.

@@ -201,7 +201,11 @@ operator:
   millrace_cluster_brokers_wanted:
     type: gauge
     labels: [cluster, namespace]
-    meaning: Brokers that should run now. During a scale-in it includes those that are being emptied.
+    meaning: Brokers that should run now. During a scale-in it includes those that are being emptied. 0 for a stopped cluster.
+  millrace_cluster_stopped:
+    type: gauge
+    labels: [cluster, namespace]
+    meaning: 1 while the cluster stops for `spec.stopped`, is stopped, or starts again. A start counts for at most 5 minutes.
   millrace_cluster_roll_brokers_left:
     type: gauge
     labels: [cluster, namespace]
@@ -261,7 +265,7 @@ operator:
   millrace_resource_condition_seconds:
     type: gauge
     labels: [condition, kind, name, namespace, reason]
-    meaning: Time for which `Reconciling`, `Stalled`, `Progressing`, `Degraded`, `Paused` or `Drifted` has been true. Absent while it is not.
+    meaning: Time for which `Reconciling`, `Stalled`, `Progressing`, `Degraded`, `Paused`, `Drifted` or `Stopped` has been true. Absent while it is not.
   millrace_resource_ready:
     type: gauge
     labels: [kind, name, namespace]

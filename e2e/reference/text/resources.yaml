@@ -53,6 +53,8 @@ descriptions:
   chart replicas: Number of operator pods. One leads and the others stand by.
   chart disruptionBudget: Whether a PodDisruptionBudget lets node drains evict only one operator at a time. It needs at least 2 `replicas`.
   chart watchAllNamespaces: Whether the operator watches all namespaces. With `false` it watches the release's namespace, and outside of that it may only read nodes, volumes and the namespace `kube-system`.
+  chart watchNamespaces: The only namespaces that the operator watches, with a Role in each. A list that is not empty overrides `watchAllNamespaces`.
+  chart upgradeWindow: When clusters without `spec.update.upgradeWindow` may begin to follow a new image. Empty means at any time.
   chart crds.enabled: Whether the chart installs and upgrades the CustomResourceDefinitions.
   chart crds.keep: Whether the definitions, and all their resources, stay when the chart is uninstalled.
   chart resources.requests: Resource requests of the operator's container.
@@ -112,6 +114,8 @@ rewordings:
 
 # Words for the patterns of the schemas. Any other pattern is shown as it is.
 patterns:
+  '^((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6} )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$': &window times in UTC, such as `02:00-06:00` or `Mon-Fri 22:00-04:00`
+  '^(((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6} )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9])?$': *window
   '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$': duration
   '^([0-9]+(ms|s|m|h))+$': duration
   '^(Unlimited|([0-9]+(\.[0-9]+)?(ms|s|m|h))+)$': duration or `Unlimited`

@@ -89,6 +89,10 @@ impl Cluster {
 
 fn check(cluster: &BrokerCluster) -> Result<()> {
     ensure!(
+        !cluster.is_stopped(),
+        "the cluster is stopped; remove spec.stopped to start it"
+    );
+    ensure!(
         !is_paused(cluster),
         "the operator restarts no broker of a paused cluster; remove the annotation {PAUSE}"
     );

@@ -33,3 +33,22 @@ fn a_large_manifest_loses_its_spec() {
     assert_eq!(recorded["metadata"], large["metadata"]);
     assert_eq!(recorded.get("spec"), None);
 }
+
+#[test]
+fn a_manifest_keeps_the_version_that_its_user_wrote() {
+    let recorded = |field: &str, value: Value| {
+        let mut stored = queue(json!({}));
+        stored["metadata"][field] = value;
+        serde_json::from_str::<Value>(&of_stored::<Queue>(stored)).unwrap()["apiVersion"].take()
+    };
+    let mut written = queue(json!({}));
+    written["apiVersion"] = "millrace.dev/v1".into();
+    let annotations = json!({ LAST_APPLIED: written.to_string() });
+    assert_eq!(recorded("annotations", annotations), "millrace.dev/v1");
+    let managers = json!([
+        { "apiVersion": "millrace.dev/v1alpha1", "fieldsV1": { "f:status": {} } },
+        { "apiVersion": "millrace.dev/v1", "fieldsV1": { "f:spec": {} } },
+    ]);
+    assert_eq!(recorded("managedFields", managers), "millrace.dev/v1");
+    assert_eq!(recorded("labels", json!({})), "millrace.dev/v1alpha1");
+}

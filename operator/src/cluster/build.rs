@@ -38,6 +38,13 @@ pub(super) const EQUIVALENT_TARGETS: &str = "millrace.dev/equivalent-targets";
 pub(super) const USER_IDS: &str = "millrace.dev/user-ids";
 /// On the StatefulSet: `spec.resources` as JSON. The API server rewrites the quantities in the template.
 pub(super) const RESOURCES: &str = "millrace.dev/resources";
+/// On the StatefulSet: the resources of a spec without any, as JSON. Absent means none.
+pub(super) const DEFAULT_RESOURCES: &str = "millrace.dev/default-resources";
+/// On the StatefulSet: the operator's image that the template was made with, and which a webhook may have rewritten
+/// there. Empty if the spec names an image.
+pub(super) const FOLLOWED_IMAGE: &str = "millrace.dev/followed-image";
+/// On the StatefulSet: its number of brokers, which it keeps while it is scaled to 0.
+pub(super) const BROKERS: &str = "millrace.dev/brokers";
 /// On a pod: the value of `spec.update.restart`.
 pub const RESTART: &str = "millrace.dev/restart";
 /// On a pod: the rack, set by the operator once the pod has a node; empty if the node has none.

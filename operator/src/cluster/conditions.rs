@@ -76,7 +76,9 @@ pub(super) fn progressing(summary: &Summary, work: &[Work], degraded: bool) -> F
             (*reason != PAUSED && !degraded, *reason, message.clone())
         }
         (None, Summary::Stalled { reason, message }) => (false, reason.as_str(), message.clone()),
-        (None, Summary::Ready { .. }) => (false, "Settled", "no change is under way".to_owned()),
+        (None, Summary::Ready { .. } | Summary::Stopped { .. }) => {
+            (false, "Settled", "no change is under way".to_owned())
+        }
     };
     finding(PROGRESSING, Some(holds), reason, message)
 }
@@ -118,6 +120,10 @@ pub(super) fn available(observed: &Observed<'_>) -> Finding {
 /// The one broker that a roll has stopped on purpose does not count, unless something stops serving.
 pub(super) fn degraded(observed: &Observed<'_>) -> Finding {
     let status = observed.status;
+    if status.stop.is_some() {
+        let message = "the brokers are starting after a stop".to_owned();
+        return finding(DEGRADED, Some(false), "Resuming", message);
+    }
     let mut earlier = status.conditions.iter();
     let has_served = earlier.any(|c| c.type_ == DEGRADED && c.reason != STARTING);
     let is_complete = status.ready_replicas >= Some(observed.replicas);

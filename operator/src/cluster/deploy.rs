@@ -15,8 +15,8 @@ use super::security_gate::{self, Gate};
 use super::validated::{self, Cluster};
 use super::view::View;
 use super::{
-    Brokers, apply, config, fallback, live_config, made, peer_tls, quorum, retained, scale_in,
-    spread, storage, volumes,
+    Brokers, apply, config, default_requests, fallback, live_config, made, peer_tls, quorum,
+    retained, scale_in, spread, storage, volumes,
 };
 use crate::desk::Note;
 use crate::error::{Doing, Error};
@@ -39,9 +39,15 @@ pub(super) async fn run(
 ) -> Result<Deployment, Error> {
     let client = &brokers.desk.client;
     let before = current.map(Deployed::of);
+    let image = brokers.upgrades.step(pass, view, before.as_ref());
     let mut object = pass.object.clone();
     if let Some(before) = &before {
         object.spec.replicas = Box::pin(scale_in::step(pass, view, before)).await;
+        if pass.status.stop.is_some() && object.spec.replicas > before.replicas {
+            // New brokers join a cluster that runs.
+            object.spec.replicas = before.replicas;
+            pass.working("Growing", "brokers are added when the others have started");
+        }
         hold_back_security(pass, &mut object.spec, before)?;
         if let Some(running) = view.template_file(before) {
             for refusal in fallback::keep_running(&mut object.spec, &running, before) {
@@ -59,7 +65,13 @@ pub(super) async fn run(
     {
         pass.fault(refusal);
     }
-    let mut cluster = validated::validate(&object, &brokers.image, made)?;
+    let defaults = match &before {
+        Some(before) => before.default_resources.clone(),
+        None if made.is_some() || !view.claims.is_empty() => None,
+        None => default_requests::of_new_cluster(client, &namespace).await?,
+    };
+    let mut cluster = validated::validate(&object, &image, made)?;
+    default_requests::fill_in(&mut cluster, defaults);
     if cluster.pod.user_ids.is_none() {
         cluster.pod.user_ids = Some(match &before {
             Some(before) => before.user_ids,

@@ -8,7 +8,8 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt;
 
 use super::build::{
-    CLUSTER_ID, EQUIVALENT_TARGETS, RESOURCES, RESTART, USER_IDS, config_map, statefulset, tls,
+    BROKERS, CLUSTER_ID, DEFAULT_RESOURCES, EQUIVALENT_TARGETS, FOLLOWED_IMAGE, RESOURCES, RESTART,
+    USER_IDS, config_map, statefulset, tls,
 };
 use super::{scheduling_gate, storage};
 use crate::directory::KAFKA_TLS_PORT;
@@ -23,7 +24,9 @@ pub(super) struct Deployed {
     /// Of the StatefulSet.
     pub(super) uid: String,
     pub(super) cluster_id: String,
+    /// Also while the cluster is stopped.
     pub(super) replicas: i32,
+    pub(super) is_scaled_to_zero: bool,
     /// What every pod should run.
     pub(super) target: String,
     /// Other targets whose pods need no restart.
@@ -32,6 +35,8 @@ pub(super) struct Deployed {
     pub(super) in_use: bool,
     pub(super) selector: String,
     pub(super) image: Option<String>,
+    /// The operator's image that the template was made with; `None` if the spec named an image.
+    pub(super) followed_image: Option<String>,
     pub(super) zone_label: Option<String>,
     /// The plain port while there is one, else the one with TLS.
     pub(super) kafka_port: Option<i32>,
@@ -53,6 +58,7 @@ pub(super) struct Deployed {
     pub(super) gates_pods: bool,
     /// `spec.resources` as it was written; `None` if the StatefulSet does not record it.
     pub(super) resources: Option<Option<Resources>>,
+    pub(super) default_resources: Option<Resources>,
 }
 
 impl Deployed {
@@ -80,12 +86,15 @@ impl Deployed {
         let labels = spec.selector.match_labels.iter().flatten();
         let labels: Vec<String> = labels.map(|(k, v)| format!("{k}={v}")).collect();
         let over_zones = pod.topology_spread_constraints.iter().flatten().next();
+        let image = broker.and_then(|c| c.image.clone());
+        let pods = spec.replicas.filter(|pods| *pods > 0);
         Self {
             name: set.name_any(),
             namespace: set.namespace().unwrap_or_default(),
             uid: set.uid().unwrap_or_default(),
             cluster_id: annotation(CLUSTER_ID).unwrap_or_default().to_owned(),
-            replicas: spec.replicas.unwrap_or_default(),
+            replicas: (pods.or_else(|| annotation(BROKERS)?.parse().ok())).unwrap_or_default(),
+            is_scaled_to_zero: pods.is_none(),
             target: statefulset::target_of(set).unwrap_or_default().to_owned(),
             equivalent_targets: (annotation(EQUIVALENT_TARGETS).into_iter())
                 .flat_map(str::split_whitespace)
@@ -93,7 +102,12 @@ impl Deployed {
                 .collect(),
             in_use: statefulset::is_in_use(set),
             selector: labels.join(","),
-            image: broker.and_then(|c| c.image.clone()),
+            followed_image: match annotation(FOLLOWED_IMAGE) {
+                Some("") => None,
+                Some(followed) => Some(followed.to_owned()),
+                None => image.clone(),
+            },
+            image,
             zone_label: over_zones.map(|spread| spread.topology_key.clone()),
             kafka_port: port("kafka").or_else(|| port(KAFKA_TLS_PORT)),
             amqp_port: port("amqp").or_else(|| port("amqp-tls")),
@@ -113,6 +127,8 @@ impl Deployed {
             gates_pods: scheduling_gate::is_in(&pod),
             restart: of_pods.and_then(|mut all| all.remove(RESTART)),
             resources: annotation(RESOURCES).and_then(|text| serde_json::from_str(text).ok()),
+            default_resources: annotation(DEFAULT_RESOURCES)
+                .and_then(|text| serde_json::from_str(text).ok()),
         }
     }
 }

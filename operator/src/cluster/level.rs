@@ -47,9 +47,12 @@ pub(super) async fn step(pass: &mut Pass<'_>, view: &View) -> Result<(), Error> 
         return Ok(());
     };
     let roll = pass.status.roll.as_ref();
-    let settled = roll.is_some_and(|r| r.phase == RollPhase::Idle && r.done >= r.total);
+    let settled = roll.is_some_and(|r| r.phase == RollPhase::Idle && r.done >= r.total)
+        && pass.status.upgrade.is_none();
     match (next(wanted, features, settled), features) {
         (Next::Reached, _) => {}
+        // The window may be days away, and the cluster is ready meanwhile.
+        _ if super::upgrade::pending(&pass.status).is_some() => {}
         (Next::AwaitBrokers, _) => {
             let message =
                 format!("level {wanted} waits until every broker is up to date and ready");

@@ -11,7 +11,7 @@ use super::deployed::Deployed;
 use super::loss::Losses;
 use super::pass::Pass;
 use super::view::View;
-use super::{conditions, exposure, fault_names, pods, quorum, roll, trouble};
+use super::{conditions, exposure, fault_names, pods, quorum, roll, trouble, upgrade};
 use crate::directory::is_ready;
 use crate::error::API_SERVER_REFUSED;
 
@@ -154,9 +154,15 @@ fn summary(
             message: roll::describe(roll),
         },
         None if !seen.growing.is_empty() => going("Growing", seen.growing.join("; ")),
-        None => Summary::Ready {
-            reason: "BrokersReady",
-            message: format!("{ready} brokers are ready"),
+        None => match upgrade::pending(status) {
+            Some(pending) => Summary::Ready {
+                reason: "UpgradePending",
+                message: format!("{ready} brokers are ready; {pending}"),
+            },
+            None => Summary::Ready {
+                reason: "BrokersReady",
+                message: format!("{ready} brokers are ready"),
+            },
         },
     }
 }

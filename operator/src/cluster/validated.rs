@@ -35,6 +35,8 @@ pub(super) struct Cluster {
     /// The brokers' own; fixed when the cluster is made.
     pub(super) cluster_id: String,
     pub(super) image: String,
+    /// The spec names the image.
+    pub(super) is_image_pinned: bool,
     pub(super) image_pull_policy: String,
     pub(super) image_pull_secrets: Vec<PullSecret>,
     pub(super) replicas: i32,
@@ -47,6 +49,8 @@ pub(super) struct Cluster {
     pub(super) claim_size: Quantity,
     pub(super) zone_label: String,
     pub(super) resources: Option<Resources>,
+    /// What a spec without `resources` gets; fixed when the cluster is made.
+    pub(super) default_resources: Option<Resources>,
     pub(super) node_selector: BTreeMap<String, String>,
     pub(super) tolerations: Vec<Toleration>,
     /// Those for clients, the external ones included.
@@ -120,6 +124,7 @@ pub(super) fn validate(
             .image
             .clone()
             .unwrap_or_else(|| default_image.to_owned()),
+        is_image_pinned: spec.image.is_some(),
         image_pull_policy: format!("{:?}", spec.image_pull_policy),
         image_pull_secrets: spec.image_pull_secrets.clone(),
         replicas: spec.replicas,
@@ -129,6 +134,7 @@ pub(super) fn validate(
         claim_size: Quantity(spec.storage.size.to_string()),
         zone_label: spec.rack.key.clone(),
         resources: spec.resources.clone(),
+        default_resources: None,
         node_selector: spec.node_selector.clone(),
         tolerations: spec.tolerations.clone(),
         listeners: listeners::of(spec),

@@ -14,6 +14,7 @@ use crate::args::Args;
 use crate::error::{Doing, Error};
 use crate::finalizer;
 use crate::parsed::Parsed;
+use crate::scope::Scope;
 use crate::watch::Watched;
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
@@ -22,8 +23,7 @@ pub(crate) struct Installation {
     client: Client,
     /// The uid of the namespace `kube-system`, which lasts as long as the Kubernetes cluster.
     pub(super) id: String,
-    /// `None` is all namespaces.
-    watched: Option<String>,
+    pub(super) watched: Scope,
     pub(super) guard: Guard,
 }
 
@@ -48,14 +48,14 @@ impl Installation {
         };
         Self {
             id: id.unwrap_or_else(|| UNKNOWN_INSTALLATION.to_owned()),
-            watched: args.namespace.clone(),
+            watched: Scope::new(client.clone(), &args.namespace),
             guard: Guard::new(client.clone(), args),
             client,
         }
     }
 
     pub(super) fn watches(&self, namespace: &str) -> bool {
-        self.watched.as_ref().is_none_or(|one| one == namespace)
+        self.watched.contains(namespace)
     }
 
     pub(super) fn can_see(&self, owner: &Owner) -> bool {

@@ -184,9 +184,10 @@ impl<K: Declared> Declarer<K> {
         };
         let ((namespace, name), (own, _)) = (object.cluster(), name_of(object));
         if !self.installation.watches(namespace) {
+            let watched = &self.installation.watched;
             let message = format!(
-                "spec.clusterRef.namespace: this operator watches only the namespace {own}; install it with \
-                 watchAllNamespaces=true, or move the resource to {namespace}"
+                "spec.clusterRef.namespace: this operator watches only {watched}; add {namespace} to the chart's \
+                 watchNamespaces, or move the resource to {namespace}"
             );
             return Err(stall("NamespaceNotWatched", message));
         }
@@ -202,6 +203,14 @@ impl<K: Declared> Declarer<K> {
         }
         match self.desk.directory.admin(namespace, name) {
             Ok(brokers) => Ok((cluster, brokers)),
+            Err(_) if cluster.valid().is_some_and(BrokerCluster::is_stopped) => {
+                let reason = "ClusterStopped";
+                let message = format!("BrokerCluster {namespace}/{name} has spec.stopped");
+                Err(Box::new(Outcome {
+                    health: Health::absent(Cause::new(reason, &message)),
+                    ..Outcome::unobserved(object, Summary::Stopped { reason, message })
+                }))
+            }
             Err(_) => Err(wait("ClusterNotReady", format!("no broker of {name} runs"))),
         }
     }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crds::broker_cluster::{
-    BrokerCluster, BrokerClusterStatus, CERTIFICATES_HEALTHY, Roll, RollPhase,
+    BrokerCluster, BrokerClusterStatus, CERTIFICATES_HEALTHY, Roll, RollPhase, Stop,
 };
 use crds::condition::MAJORITY_COLOCATED;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -26,11 +26,12 @@ struct Figures {
     roll_is_healthy: bool,
     has_certificate_problem: bool,
     has_colocated_majority: bool,
+    is_stopped: bool,
 }
 
 type Value = fn(&Figures) -> i64;
 
-const GAUGES: [(&str, &str, Value); 7] = [
+const GAUGES: [(&str, &str, Value); 8] = [
     (
         "millrace_cluster_brokers_wanted",
         "Brokers that should run now",
@@ -66,6 +67,11 @@ const GAUGES: [(&str, &str, Value); 7] = [
         "1 while one node or zone has a majority of the voters, of a shard or of a partition",
         |figures| figures.has_colocated_majority.into(),
     ),
+    (
+        "millrace_cluster_stopped",
+        "1 while the cluster stops, is stopped, or starts again",
+        |figures| figures.is_stopped.into(),
+    ),
 ];
 
 /// `now` is in seconds since 1970.
@@ -99,9 +105,12 @@ fn figures(replicas: i32, status: &BrokerClusterStatus, now: i64) -> Figures {
     let active = roll.filter(|roll| matches!(roll.phase, RollPhase::Rolling | RollPhase::Blocked));
     let since = active.and_then(|roll| roll.waiting_since.as_ref());
     let waiting = since.map_or(0, |since| (now - since.0.as_second()).max(0));
+    // The StatefulSet's size, which is above the spec's during a scale-in.
+    let size = roll.map_or(replicas, |roll| roll.total);
+    let is_down = status.stop.as_ref().is_some_and(Stop::is_down);
     Figures {
-        // The StatefulSet's size, which is above the spec's during a scale-in.
-        wanted: roll.map_or(replicas, |roll| roll.total).into(),
+        wanted: if is_down { 0 } else { size.into() },
+        is_stopped: status.stop.is_some(),
         ready: status.ready_replicas.unwrap_or_default().into(),
         roll_left: active.map_or(0, |roll| i64::from(roll.total) - i64::from(roll.done)),
         roll_waiting_seconds: waiting,

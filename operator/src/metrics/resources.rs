@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crds::condition::{DEGRADED, DRIFTED, PAUSED, PROGRESSING, READY, RECONCILING, STALLED};
+use crds::condition::{
+    DEGRADED, DRIFTED, PAUSED, PROGRESSING, READY, RECONCILING, STALLED, STOPPED,
+};
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource, ResourceExt};
 use prometheus_client::collector::Collector;
@@ -21,7 +23,15 @@ use crate::watch::Watched;
 mod tests;
 
 /// Conditions that are not true of a settled, healthy resource. Such a resource therefore has one series only.
-const ABNORMAL: [&str; 6] = [RECONCILING, STALLED, PROGRESSING, DEGRADED, PAUSED, DRIFTED];
+const ABNORMAL: [&str; 7] = [
+    RECONCILING,
+    STALLED,
+    PROGRESSING,
+    DEGRADED,
+    PAUSED,
+    DRIFTED,
+    STOPPED,
+];
 
 /// Values by their labels.
 type Series = BTreeMap<Vec<(&'static str, String)>, i64>;

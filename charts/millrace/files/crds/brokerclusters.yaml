@@ -52,7 +52,7 @@ spec:
       name: Message
       priority: 1
       type: string
-    name: v1alpha1
+    name: v1
     schema:
       openAPIV3Schema:
         description: A cluster of brokers that serve Kafka and AMQP clients.
@@ -901,7 +901,9 @@ spec:
                 minimum: 1
                 type: integer
               resources:
-                description: Compute resources of each broker.
+                description: |-
+                  Compute resources of each broker. Absent: requests of 100m CPU and 256Mi memory, unless the cluster is
+                  from a release without this default or was created in a namespace with a LimitRange. {} sets none.
                 properties:
                   limits:
                     additionalProperties:
@@ -1012,6 +1014,65 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      console:
+                        description: Lets users log in to the console at the issuer, by OpenID Connect.
+                        properties:
+                          clientId:
+                            description: The client's id at the provider.
+                            maxLength: 255
+                            pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                            type: string
+                          clientSecretName:
+                            description: "Secret of this namespace with the key client-secret. Absent: the console is a public client."
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          scopes:
+                            description: Scopes that the console asks for beside openid.
+                            items:
+                              maxLength: 255
+                              pattern: ^[^\s,\\]+$
+                              type: string
+                            maxItems: 64
+                            type: array
+                          url:
+                            description: "The console's address in a browser. Absent: /console/ at the request's host."
+                            maxLength: 1024
+                            pattern: ^https?://[^\s?#\\]+$
+                            type: string
+                        required:
+                        - clientId
+                        type: object
+                      groups:
+                        description: The tags and permissions that the members of groups have. Needs groupsClaim.
+                        items:
+                          description: A group of the identity provider.
+                          properties:
+                            name:
+                              description: As the token has it.
+                              maxLength: 255
+                              pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                              type: string
+                            scopes:
+                              description: Scopes without a prefix, such as tag:monitoring or read:VHOST/NAME.
+                              items:
+                                maxLength: 255
+                                pattern: ^(tag:[^\s;=\\]+|(configure|write|read):[^\s;=/\\]*(/[^\s;=/\\]*){1,2})$
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                          required:
+                          - name
+                          - scopes
+                          type: object
+                        maxItems: 256
+                        type: array
+                      groupsClaim:
+                        description: The claim that lists the user's groups. ACLs name them as Group:NAME.
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
                       issuer:
                         description: A token must have this iss claim.
                         maxLength: 1024
@@ -1021,6 +1082,21 @@ spec:
                         description: The https or http address of the keys that sign tokens.
                         maxLength: 1024
                         pattern: ^https?://[^\s\\]+$
+                        type: string
+                      scopeClaims:
+                        description: Claims that hold scopes beside the claim scope.
+                        items:
+                          maxLength: 255
+                          pattern: ^[^\s,\\]+$
+                          type: string
+                        maxItems: 16
+                        type: array
+                      scopePrefix:
+                        description: |-
+                          Scopes with this prefix, such as "rabbitmq.", are permissions and tags, as in RabbitMQ. Absent:
+                          scopes grant nothing.
+                        maxLength: 255
+                        pattern: ^[^\s\\]*$
                         type: string
                       usernameClaim:
                         description: "The claim that holds the user's name. Absent: sub."
@@ -1086,6 +1162,11 @@ spec:
                     maxItems: 64
                     type: array
                 type: object
+              stopped:
+                description: >-
+                  With true, all brokers stop and keep their volumes. Other edits take effect
+                  when they start again.
+                type: boolean
               storage:
                 description: The disk of each broker. Its size can grow; its class is immutable.
                 properties:
@@ -3231,6 +3312,14 @@ spec:
                     - Paused
                     - Supervised
                     type: string
+                  upgradeWindow:
+                    description: |-
+                      When the brokers may begin to follow an upgrade of the operator, in UTC, such as "Sat,Sun 02:00-06:00".
+                      Edits of the spec do not wait for it. Absent: the operator's window, or else any time.
+                    maxLength: 80
+                    pattern: >-
+                      ^((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6} )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$
+                    type: string
                 type: object
             required:
             - storage
@@ -3848,6 +3937,24 @@ spec:
               selector:
                 description: Selector of the brokers' pods, for /scale.
                 type: string
+              stop:
+                description: The effect of spec.stopped. Absent while the cluster runs.
+                properties:
+                  phase:
+                    description: Starting lasts until every broker is ready, and at most 5 minutes.
+                    enum:
+                    - Stopping
+                    - Stopped
+                    - Starting
+                    type: string
+                  since:
+                    description: When the phase began.
+                    format: date-time
+                    type: string
+                required:
+                - phase
+                - since
+                type: object
               storage:
                 description: The brokers' volumes.
                 properties:
@@ -3867,6 +3974,2607 @@ spec:
                 description: The highest feature level that every broker supports.
                 format: int32
                 type: integer
+              upgrade:
+                description: >-
+                  The move of the brokers to the operator's image. Absent when they run it, or
+                  when spec.image is set.
+                properties:
+                  blocksOthers:
+                    default: false
+                    description: |-
+                      Other clusters wait for the end of this upgrade. They do not wait for a cluster that was stalled or had a
+                      broker down before its turn.
+                    type: boolean
+                  image:
+                    description: The image that the brokers get.
+                    type: string
+                  phase:
+                    description: "Waiting: the brokers keep their image. Rolling: it is this cluster's turn."
+                    enum:
+                    - Waiting
+                    - Rolling
+                    type: string
+                  waitingFor:
+                    description: Why the upgrade has not begun.
+                    type: string
+                required:
+                - image
+                - phase
+                type: object
+            type: object
+        required:
+        - spec
+        title: BrokerCluster
+        type: object
+        x-kubernetes-validations:
+        - fieldPath: .metadata.name
+          message: "metadata.name also names Services and pods: start it with a letter, use only a-z, 0-9 and '-', and at most 40 characters"
+          optionalOldSelf: true
+          rule: >-
+            (size(self.metadata.name) <= 40 &&
+            self.metadata.name.matches('^[a-z][-a-z0-9]*$')) || (oldSelf != null && oldSelf.hasValue())
+        - fieldPath: .spec.storage.size
+          message: "storage.size cannot shrink, because Kubernetes cannot shrink a volume: keep at least status.storage.size"
+          rule: "!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || (has(oldSelf.status) && has(oldSelf.status.storage) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.storage.size))))"
+    served: true
+    storage: false
+    subresources:
+      scale:
+        labelSelectorPath: .status.selector
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
+      status: {}
+  - additionalPrinterColumns:
+    - jsonPath: .spec.replicas
+      name: Brokers
+      type: integer
+    - description: Brokers that are ready
+      jsonPath: .status.readyReplicas
+      name: Up
+      type: integer
+    - description: What the rolling restart does
+      jsonPath: .status.roll.phase
+      name: Phase
+      type: string
+    - jsonPath: .status.health.underMinInSync
+      name: UnderMinISR
+      type: integer
+    - jsonPath: .status.health.offline
+      name: Offline
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    - jsonPath: .status.image
+      name: Image
+      priority: 1
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].message
+      name: Message
+      priority: 1
+      type: string
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        properties:
+          metadata:
+            properties:
+              name:
+                type: string
+            type: object
+          spec:
+            properties:
+              allowedNamespaces:
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
+              amqp:
+                properties:
+                  usersSecret:
+                    properties:
+                      key:
+                        default: users
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                required:
+                - usersSecret
+                type: object
+              ca:
+                properties:
+                  certificateLifetime:
+                    default: 8760h
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.certificateLifetime must be between 720h and 8760h
+                      rule: duration(self) >= duration('720h') && duration(self) <= duration('8760h')
+                  clientGrace:
+                    default: 24h
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: ca.clientGrace can be at most 2160h
+                      rule: duration(self) <= duration('2160h')
+                  rotate:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                type: object
+              clusterId:
+                maxLength: 63
+                minLength: 1
+                pattern: ^[a-zA-Z0-9._-]+$
+                type: string
+              config:
+                additionalProperties:
+                  additionalProperties:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  items:
+                    additionalProperties:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    items:
+                      maxItems: 0
+                      maxLength: 1024
+                      maxProperties: 0
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxLength: 1024
+                    x-kubernetes-preserve-unknown-fields: true
+                  maxLength: 1024
+                  pattern: ^[^\n]*$
+                  x-kubernetes-preserve-unknown-fields: true
+                maxProperties: 128
+                type: object
+              defaults:
+                properties:
+                  minInSync:
+                    format: int32
+                    maximum: 15
+                    minimum: 1
+                    type: integer
+                  partitions:
+                    format: int32
+                    maximum: 10000
+                    minimum: 1
+                    type: integer
+                  replicationFactor:
+                    format: int32
+                    maximum: 15
+                    minimum: 1
+                    type: integer
+                type: object
+                x-kubernetes-validations:
+                - message: defaults.minInSync cannot be above defaults.replicationFactor
+                  rule: "!has(self.minInSync) || !has(self.replicationFactor) || self.minInSync <= self.replicationFactor"
+              featureLevel:
+                format: int32
+                maximum: 1000
+                minimum: 1
+                type: integer
+              image:
+                maxLength: 512
+                minLength: 1
+                type: string
+              imagePullPolicy:
+                default: IfNotPresent
+                enum:
+                - IfNotPresent
+                - Always
+                - Never
+                type: string
+              imagePullSecrets:
+                items:
+                  properties:
+                    name:
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
+              listeners:
+                default:
+                  amqp:
+                    port: 5672
+                  kafka:
+                    port: 9092
+                properties:
+                  amqp:
+                    default:
+                      port: 5672
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  external:
+                    items:
+                      properties:
+                        access:
+                          default: Sasl
+                          enum:
+                          - Sasl
+                          - ClientCertificate
+                          - InsecurePlaintext
+                          type: string
+                        amqp:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        brokerHost:
+                          maxLength: 253
+                          pattern: ^([-a-z0-9.:]|\{id(\+[0-9]{1,5})?\}|\{node\})+$
+                          type: string
+                        brokerPort:
+                          x-kubernetes-int-or-string: true
+                        brokerService:
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                                rule: >-
+                                  self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                                  'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                                  'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                          type: object
+                        certificate:
+                          properties:
+                            extraNames:
+                              items:
+                                maxLength: 253
+                                pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                                type: string
+                              maxItems: 32
+                              type: array
+                            issuerRef:
+                              properties:
+                                group:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                                kind:
+                                  maxLength: 63
+                                  minLength: 1
+                                  type: string
+                                name:
+                                  maxLength: 253
+                                  minLength: 1
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretName:
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          type: object
+                          x-kubernetes-validations:
+                          - message: "a certificate comes from issuerRef or from secretName: remove one of them"
+                            rule: "!has(self.issuerRef) || !has(self.secretName)"
+                        externalTrafficPolicy:
+                          enum:
+                          - Cluster
+                          - Local
+                          - null
+                          type: string
+                        firstBrokerNodePort:
+                          format: int32
+                          maximum: 65435
+                          minimum: 1
+                          type: integer
+                        host:
+                          maxLength: 253
+                          pattern: ^[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        kafka:
+                          properties:
+                            nodePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                            port:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1024
+                              type: integer
+                            servicePort:
+                              format: int32
+                              maximum: 65535
+                              minimum: 1
+                              type: integer
+                          required:
+                          - port
+                          type: object
+                        loadBalancerClass:
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                        loadBalancerSourceRanges:
+                          items:
+                            maxLength: 43
+                            type: string
+                          maxItems: 64
+                          type: array
+                        name:
+                          maxLength: 12
+                          pattern: ^[a-z][a-z0-9]*$
+                          type: string
+                        routing:
+                          default: PerBroker
+                          enum:
+                          - PerBroker
+                          - Sni
+                          type: string
+                        service:
+                          properties:
+                            annotations:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                                rule: self.all(k, !k.startsWith('millrace.dev/'))
+                            labels:
+                              additionalProperties:
+                                type: string
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                              - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                                rule: >-
+                                  self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                                  'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                                  'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                          type: object
+                        type:
+                          enum:
+                          - LoadBalancer
+                          - NodePort
+                          - ClusterIP
+                          type: string
+                      required:
+                      - name
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: an external listener needs kafka or amqp
+                        rule: has(self.kafka) || has(self.amqp)
+                      - message: routing Sni needs a brokerHost with {id}, such as broker-{id}.example.com
+                        rule: >-
+                          self.routing != 'Sni' || (has(self.brokerHost) &&
+                          self.brokerHost.contains('{id'))
+                      - message: routing Sni needs TLS, and access InsecurePlaintext has none
+                        rule: self.routing != 'Sni' || self.access != 'InsecurePlaintext'
+                      - message: a listener with access InsecurePlaintext has no certificate
+                        rule: "!has(self.certificate) || self.access != 'InsecurePlaintext'"
+                    maxItems: 8
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                  kafka:
+                    default:
+                      port: 9092
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  management:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                  registry:
+                    properties:
+                      port:
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    required:
+                    - port
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: listeners need ports of their own
+                  rule: self.kafka.port != self.amqp.port
+                - message: ports 9644 (admin) and 7644 (peers) are taken
+                  rule: "![self.kafka.port, self.amqp.port].exists(p, p in [9644, 7644])"
+                - message: the port of listeners.management is taken
+                  rule: "!has(self.management) || !(self.management.port in [9644, 7644, self.kafka.port, self.amqp.port])"
+                - message: the port of listeners.registry is taken
+                  rule: "!has(self.registry) || !(self.registry.port in [9644, 7644, self.kafka.port, self.amqp.port] || has(self.management) && self.management.port == self.registry.port)"
+              networkPolicy:
+                properties:
+                  admin:
+                    items:
+                      properties:
+                        ipBlock:
+                          properties:
+                            cidr:
+                              type: string
+                            except:
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                        podSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  clients:
+                    items:
+                      properties:
+                        ipBlock:
+                          properties:
+                            cidr:
+                              type: string
+                            except:
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - cidr
+                          type: object
+                        namespaceSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                        podSelector:
+                          properties:
+                            matchExpressions:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      type: string
+                                    type: array
+                                required:
+                                - key
+                                - operator
+                                type: object
+                              type: array
+                            matchLabels:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          type: object
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
+              nodeSelector:
+                additionalProperties:
+                  type: string
+                maxProperties: 32
+                type: object
+              rack:
+                default:
+                  key: topology.kubernetes.io/zone
+                properties:
+                  key:
+                    default: topology.kubernetes.io/zone
+                    maxLength: 317
+                    minLength: 1
+                    type: string
+                type: object
+              rebalance:
+                properties:
+                  action:
+                    default: Run
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    type: string
+                  id:
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                required:
+                - id
+                type: object
+              rebuild:
+                properties:
+                  after:
+                    default: 10m
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: rebuild.after must be at least 10s
+                      rule: duration(self) >= duration('10s')
+                  policy:
+                    default: Auto
+                    enum:
+                    - Auto
+                    - Never
+                    type: string
+                type: object
+              recovery:
+                properties:
+                  clusterId:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  dryRun:
+                    default: false
+                    type: boolean
+                  name:
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-zA-Z0-9._-]+$
+                    type: string
+                required:
+                - clusterId
+                - name
+                type: object
+              replicas:
+                default: 3
+                format: int32
+                maximum: 100
+                minimum: 1
+                type: integer
+              resources:
+                properties:
+                  limits:
+                    additionalProperties:
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    maxProperties: 16
+                    type: object
+                  requests:
+                    additionalProperties:
+                      maxLength: 1024
+                      x-kubernetes-int-or-string: true
+                    maxProperties: 16
+                    type: object
+                type: object
+              security:
+                properties:
+                  certificate:
+                    properties:
+                      extraNames:
+                        items:
+                          maxLength: 253
+                          pattern: ^(\*\.)?[a-z0-9:]([-a-z0-9.:]*[a-z0-9])?$
+                          type: string
+                        maxItems: 32
+                        type: array
+                      issuerRef:
+                        properties:
+                          group:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          kind:
+                            maxLength: 63
+                            minLength: 1
+                            type: string
+                          name:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      secretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - message: "a certificate comes from issuerRef or from secretName: remove one of them"
+                      rule: "!has(self.issuerRef) || !has(self.secretName)"
+                  clientCertificates:
+                    properties:
+                      caSecretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    type: object
+                  delegationTokens:
+                    type: boolean
+                  keepPlainListeners:
+                    type: boolean
+                  mechanisms:
+                    default:
+                    - SCRAM-SHA-512
+                    - SCRAM-SHA-256
+                    items:
+                      enum:
+                      - SCRAM-SHA-512
+                      - SCRAM-SHA-256
+                      - PLAIN
+                      type: string
+                    maxItems: 3
+                    minItems: 1
+                    type: array
+                  oauth:
+                    properties:
+                      audience:
+                        maxLength: 1024
+                        pattern: ^[^\s,\\]+$
+                        type: string
+                      caSecretName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      console:
+                        properties:
+                          clientId:
+                            maxLength: 255
+                            pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                            type: string
+                          clientSecretName:
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          scopes:
+                            items:
+                              maxLength: 255
+                              pattern: ^[^\s,\\]+$
+                              type: string
+                            maxItems: 64
+                            type: array
+                          url:
+                            maxLength: 1024
+                            pattern: ^https?://[^\s?#\\]+$
+                            type: string
+                        required:
+                        - clientId
+                        type: object
+                      groups:
+                        items:
+                          properties:
+                            name:
+                              maxLength: 255
+                              pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                              type: string
+                            scopes:
+                              items:
+                                maxLength: 255
+                                pattern: ^(tag:[^\s;=\\]+|(configure|write|read):[^\s;=/\\]*(/[^\s;=/\\]*){1,2})$
+                                type: string
+                              maxItems: 64
+                              minItems: 1
+                              type: array
+                          required:
+                          - name
+                          - scopes
+                          type: object
+                        maxItems: 256
+                        type: array
+                      groupsClaim:
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      issuer:
+                        maxLength: 1024
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                      jwksUrl:
+                        maxLength: 1024
+                        pattern: ^https?://[^\s\\]+$
+                        type: string
+                      scopeClaims:
+                        items:
+                          maxLength: 255
+                          pattern: ^[^\s,\\]+$
+                          type: string
+                        maxItems: 16
+                        type: array
+                      scopePrefix:
+                        maxLength: 255
+                        pattern: ^[^\s\\]*$
+                        type: string
+                      usernameClaim:
+                        maxLength: 255
+                        pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
+                        type: string
+                    required:
+                    - audience
+                    - issuer
+                    - jwksUrl
+                    type: object
+                  ports:
+                    default:
+                      amqp: 5671
+                      kafka: 9093
+                      kafkaCertificates: 9094
+                      management: 15671
+                      registry: 8443
+                    properties:
+                      amqp:
+                        default: 5671
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafka:
+                        default: 9093
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      kafkaCertificates:
+                        default: 9094
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      management:
+                        default: 15671
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                      registry:
+                        default: 8443
+                        format: int32
+                        maximum: 65535
+                        minimum: 1024
+                        type: integer
+                    type: object
+                  superUsers:
+                    items:
+                      maxLength: 255
+                      pattern: ^[^\s;\\]([^\r\n;\\]*[^\s;\\])?$
+                      type: string
+                    maxItems: 64
+                    type: array
+                type: object
+              stopped:
+                type: boolean
+              storage:
+                properties:
+                  class:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  reclaim:
+                    default: Retain
+                    enum:
+                    - Delete
+                    - Retain
+                    type: string
+                  size:
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: storage.size must be at least 64Mi
+                      rule: "!quantity(string(self)).isLessThan(quantity('64Mi'))"
+                required:
+                - size
+                type: object
+                x-kubernetes-validations:
+                - message: storage.class is fixed when the cluster is created
+                  rule: >-
+                    has(self.class) == has(oldSelf.class) && (!has(self.class) || self.class ==
+                    oldSelf.class)
+              template:
+                properties:
+                  brokersService:
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                    type: object
+                  pod:
+                    properties:
+                      affinity:
+                        properties:
+                          nodeAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    preference:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - preference
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                properties:
+                                  nodeSelectorTerms:
+                                    items:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchFields:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                      type: object
+                                    type: array
+                                required:
+                                - nodeSelectorTerms
+                                type: object
+                            type: object
+                          podAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                          podAntiAffinity:
+                            properties:
+                              preferredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    podAffinityTerm:
+                                      properties:
+                                        labelSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        matchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        mismatchLabelKeys:
+                                          items:
+                                            type: string
+                                          type: array
+                                        namespaceSelector:
+                                          properties:
+                                            matchExpressions:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    items:
+                                                      type: string
+                                                    type: array
+                                                required:
+                                                - key
+                                                - operator
+                                                type: object
+                                              type: array
+                                            matchLabels:
+                                              additionalProperties:
+                                                type: string
+                                              type: object
+                                          type: object
+                                        namespaces:
+                                          items:
+                                            type: string
+                                          type: array
+                                        topologyKey:
+                                          type: string
+                                      required:
+                                      - topologyKey
+                                      type: object
+                                    weight:
+                                      format: int32
+                                      type: integer
+                                  required:
+                                  - podAffinityTerm
+                                  - weight
+                                  type: object
+                                type: array
+                              requiredDuringSchedulingIgnoredDuringExecution:
+                                items:
+                                  properties:
+                                    labelSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    matchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    mismatchLabelKeys:
+                                      items:
+                                        type: string
+                                      type: array
+                                    namespaceSelector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                    namespaces:
+                                      items:
+                                        type: string
+                                      type: array
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                  type: object
+                                type: array
+                            type: object
+                        type: object
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      containerSecurityContext:
+                        properties:
+                          allowPrivilegeEscalation:
+                            type: boolean
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          capabilities:
+                            properties:
+                              add:
+                                items:
+                                  type: string
+                                type: array
+                              drop:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                          privileged:
+                            type: boolean
+                          procMount:
+                            type: string
+                          readOnlyRootFilesystem:
+                            type: boolean
+                          runAsGroup:
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            format: int64
+                            type: integer
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      env:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                            valueFrom:
+                              properties:
+                                configMapKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                                fieldRef:
+                                  properties:
+                                    apiVersion:
+                                      type: string
+                                    fieldPath:
+                                      type: string
+                                  required:
+                                  - fieldPath
+                                  type: object
+                                fileKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                    path:
+                                      type: string
+                                    volumeName:
+                                      type: string
+                                  required:
+                                  - key
+                                  - path
+                                  - volumeName
+                                  type: object
+                                resourceFieldRef:
+                                  properties:
+                                    containerName:
+                                      type: string
+                                    divisor:
+                                      x-kubernetes-int-or-string: true
+                                    resource:
+                                      type: string
+                                  required:
+                                  - resource
+                                  type: object
+                                secretKeyRef:
+                                  properties:
+                                    key:
+                                      type: string
+                                    name:
+                                      type: string
+                                    optional:
+                                      type: boolean
+                                  required:
+                                  - key
+                                  - name
+                                  type: object
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 64
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                      priorityClassName:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      securityContext:
+                        properties:
+                          appArmorProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          fsGroup:
+                            format: int64
+                            type: integer
+                          fsGroupChangePolicy:
+                            type: string
+                          runAsGroup:
+                            format: int64
+                            type: integer
+                          runAsNonRoot:
+                            type: boolean
+                          runAsUser:
+                            format: int64
+                            type: integer
+                          seLinuxChangePolicy:
+                            type: string
+                          seLinuxOptions:
+                            properties:
+                              level:
+                                type: string
+                              role:
+                                type: string
+                              type:
+                                type: string
+                              user:
+                                type: string
+                            type: object
+                          seccompProfile:
+                            properties:
+                              localhostProfile:
+                                type: string
+                              type:
+                                type: string
+                            required:
+                            - type
+                            type: object
+                          supplementalGroups:
+                            items:
+                              format: int64
+                              type: integer
+                            type: array
+                          supplementalGroupsPolicy:
+                            type: string
+                          sysctls:
+                            items:
+                              properties:
+                                name:
+                                  type: string
+                                value:
+                                  type: string
+                              required:
+                              - name
+                              - value
+                              type: object
+                            type: array
+                          windowsOptions:
+                            properties:
+                              gmsaCredentialSpec:
+                                type: string
+                              gmsaCredentialSpecName:
+                                type: string
+                              hostProcess:
+                                type: boolean
+                              runAsUserName:
+                                type: string
+                            type: object
+                        type: object
+                      sidecars:
+                        items:
+                          properties:
+                            args:
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            command:
+                              items:
+                                type: string
+                              maxItems: 64
+                              type: array
+                            env:
+                              items:
+                                properties:
+                                  name:
+                                    type: string
+                                  value:
+                                    type: string
+                                  valueFrom:
+                                    properties:
+                                      configMapKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          name:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                      fieldRef:
+                                        properties:
+                                          apiVersion:
+                                            type: string
+                                          fieldPath:
+                                            type: string
+                                        required:
+                                        - fieldPath
+                                        type: object
+                                      fileKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                          path:
+                                            type: string
+                                          volumeName:
+                                            type: string
+                                        required:
+                                        - key
+                                        - path
+                                        - volumeName
+                                        type: object
+                                      resourceFieldRef:
+                                        properties:
+                                          containerName:
+                                            type: string
+                                          divisor:
+                                            x-kubernetes-int-or-string: true
+                                          resource:
+                                            type: string
+                                        required:
+                                        - resource
+                                        type: object
+                                      secretKeyRef:
+                                        properties:
+                                          key:
+                                            type: string
+                                          name:
+                                            type: string
+                                          optional:
+                                            type: boolean
+                                        required:
+                                        - key
+                                        - name
+                                        type: object
+                                    type: object
+                                required:
+                                - name
+                                type: object
+                              maxItems: 64
+                              type: array
+                            image:
+                              maxLength: 512
+                              minLength: 1
+                              type: string
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            ports:
+                              items:
+                                properties:
+                                  containerPort:
+                                    format: int32
+                                    type: integer
+                                  hostIP:
+                                    type: string
+                                  hostPort:
+                                    format: int32
+                                    type: integer
+                                  name:
+                                    type: string
+                                  protocol:
+                                    type: string
+                                required:
+                                - containerPort
+                                type: object
+                              maxItems: 16
+                              type: array
+                            resources:
+                              properties:
+                                limits:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                                requests:
+                                  additionalProperties:
+                                    maxLength: 1024
+                                    x-kubernetes-int-or-string: true
+                                  maxProperties: 16
+                                  type: object
+                              type: object
+                            volumeMounts:
+                              items:
+                                properties:
+                                  mountPath:
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                  name:
+                                    maxLength: 63
+                                    minLength: 1
+                                    type: string
+                                  readOnly:
+                                    type: boolean
+                                  subPath:
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - mountPath
+                                - name
+                                type: object
+                              maxItems: 32
+                              type: array
+                          required:
+                          - image
+                          - name
+                          type: object
+                        maxItems: 8
+                        type: array
+                      terminationGracePeriodSeconds:
+                        format: int64
+                        maximum: 3600
+                        minimum: 45
+                        type: integer
+                      topologySpreadConstraints:
+                        items:
+                          properties:
+                            labelSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                    - key
+                                    - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              type: object
+                            matchLabelKeys:
+                              items:
+                                type: string
+                              type: array
+                            maxSkew:
+                              format: int32
+                              type: integer
+                            minDomains:
+                              format: int32
+                              type: integer
+                            nodeAffinityPolicy:
+                              type: string
+                            nodeTaintsPolicy:
+                              type: string
+                            topologyKey:
+                              type: string
+                            whenUnsatisfiable:
+                              type: string
+                          required:
+                          - maxSkew
+                          - topologyKey
+                          - whenUnsatisfiable
+                          type: object
+                        maxItems: 8
+                        type: array
+                      userIds:
+                        enum:
+                        - Fixed
+                        - Platform
+                        - null
+                        type: string
+                      volumeMounts:
+                        items:
+                          properties:
+                            mountPath:
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            readOnly:
+                              type: boolean
+                            subPath:
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                          required:
+                          - mountPath
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
+                      volumes:
+                        items:
+                          properties:
+                            configMap:
+                              properties:
+                                defaultMode:
+                                  format: int32
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                              required:
+                              - name
+                              type: object
+                            csi:
+                              properties:
+                                driver:
+                                  type: string
+                                fsType:
+                                  type: string
+                                nodePublishSecretRef:
+                                  properties:
+                                    name:
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                readOnly:
+                                  type: boolean
+                                volumeAttributes:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              required:
+                              - driver
+                              type: object
+                            emptyDir:
+                              properties:
+                                medium:
+                                  type: string
+                                sizeLimit:
+                                  x-kubernetes-int-or-string: true
+                              type: object
+                            name:
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                            secret:
+                              properties:
+                                defaultMode:
+                                  format: int32
+                                  type: integer
+                                items:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      mode:
+                                        format: int32
+                                        type: integer
+                                      path:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    type: object
+                                  type: array
+                                optional:
+                                  type: boolean
+                                secretName:
+                                  type: string
+                              type: object
+                          required:
+                          - name
+                          type: object
+                        maxItems: 32
+                        type: array
+                    type: object
+                  service:
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the annotations millrace.dev/*: use other keys"
+                          rule: self.all(k, !k.startsWith('millrace.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: "the operator sets the labels millrace.dev/* and app.kubernetes.io/name, component, instance, part-of and managed-by: use other keys"
+                          rule: >-
+                            self.all(k, !k.startsWith('millrace.dev/') && !(k in ['app.kubernetes.io/name',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/part-of', 'app.kubernetes.io/managed-by']))
+                    type: object
+                type: object
+              tenants:
+                items:
+                  properties:
+                    namespace:
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    prefixes:
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 32
+                      type: array
+                    quotas:
+                      properties:
+                        consumerByteRate:
+                          maxLength: 32
+                          pattern: >-
+                            ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        maxConnections:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        partitions:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        producerByteRate:
+                          maxLength: 32
+                          pattern: >-
+                            ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                          x-kubernetes-int-or-string: true
+                        queues:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        topics:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                        users:
+                          format: int32
+                          maximum: 1000000000
+                          minimum: 0
+                          type: integer
+                      type: object
+                    readPrefixes:
+                      items:
+                        maxLength: 200
+                        pattern: ^[a-zA-Z0-9][a-zA-Z0-9._-]*$
+                        type: string
+                      maxItems: 64
+                      type: array
+                    vhosts:
+                      items:
+                        maxLength: 255
+                        minLength: 1
+                        type: string
+                      maxItems: 32
+                      type: array
+                  required:
+                  - namespace
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                x-kubernetes-list-type: map
+              tolerations:
+                items:
+                  properties:
+                    effect:
+                      type: string
+                    key:
+                      type: string
+                    operator:
+                      type: string
+                    tolerationSeconds:
+                      format: int64
+                      type: integer
+                    value:
+                      type: string
+                  type: object
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
+              trustedNamespaces:
+                items:
+                  maxLength: 63
+                  pattern: ^(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                  type: string
+                maxItems: 256
+                type: array
+              update:
+                default:
+                  minReady: 30s
+                  strategy: Auto
+                properties:
+                  minReady:
+                    default: 30s
+                    maxLength: 32
+                    pattern: ^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$
+                    type: string
+                    x-kubernetes-validations:
+                    - message: update.minReady must be at most 5m
+                      rule: duration(self) <= duration('5m')
+                  restart:
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  strategy:
+                    default: Auto
+                    enum:
+                    - Auto
+                    - Paused
+                    - Supervised
+                    type: string
+                  upgradeWindow:
+                    maxLength: 80
+                    pattern: >-
+                      ^((Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?(,(Mon|Tue|Wed|Thu|Fri|Sat|Sun)(-(Mon|Tue|Wed|Thu|Fri|Sat|Sun))?){0,6} )?([01][0-9]|2[0-3]):[0-5][0-9]-([01][0-9]|2[0-3]):[0-5][0-9]$
+                    type: string
+                type: object
+            required:
+            - storage
+            type: object
+            x-kubernetes-validations:
+            - fieldPath: .config
+              message: >-
+                node.id, cluster.id, broker.rack, listeners, advertised.listeners, log.dirs,
+                controller.quorum.voters and millrace.amqp.users.file are set by the operator
+              rule: "!has(dyn(self).config) || !['node.id', 'broker.id', 'cluster.id', 'broker.rack', 'listeners', 'advertised.listeners', 'log.dirs', 'log.dir', 'controller.quorum.voters', 'millrace.amqp.users.file'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .config
+              message: >-
+                state default.replication.factor, min.insync.replicas and num.partitions as
+                spec.defaults
+              rule: "!has(dyn(self).config) || !['default.replication.factor', 'min.insync.replicas', 'num.partitions'].exists(k, optional.of(dyn(self).config)[k].hasValue())"
+            - fieldPath: .defaults
+              message: defaults.replicationFactor cannot be above replicas
+              rule: "!has(self.defaults) || !has(self.defaults.replicationFactor) || self.defaults.replicationFactor <= self.replicas"
+            - fieldPath: .defaults
+              message: defaults.minInSync cannot be above replicas
+              rule: "!has(self.defaults) || !has(self.defaults.minInSync) || self.defaults.minInSync <= self.replicas"
+            - fieldPath: .security
+              message: "security closes the plain listeners of this cluster: set security.keepPlainListeners to true while clients move, or to false to close them now"
+              rule: "!has(self.security) || has(oldSelf.security) || has(self.security.keepPlainListeners)"
+            - fieldPath: .security
+              message: "removing security opens the cluster to everybody: set security.keepPlainListeners to true first"
+              rule: >-
+                has(self.security) || !has(oldSelf.security) ||
+                (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .listeners
+              message: "an external listener needs spec.security, unless it has access: InsecurePlaintext"
+              rule: >-
+                has(self.security) || !has(self.listeners.external) ||
+                self.listeners.external.all(l, l.access == 'InsecurePlaintext')
+            - fieldPath: .listeners
+              message: >-
+                an external listener with access ClientCertificate needs
+                security.clientCertificates
+              rule: "!has(self.listeners.external) || self.listeners.external.all(l, l.access != 'ClientCertificate') || (has(self.security) && has(self.security.clientCertificates))"
+          status:
+            default:
+              observedGeneration: -1
+            properties:
+              amqpAddress:
+                type: string
+              brokers:
+                items:
+                  properties:
+                    id:
+                      format: int32
+                      type: integer
+                    lostSince:
+                      format: date-time
+                      type: string
+                    pod:
+                      type: string
+                    problem:
+                      type: string
+                    ready:
+                      type: boolean
+                    zone:
+                      type: string
+                  required:
+                  - id
+                  - pod
+                  - ready
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - id
+                x-kubernetes-list-type: map
+              certificates:
+                properties:
+                  caBundleSecret:
+                    type: string
+                  caFingerprint:
+                    type: string
+                  caNotAfter:
+                    format: date-time
+                    type: string
+                  issued:
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        notAfter:
+                          format: date-time
+                          type: string
+                        request:
+                          type: string
+                      required:
+                      - name
+                      - notAfter
+                      type: object
+                    type: array
+                  rotated:
+                    type: string
+                  rotation:
+                    properties:
+                      phase:
+                        enum:
+                        - TrustBoth
+                        - Reissue
+                        - DropOld
+                        type: string
+                      since:
+                        format: date-time
+                        type: string
+                      waitingFor:
+                        type: string
+                    required:
+                    - phase
+                    - since
+                    - waitingFor
+                    type: object
+                required:
+                - caBundleSecret
+                - caFingerprint
+                - caNotAfter
+                type: object
+              clusterId:
+                type: string
+              conditions:
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    observedGeneration:
+                      format: int64
+                      type: integer
+                    reason:
+                      type: string
+                    status:
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - lastTransitionTime
+                  - message
+                  - reason
+                  - status
+                  - type
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              controllerId:
+                format: int32
+                type: integer
+              featureLevel:
+                format: int32
+                type: integer
+              health:
+                properties:
+                  offline:
+                    format: int32
+                    type: integer
+                  underMinInSync:
+                    format: int32
+                    type: integer
+                  underReplicated:
+                    format: int32
+                    type: integer
+                required:
+                - offline
+                - underMinInSync
+                - underReplicated
+                type: object
+              image:
+                type: string
+              kafkaBootstrap:
+                type: string
+              listeners:
+                items:
+                  properties:
+                    access:
+                      enum:
+                      - Sasl
+                      - ClientCertificate
+                      - InsecurePlaintext
+                      type: string
+                    address:
+                      type: string
+                    brokers:
+                      items:
+                        properties:
+                          host:
+                            type: string
+                          id:
+                            format: int32
+                            type: integer
+                          port:
+                            format: int32
+                            type: integer
+                        required:
+                        - host
+                        - id
+                        - port
+                        type: object
+                      type: array
+                    external:
+                      type: boolean
+                    name:
+                      type: string
+                    protocol:
+                      enum:
+                      - Kafka
+                      - Amqp
+                      - Management
+                      - Registry
+                      type: string
+                  required:
+                  - access
+                  - name
+                  - protocol
+                  type: object
+                type: array
+              liveConfig:
+                items:
+                  type: string
+                type: array
+              observedGeneration:
+                format: int64
+                type: integer
+              peerTls:
+                enum:
+                - "Off"
+                - Optional
+                - Required
+                - null
+                type: string
+              pendingRestart:
+                items:
+                  type: string
+                type: array
+              readyReplicas:
+                format: int32
+                type: integer
+              rebalance:
+                properties:
+                  action:
+                    enum:
+                    - Run
+                    - DryRun
+                    - Cancel
+                    - null
+                    type: string
+                  blocked:
+                    items:
+                      type: string
+                    type: array
+                  bytesLeft:
+                    default: 0
+                    format: int64
+                    type: integer
+                  cause:
+                    type: string
+                  id:
+                    type: string
+                  movesLeft:
+                    default: 0
+                    format: int64
+                    type: integer
+                  plan:
+                    properties:
+                      brokers:
+                        items:
+                          properties:
+                            id:
+                              format: int32
+                              type: integer
+                            leadersAfter:
+                              format: int64
+                              type: integer
+                            leadersBefore:
+                              format: int64
+                              type: integer
+                            replicasAfter:
+                              format: int64
+                              type: integer
+                            replicasBefore:
+                              format: int64
+                              type: integer
+                          required:
+                          - id
+                          - leadersAfter
+                          - leadersBefore
+                          - replicasAfter
+                          - replicasBefore
+                          type: object
+                        type: array
+                      bytes:
+                        format: int64
+                        type: integer
+                      moves:
+                        format: int64
+                        type: integer
+                    required:
+                    - bytes
+                    - moves
+                    type: object
+                  state:
+                    type: string
+                type: object
+              rebuild:
+                properties:
+                  broker:
+                    format: int32
+                    type: integer
+                  claimUid:
+                    type: string
+                  podUid:
+                    type: string
+                required:
+                - broker
+                - podUid
+                type: object
+              recovery:
+                properties:
+                  generation:
+                    format: int64
+                    type: integer
+                  message:
+                    type: string
+                  name:
+                    type: string
+                  phase:
+                    enum:
+                    - Waiting
+                    - Planned
+                    - Started
+                    - Refused
+                    type: string
+                  time:
+                    format: date-time
+                    type: string
+                  usedNames:
+                    items:
+                      type: string
+                    type: array
+                required:
+                - message
+                - name
+                - phase
+                - time
+                type: object
+              relocation:
+                properties:
+                  broker:
+                    format: int32
+                    type: integer
+                  claimUid:
+                    type: string
+                  failures:
+                    format: int32
+                    type: integer
+                  nodes:
+                    items:
+                      type: string
+                    type: array
+                  phase:
+                    enum:
+                    - Moving
+                    - Cancelled
+                    - Failed
+                    type: string
+                  podUid:
+                    type: string
+                  sharedPairs:
+                    format: int64
+                    type: integer
+                required:
+                - broker
+                - failures
+                - nodes
+                - phase
+                - podUid
+                - sharedPairs
+                type: object
+              replicas:
+                format: int32
+                type: integer
+              roll:
+                properties:
+                  approval:
+                    type: string
+                  current:
+                    properties:
+                      permit:
+                        type: string
+                      pod:
+                        type: string
+                      uid:
+                        type: string
+                    required:
+                    - pod
+                    - uid
+                    type: object
+                  done:
+                    format: int32
+                    type: integer
+                  exposed:
+                    items:
+                      type: string
+                    type: array
+                  phase:
+                    enum:
+                    - Idle
+                    - Rolling
+                    - Paused
+                    - Blocked
+                    type: string
+                  target:
+                    type: string
+                  total:
+                    format: int32
+                    type: integer
+                  waitingFor:
+                    items:
+                      type: string
+                    type: array
+                  waitingSince:
+                    format: date-time
+                    type: string
+                required:
+                - done
+                - phase
+                - target
+                - total
+                type: object
+              scaleIn:
+                properties:
+                  brokers:
+                    items:
+                      properties:
+                        cordonedBefore:
+                          type: boolean
+                        id:
+                          format: int32
+                          type: integer
+                        partitions:
+                          format: int64
+                          type: integer
+                        queues:
+                          format: int64
+                          type: integer
+                        shards:
+                          format: int64
+                          type: integer
+                        voter:
+                          type: boolean
+                      required:
+                      - cordonedBefore
+                      - id
+                      - partitions
+                      - queues
+                      - shards
+                      - voter
+                      type: object
+                    type: array
+                  phase:
+                    enum:
+                    - Emptying
+                    - Removing
+                    - Refused
+                    type: string
+                required:
+                - phase
+                type: object
+              selector:
+                type: string
+              stop:
+                properties:
+                  phase:
+                    enum:
+                    - Stopping
+                    - Stopped
+                    - Starting
+                    type: string
+                  since:
+                    format: date-time
+                    type: string
+                required:
+                - phase
+                - since
+                type: object
+              storage:
+                properties:
+                  capacity:
+                    type: string
+                  size:
+                    maxLength: 32
+                    pattern: >-
+                      ^([0-9]{1,15}(\.[0-9]{1,9})?(Ki|k)?|[0-7]?[0-9]{1,12}(\.[0-9]{1,9})?Mi?|[0-7]?[0-9]{1,9}(\.[0-9]{1,9})?Gi?|[0-7]?[0-9]{1,6}(\.[0-9]{1,9})?Ti?|[0-7]?[0-9]{1,3}(\.[0-9]{1,9})?Pi?)$
+                    x-kubernetes-int-or-string: true
+                required:
+                - size
+                type: object
+              supportedFeatureLevel:
+                format: int32
+                type: integer
+              upgrade:
+                properties:
+                  blocksOthers:
+                    default: false
+                    type: boolean
+                  image:
+                    type: string
+                  phase:
+                    enum:
+                    - Waiting
+                    - Rolling
+                    type: string
+                  waitingFor:
+                    type: string
+                required:
+                - image
+                - phase
+                type: object
             type: object
         required:
         - spec

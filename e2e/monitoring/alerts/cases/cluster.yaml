@@ -7,6 +7,13 @@ MillraceClusterNotReady:
   quiet:
     millrace_resource_ready{$cluster}: 1 0x4 1x6
     millrace_resource_ready{$orders}: 0x12
+  quiet while stopped:
+    millrace_resource_ready{$cluster}: 1 0x20
+    millrace_resource_condition_seconds{$cluster,condition="Stopped",reason="Stopped"}: _ _ 0+60x19
+  fires when a start fails:
+    millrace_resource_ready{$cluster}: 0x20
+    millrace_resource_condition_seconds{$cluster,condition="Stopped",reason="Stopped"}: 0+60x5
+    firing: [14, 20]
   quiet during a healthy roll of half an hour:
     millrace_resource_ready{$cluster}: 1 0x30 1x3
     millrace_cluster_roll_healthy{$main}: 0 1x29 0x4

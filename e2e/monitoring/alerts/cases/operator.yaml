@@ -89,6 +89,9 @@ MillraceResourceNotReady:
     millrace_resource_ready{$orders}: 0x20
     millrace_resource_condition_seconds{$orders,condition="Reconciling",reason="ClusterNotReady"}: 0+60x20
     firing: [15, 20]
+  quiet while its cluster is stopped:
+    millrace_resource_ready{$orders}: 0x20
+    millrace_resource_condition_seconds{$orders,condition="Stopped",reason="ClusterStopped"}: 0+60x20
   quiet while paused:
     millrace_resource_ready{$orders}: 0x20
     millrace_resource_condition_seconds{$orders,condition="Paused",reason="Paused"}: 0+60x20

@@ -3,6 +3,9 @@ MillracePartitionUnderMinIsr:
   fires:
     millrace_partitions_under_min_isr{$main}: 0 0 2x8
     firing: [3, 10]
+  quiet while the cluster stops or starts:
+    millrace_partitions_under_min_isr{$main}: 0 0 2x8
+    millrace_cluster_stopped{$main}: 0 1x9
   quiet:
     millrace_partitions_under_min_isr{$main}: 0 0 2 0x7
   quiet while a roll restarts a replica of a topic that needs all of them:
@@ -33,6 +36,9 @@ MillracePartitionOffline:
   fires:
     millrace_partitions_offline{$main}: 0 0 2x8
     firing: [3, 10]
+  quiet while the cluster stops or starts:
+    millrace_partitions_offline{$main}: 0 0 2x8
+    millrace_cluster_stopped{$main}: 0 1x9
   quiet:
     millrace_partitions_offline{$main}: 0 0 2 0x7
   quiet while a roll restarts the only replica:
@@ -63,6 +69,9 @@ MillraceNoController:
   fires:
     millrace_controller_active{$main}: 1 1 0x8
     firing: [3, 10]
+  quiet while the cluster stops or starts:
+    millrace_controller_active{$main}: 1 1 0x8
+    millrace_cluster_stopped{$main}: 0 1x9
   quiet:
     millrace_controller_active{$main}: 1x10
     millrace_controller_active{$main,cluster="other"}: 1x10

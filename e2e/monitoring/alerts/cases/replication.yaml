@@ -4,6 +4,9 @@ MillraceQueueNoQuorum:
     millrace_queues_unavailable{$main}: 0 0 4x8
     millrace_cluster_roll_healthy{$main}: 0x10
     firing: [3, 10]
+  quiet while the cluster stops or starts:
+    millrace_queues_unavailable{$main}: 0 0 2x8
+    millrace_cluster_stopped{$main}: 0 1x9
   quiet:
     millrace_queues_unavailable{$main}: 0 0 4 0x7
   quiet while a roll restarts the broker of classic queues:

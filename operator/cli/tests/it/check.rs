@@ -130,8 +130,8 @@ fn units_of_other_tools_are_answered_with_what_to_write() {
 #[test]
 fn resources_of_other_operators_are_named_with_their_counterparts() {
     let skipped = "\
-skipped, not a Millrace resource: other-operators.yaml:1: KafkaTopic orders of kafka.strimzi.io/v1beta2; its counterpart here is Topic of millrace.dev/v1alpha1
-skipped, not a Millrace resource: other-operators.yaml:6: Queue mail of rabbitmq.com/v1beta1; its counterpart here is Queue of millrace.dev/v1alpha1
+skipped, not a Millrace resource: other-operators.yaml:1: KafkaTopic orders of kafka.strimzi.io/v1beta2; its counterpart here is Topic of millrace.dev/v1
+skipped, not a Millrace resource: other-operators.yaml:6: Queue mail of rabbitmq.com/v1beta1; its counterpart here is Queue of millrace.dev/v1
 ";
     let (code, text) = check(&["-f", "other-operators.yaml"]);
     assert!(code == 1 && text.starts_with(skipped), "{text}");

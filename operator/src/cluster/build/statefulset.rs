@@ -32,9 +32,9 @@ use serde_json::json;
 use super::super::validated::USERS_DIR;
 use super::super::{listeners, scheduling_gate};
 use super::{
-    CANDIDATES, Cluster, EQUIVALENT_TARGETS, PLACED, RACK, RESOURCES, RESTART, TARGET, USER_IDS,
-    additions, config_map, fingerprint, label_selector, labels, made, metadata, security, selector,
-    tls,
+    BROKERS, CANDIDATES, Cluster, DEFAULT_RESOURCES, EQUIVALENT_TARGETS, FOLLOWED_IMAGE, PLACED,
+    RACK, RESOURCES, RESTART, TARGET, USER_IDS, additions, config_map, fingerprint, label_selector,
+    labels, made, metadata, security, selector, tls,
 };
 use crate::await_rack::{PROJECTED, RACK_FILE};
 
@@ -73,7 +73,16 @@ pub(in crate::cluster) fn build(cluster: &Cluster) -> Result<StatefulSet, serde_
     let mut meta = metadata(cluster, cluster.name.clone());
     let mut annotations = made(cluster);
     let user_ids = cluster.pod.user_ids.unwrap_or(UserIds::Fixed);
+    let followed = (!cluster.is_image_pinned).then(|| cluster.image.clone());
+    if let Some(defaults) = &cluster.default_resources {
+        annotations.insert(
+            DEFAULT_RESOURCES.to_owned(),
+            serde_json::to_string(defaults)?,
+        );
+    }
     annotations.extend([
+        (BROKERS.to_owned(), cluster.replicas.to_string()),
+        (FOLLOWED_IMAGE.to_owned(), followed.unwrap_or_default()),
         (CANDIDATES.to_owned(), cluster.candidates.to_string()),
         (USER_IDS.to_owned(), format!("{user_ids:?}")),
         (
@@ -121,7 +130,13 @@ pub(in crate::cluster) fn keep_pods(
     current: &StatefulSet,
     cluster: &Cluster,
 ) {
-    for key in [CANDIDATES, USER_IDS, RESOURCES, EQUIVALENT_TARGETS] {
+    for key in [
+        CANDIDATES,
+        USER_IDS,
+        RESOURCES,
+        EQUIVALENT_TARGETS,
+        FOLLOWED_IMAGE,
+    ] {
         match current.annotations().get(key) {
             Some(value) => set.annotations_mut().insert(key.to_owned(), value.clone()),
             None => set.annotations_mut().remove(key),

@@ -114,7 +114,7 @@ impl Judge {
         if api_version.is_empty() {
             return refuse("apiVersion", format!("missing; write {served}"));
         }
-        if api_version != served {
+        if !crds::is_served(api_version) {
             return refuse(
                 "apiVersion",
                 format!("'{api_version}' is not served; write {served}"),

@@ -314,3 +314,22 @@ fn a_topic_of_another_namespace_is_judged_with_its_cluster_and_needs_its_allowan
         "{refusal}"
     );
 }
+
+#[test]
+fn both_served_versions_are_read_and_no_other() {
+    let cluster = |version: &str, extra: &str| {
+        let head = format!("apiVersion: millrace.dev/{version}, kind: BrokerCluster");
+        let text =
+            format!("{{{head}, metadata: {{name: a}}, spec: {{storage: {{size: 1Gi}}, {extra}}}}}");
+        format!("{:?}", problems(&text))
+    };
+    for version in ["v1", "v1alpha1"] {
+        let found = cluster(version, "replicas: 0");
+        assert!(found.contains("spec.replicas"), "{found}");
+    }
+    let found = cluster("v2", "replicas: 1");
+    assert!(
+        found.contains("is not served; write millrace.dev/v1"),
+        "{found}"
+    );
+}

@@ -59,6 +59,7 @@ fn a_wait_counts_only_in_a_roll_under_way_and_ends_its_health() {
             roll_is_healthy: healthy,
             has_certificate_problem: false,
             has_colocated_majority: false,
+            is_stopped: false,
         };
         assert_eq!(figures(1, &status(phase, None, "yyy"), now), expected);
     }
@@ -69,4 +70,17 @@ fn the_warning_about_a_majority_is_a_series() {
     let warning = json!({ "type": MAJORITY_COLOCATED, "status": "True", "reason": "OnOneNode", "message": "", "lastTransitionTime": "2030-01-01T00:00:00Z" });
     let status = serde_json::from_value(json!({ "conditions": [warning] })).unwrap();
     assert!(figures(3, &status, 0).has_colocated_majority);
+}
+
+#[test]
+fn a_stopped_cluster_wants_no_broker_and_is_excused_until_it_has_started() {
+    for (phase, wanted) in [("Stopping", 0), ("Stopped", 0), ("Starting", 3)] {
+        let stop = json!({ "phase": phase, "since": "2030-01-01T00:00:00Z" });
+        let found = figures(
+            3,
+            &serde_json::from_value(json!({ "stop": stop })).unwrap(),
+            0,
+        );
+        assert_eq!((found.wanted, found.is_stopped), (wanted, true), "{phase}");
+    }
 }

@@ -57,6 +57,7 @@ fn series_follow_their_resources_and_end_with_them() {
             r#"millrace_cluster_roll_healthy{cluster="main"} 0"#,
             r#"millrace_cluster_certificate_problem{cluster="main"} 0"#,
             r#"millrace_cluster_majority_colocated{cluster="main"} 0"#,
+            r#"millrace_cluster_stopped{cluster="main"} 0"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="a"} 1.5"#,
             r#"millrace_group_slo_lag_seconds{cluster="main",group="g",topic="b"} 1.5"#,
             r#"millrace_group_slo_lag_records{cluster="main",group="g",topic="a"} 10"#,
