@@ -17,6 +17,8 @@ use super::frame::{self, GREETING_BYTES_MAX, Greeting, HEADER_BYTES, Header, Kin
 const FRAMES_PER_WRITE: usize = 256;
 /// What one read asks for; frames are sliced out of it.
 const READ_BYTES: usize = 256 << 10;
+/// After such a frame the connection takes a new buffer. The old one would keep the frame's memory until it is full.
+const LARGE_FRAME_BYTES: usize = 8 << 20;
 /// Unit of the queue's byte budget: semaphores count in 32 bits.
 const BUDGET_UNIT_BYTES: usize = 1024;
 /// How long either side may take for the TLS handshake, and again to greet.
@@ -170,7 +172,12 @@ impl Inbox {
     /// The next frame if it is in the buffer already.
     pub(super) fn buffered(&mut self) -> io::Result<Option<(Header, Bytes)>> {
         match frame::take(&mut self.buffer, self.frame_bytes_max) {
-            Ok(Ok(frame)) => Ok(Some(frame)),
+            Ok(Ok(frame)) => {
+                if frame.1.len() >= LARGE_FRAME_BYTES {
+                    self.buffer = BytesMut::from(&self.buffer[..]);
+                }
+                Ok(Some(frame))
+            }
             Ok(Err(missing)) => {
                 // Never far ahead of what has arrived, whatever length the header claims.
                 let ahead = missing.min(READ_BYTES.max(self.buffer.len()));

@@ -14,6 +14,8 @@ const CHANGE_MORE_BYTES: usize = 8 + 1;
 /// What follows behind those, for each.
 const CHANGE_KNOWN_BYTES: usize = 4;
 const PARTITION_BYTES: usize = 20;
+/// A response takes over the memory of a run of this size. Each follower would otherwise cost its leader two copies of it.
+const LARGE_RUN_BYTES: usize = 8 << 20;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Request {
@@ -128,23 +130,23 @@ impl Request {
 // === impl Response ===
 
 impl Response {
-    pub(super) fn encode(&self) -> Bytes {
+    pub(super) fn encode(self) -> Bytes {
         let Self::Partitions(partitions) = self else {
             return Bytes::from_static(&[1]);
         };
         let size: usize = partitions
             .iter()
-            .map(|(_, _, answer)| 64 + answer.size_bytes())
+            .map(|(_, _, answer)| 64 + copied_bytes(answer))
             .sum();
-        let mut out = BytesMut::with_capacity(8 + size);
+        let mut out = Vec::with_capacity(8 + size);
         out.put_u8(0);
         put_count(&mut out, partitions.len());
         for (partition, epoch, answer) in partitions {
-            put_partition(&mut out, *partition);
+            put_partition(&mut out, partition);
             out.put_i32(epoch.0);
             put_answer(&mut out, answer);
         }
-        out.freeze()
+        out.into()
     }
 
     pub(super) fn decode(mut b: Bytes) -> Result<Self, Malformed> {
@@ -162,7 +164,26 @@ impl Response {
     }
 }
 
-fn put_answer(out: &mut BytesMut, answer: &Answer) {
+fn copied_bytes(answer: &Answer) -> usize {
+    let Answer::Records { batches, .. } = answer else {
+        return 0;
+    };
+    let sizes = batches.iter().map(Bytes::len);
+    sizes.filter(|size| *size < LARGE_RUN_BYTES).sum()
+}
+
+fn put_run(out: &mut Vec<u8>, run: Bytes) {
+    if run.len() < LARGE_RUN_BYTES {
+        return out.put_slice(&run);
+    }
+    let mut grown = Vec::from(run);
+    grown.reserve_exact(out.capacity());
+    grown.splice(..0, out.drain(..));
+    *out = grown;
+}
+
+fn put_answer(out: &mut Vec<u8>, answer: Answer) {
+    let size_bytes = answer.size_bytes();
     match answer {
         Answer::Records {
             from,
@@ -174,9 +195,9 @@ fn put_answer(out: &mut BytesMut, answer: &Answer) {
             out.put_i64(from.0);
             out.put_i64(high_watermark.0);
             out.put_i64(log_start.0);
-            put_count(out, answer.size_bytes());
+            put_count(out, size_bytes);
             for run in batches {
-                out.put_slice(run);
+                put_run(out, run);
             }
         }
         Answer::Diverging { from, known } => {
@@ -225,7 +246,7 @@ fn get_answer(b: &mut Bytes) -> Result<Answer, Malformed> {
     })
 }
 
-fn put_count(out: &mut BytesMut, count: usize) {
+fn put_count(out: &mut impl BufMut, count: usize) {
     out.put_u32(u32::try_from(count).unwrap_or(u32::MAX));
 }
 
@@ -238,7 +259,7 @@ fn get_count(b: &mut Bytes, each: usize) -> Result<usize, Malformed> {
     Ok(count)
 }
 
-fn put_partition(out: &mut BytesMut, partition: TopicPartition) {
+fn put_partition(out: &mut impl BufMut, partition: TopicPartition) {
     out.put_u128(partition.topic.0.as_u128());
     out.put_i32(partition.partition);
 }
@@ -331,10 +352,25 @@ mod tests {
                 },
             ),
         ]);
-        let bytes = response.encode();
+        let bytes = response.clone().encode();
         assert_eq!(Response::decode(bytes.clone()), Ok(response));
         for cut in 1..bytes.len() {
             assert_eq!(Response::decode(bytes.slice(..cut)), Err(Malformed));
         }
+    }
+
+    #[test]
+    fn a_large_run_keeps_its_place_between_small_ones() {
+        let response = || {
+            let records = |(n, size)| Answer::Records {
+                from: Offset(9),
+                high_watermark: Offset(8),
+                log_start: Offset(0),
+                batches: vec![Bytes::from(vec![n; size + 2]).slice(1..=size)],
+            };
+            let answers = (1..).zip([5, LARGE_RUN_BYTES, 7]).map(records);
+            Response::Partitions(answers.map(|one| (partition(3), Epoch(2), one)).collect())
+        };
+        assert!(Response::decode(response().encode()) == Ok(response()));
     }
 }
