@@ -122,7 +122,7 @@ impl Drop for Driver {
 pub(super) fn start(context: Arc<Context>, mailbox: Mailbox, number: usize) -> std::io::Result<()> {
     let now_ms = context.clock.now_ms();
     let mut driver = Driver {
-        sweep_at_ms: now_ms + context.config.sweep_ms,
+        sweep_at_ms: now_ms.saturating_add(context.config.sweep_ms),
         compact_at_ms: now_ms.saturating_add(context.tuning.compact_every_ms()),
         context,
         mailbox,

@@ -45,7 +45,7 @@ impl Driver {
             }
         }
         if now_ms >= self.sweep_at_ms {
-            self.sweep_at_ms = now_ms + self.context.config.sweep_ms;
+            self.sweep_at_ms = now_ms.saturating_add(self.context.config.sweep_ms);
             let mut round = Round::default();
             for hosted in self.hosted.values_mut() {
                 self.mailbox.count_step();
