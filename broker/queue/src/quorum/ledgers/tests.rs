@@ -1,6 +1,7 @@
 //! Members of a shard with a ledger, in a seeded run of snapshots, crashes and lost disks.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod full_size;
 mod inbox;
 
 use std::collections::BTreeSet;
