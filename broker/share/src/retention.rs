@@ -15,7 +15,7 @@ use machine::metadata::failure::{guards, named};
 use model::{Offset, TopicPartition};
 use tokio::time::{sleep, timeout};
 
-use crate::{Error, Inner, Shares};
+use crate::{Cursor, Error, Inner, Shares};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// One group's time in one round. Its dead letters are still written afterwards.
@@ -23,6 +23,14 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 const PARTITIONS_AT_ONCE: usize = 64;
 
 type Step = fn(&mut SharePartition, i64, &BTreeMap<i64, Vec<u8>>, &Rules) -> bool;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    /// The group's failed records become dead letters.
+    Letters,
+    /// The group gives up all other records too.
+    Deletion,
+}
 
 pub(crate) async fn supervise(inner: Weak<Inner>) {
     let Some(mut images) = inner.upgrade().map(|inner| inner.metadata.watch()) else {
@@ -98,13 +106,10 @@ async fn release(
     let (partition, waits) = (replica.partition(), &shares.0.metrics.retention_waits);
     let note_wait = |group: &GroupId| waits.lock().insert(partition, group.clone()).is_none();
     // Every group goes on reading while one of them makes retention wait.
-    let first = (groups.len() > 1).then_some(SharePartition::expire_failed as Step);
-    for step in first
-        .into_iter()
-        .chain([SharePartition::prepare_deletion as Step])
-    {
+    let first = (groups.len() > 1).then_some(Round::Letters);
+    for round in first.into_iter().chain([Round::Deletion]) {
         for group in &groups {
-            let mut preparing = pin!(prepare(shares, group, &replica, below.0, step));
+            let mut preparing = pin!(prepare(shares, group, &replica, below.0, round));
             let mut prepared = timeout(INTERVAL, &mut preparing).await;
             if prepared.is_err() {
                 note_wait(group);
@@ -130,8 +135,39 @@ async fn release(
     waits.lock().remove(&partition);
 }
 
-/// Returns when `step` is complete below `end`, and the group's state is stored.
 async fn prepare(
+    shares: &Shares,
+    group: &GroupId,
+    replica: &Handle,
+    end: i64,
+    round: Round,
+) -> Result<(), Error> {
+    let write_letters = || complete(shares, group, replica, end, SharePartition::expire_failed);
+    if round == Round::Letters {
+        return write_letters().await;
+    }
+    // A group at its limits, or without members, has not read all records of its stopped keys.
+    let hosted = shares.loaded(group, replica).await?;
+    let stopped = hosted.change(|partition| partition.stopped_keys());
+    if let Some(stopped) = stopped.filter(|stopped| !stopped.is_empty()) {
+        let mut cursor = Cursor::pinned(shares.clone(), hosted, replica.clone());
+        write_letters().await?;
+        while (cursor.expire_unread(&shares.settings(group), end, &stopped)).await? {
+            write_letters().await?;
+        }
+    }
+    complete(
+        shares,
+        group,
+        replica,
+        end,
+        SharePartition::prepare_deletion,
+    )
+    .await
+}
+
+/// Returns when `step` is complete below `end`, and the group's state is stored.
+async fn complete(
     shares: &Shares,
     group: &GroupId,
     replica: &Handle,

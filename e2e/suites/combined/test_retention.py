@@ -35,3 +35,28 @@ class Retention(unittest.TestCase):
         broker.admin("PUT", "groups/g/failures", policy)
         until("the end of the wait", lambda: not metric(broker, WAITING) and not broker.read("orders"))
         self.assertEqual([one.value() for one in broker.read("g.dlq")], [b"parked"])
+
+    def test_the_unread_records_of_a_parked_key_become_dead_letters_in_a_group_at_its_limit(self):
+        broker = Broker(PROMPT)
+        self.addCleanup(broker.close)
+        broker.topic("orders")
+        policy = {"topics": ["orders"], "topic_prefix": "g", "dead_letter_topic": "g.dlq", "max_attempts": 1, "max_held_records": 9}
+        broker.admin("PATCH", "groups/g/settings", {"start_from": "earliest"})
+        broker.admin("PUT", "groups/g/failures", policy | {"ordered": True, "park": {"max_keys": 1, "dead_letter_at_limit": False}})
+        producer, values = broker.producer({"linger.ms": 20}), [str(n).encode() for n in range(5000)]
+        send(producer, "orders", values[0], key=b"k")
+        member = Consumer(broker.kafka | {"group.id": "g", "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        self.addCleanup(member.close)
+        member.subscribe(["g.inbox"])
+        (record,) = until("the record", lambda: (got := member.poll(0.1)) is not None and not got.error() and [got])
+        send(producer, "g.failed", values[0], key=b"k", headers=[*record.headers(), ("millrace-source", "g.inbox:0:0")])
+        member.commit(record, asynchronous=False)
+        until("the parked key", lambda: broker.admin("GET", "parked/g")["keys"] == 1)
+        for n, value in enumerate(values[1:], 1):
+            producer.produce("orders", value, key=b"other" if n % 50 else b"k")
+        self.assertEqual(producer.flush(60), 0)
+
+        broker.topic("orders", {"retention.ms": 1, "segment.ms": 1})
+        until("the deletion", lambda: not broker.read("orders"))
+        self.assertEqual([one.value() for one in broker.read("g.dlq")], values[::50])
+        self.assertEqual(broker.admin("GET", "parked/g")["keys"], 1)

@@ -52,6 +52,8 @@ pub(super) struct Held {
     waiting: BTreeSet<(i64, i64)>,
     parked: BTreeSet<(i64, i64)>,
     pub(super) dead: BTreeSet<i64>,
+    /// The keys of the records that have become dead letters for the coming deletion.
+    expired_keys: BTreeSet<Key>,
     /// The latest time that a caller has given.
     pub(super) now_ms: i64,
 }

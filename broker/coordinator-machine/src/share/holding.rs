@@ -68,10 +68,8 @@ impl SharePartition {
     pub fn admit(&mut self, mut read: Range<i64>, records: &[(i64, Key)], rules: &Rules) {
         let mut room = self.enforce_limits(rules);
         for &(offset, key) in records.iter().filter(|(offset, _)| *offset >= read.start) {
-            let deliveries = match self.runs.within(offset..offset + 1).next() {
-                Some((_, delivery)) if delivery.phase == Phase::Available => delivery.count,
-                None if offset >= self.end => 0,
-                _ => continue,
+            let Some(deliveries) = self.deliveries_of_unheld(offset) else {
+                continue;
             };
             if room == 0 {
                 read.end = offset;
@@ -80,6 +78,19 @@ impl SharePartition {
             room -= 1;
             self.held.insert(offset, key, deliveries);
         }
+        self.pass_over(read);
+    }
+
+    /// `None` unless the record is available and has no state of its own.
+    pub(super) fn deliveries_of_unheld(&self, offset: i64) -> Option<i16> {
+        match self.runs.within(offset..offset + 1).next() {
+            Some((_, delivery)) if delivery.phase == Phase::Available => Some(delivery.count),
+            None if offset >= self.end => Some(0),
+            _ => None,
+        }
+    }
+
+    pub(super) fn pass_over(&mut self, read: Range<i64>) {
         if !read.is_empty() {
             self.archive(read, |phase| *phase == Phase::Available);
         }

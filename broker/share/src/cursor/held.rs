@@ -1,5 +1,8 @@
 //! The fetch of a group with a failure policy. It sends single records, in batches that the broker builds.
 
+use std::collections::BTreeSet;
+use std::ops::Range;
+
 use broker_coordinator_machine::MemberId;
 use broker_coordinator_machine::share::{Acquired, Extent, Key};
 use model::batch::{Batch, Builder, Record};
@@ -132,13 +135,45 @@ impl Cursor {
         if !is_needed() {
             return Ok(false);
         }
+        let Some((read, keys)) = self.read_keys(settings).await? else {
+            return Ok(false);
+        };
+        let has_read = !read.is_empty();
+        self.hosted
+            .change(|partition| partition.admit(read, &keys, rules));
+        Ok(has_read)
+    }
+
+    /// Reads on below `end`, whatever the limits, for retention. Returns whether it has read any record.
+    pub(crate) async fn expire_unread(
+        &mut self,
+        settings: &Settings,
+        end: i64,
+        stopped: &BTreeSet<Key>,
+    ) -> Result<bool, Error> {
+        let hosted = self.hosted.clone();
+        let _turn = hosted.admitting.lock().await;
+        let Some((read, keys)) = self.read_keys(settings).await? else {
+            return Ok(false);
+        };
+        let read = read.start..read.end.min(end);
+        let has_read = !read.is_empty();
+        hosted.change(|partition| partition.expire_unread(read, &keys, stopped));
+        Ok(has_read)
+    }
+
+    /// The next offsets of the log, and the keys of their deliverable records.
+    async fn read_keys(
+        &mut self,
+        settings: &Settings,
+    ) -> Result<Option<(Range<i64>, Vec<(i64, Key)>)>, Error> {
         let Some(Found {
             from,
             batches,
             data,
         }) = self.read(settings, ADMIT_BYTES).await?
         else {
-            return Ok(false);
+            return Ok(None);
         };
         let extents = extents(&batches, data, settings.reads_committed);
         let settings = settings.clone();
@@ -149,10 +184,7 @@ impl Cursor {
             .readers()
             .run(move || keys(from, &batches, &extents, &settings));
         let (end, keys) = decoding.await.ok_or(Error::NotLeader)??;
-        self.hosted
-            .change(|partition| partition.admit(from..end, &keys, rules));
-
-        Ok(end > from)
+        Ok(Some((from..end, keys)))
     }
 }
 

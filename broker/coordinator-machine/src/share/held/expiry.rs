@@ -2,6 +2,7 @@
 //! stays parked.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use super::Held;
 use crate::letter::Cause;
@@ -21,6 +22,30 @@ impl SharePartition {
         failed.map(|(offset, _)| offset).collect()
     }
 
+    /// The keys whose records wait behind a failure, also behind one that the coming deletion has made a dead letter.
+    pub fn stopped_keys(&self) -> BTreeSet<Key> {
+        &self.held.stopped_keys() | &self.held.expired_keys
+    }
+
+    /// Gives up `read`, which the group has not reached and retention is about to delete. The records of `stopped` keys become
+    /// dead letters. `read` begins at an earlier result of [`Self::next_offset`].
+    pub fn expire_unread(
+        &mut self,
+        read: Range<i64>,
+        records: &[(i64, Key)],
+        stopped: &BTreeSet<Key>,
+    ) {
+        let is_stopped =
+            |(offset, key): &&(i64, Key)| read.contains(offset) && stopped.contains(key);
+        for &(offset, key) in records.iter().filter(is_stopped) {
+            if let Some(deliveries) = self.deliveries_of_unheld(offset) {
+                self.held.insert(offset, key, deliveries);
+                self.held.set(offset, Stage::Dead(Cause::Expired), 0);
+            }
+        }
+        self.pass_over(read);
+    }
+
     /// As [`Self::expire_failed`], and then gives up the other records below `end`, so that none of them can fail before its deletion.
     /// If it returns true, the deletion may follow the next write of the state.
     pub fn prepare_deletion(
@@ -32,6 +57,7 @@ impl SharePartition {
         let is_ready = self.expire_failed(end, names, rules);
         if is_ready {
             self.follow_log_start(end, rules);
+            self.held.expired_keys.clear();
         }
         is_ready
     }
@@ -49,6 +75,14 @@ impl SharePartition {
             return false;
         }
         let expiring = self.held.expiring(end);
+        let entries = expiring
+            .iter()
+            .filter_map(|(offset, _)| self.held.pages.get(*offset));
+        let keys: Vec<Key> = entries
+            .map(|entry| entry.key)
+            .filter(|key| *key != Key::NONE)
+            .collect();
+        self.held.expired_keys.extend(keys);
         for offset in needed {
             self.held.leave_placeholder(offset, &names[&offset], rules);
         }
@@ -79,19 +113,19 @@ impl Held {
         records.take_while(move |(offset, _)| *offset < end)
     }
 
+    fn stopped_keys(&self) -> BTreeSet<Key> {
+        let entries = self.pages.from(i64::MIN).map(|(_, entry)| entry);
+        let failed = entries.filter(|entry| has_failed(entry) && entry.key != Key::NONE);
+        failed.map(|entry| entry.key).collect()
+    }
+
     /// The records below `end` that have failed or wait behind a failure, each with the cause for its dead letter.
     fn expiring(&self, end: i64) -> Vec<(i64, Cause)> {
-        let failed = self
-            .pages
-            .from(i64::MIN)
-            .filter(|(_, entry)| has_failed(entry));
-        let stopped: BTreeSet<Key> = failed.map(|(_, entry)| entry.key).collect();
+        let stopped = self.stopped_keys();
         let cause = |entry: Entry| match entry.stage {
             Stage::Parked(cause) => Some(cause),
             _ if has_failed(&entry) => Some(Cause::Expired),
-            Stage::Queued if entry.key != Key::NONE && stopped.contains(&entry.key) => {
-                Some(Cause::Expired)
-            }
+            Stage::Queued if stopped.contains(&entry.key) => Some(Cause::Expired),
             _ => None,
         };
         let below = self.below(end);
