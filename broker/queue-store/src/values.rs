@@ -31,7 +31,7 @@ pub fn type_name(value: &Value) -> &'static str {
     equivalence::type_name(&value_from_wire(value))
 }
 
-fn value_from_wire(value: &Value) -> value::Value {
+pub fn value_from_wire(value: &Value) -> value::Value {
     use value::Value as V;
     match value {
         Value::Bool(v) => V::Bool(*v),

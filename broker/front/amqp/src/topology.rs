@@ -106,6 +106,7 @@ impl Client {
     }
 
     async fn submit(&self, command: Command) -> Result<Reply, Error> {
+        self.may_attach_check(&command)?;
         let described = audit::described(&command).filter(|_| self.front.security.is_audited());
         let audited = described.map(|(method, name)| self.begin_change(method, &name));
         let reply = self.front.metadata.submit(command).await;

@@ -4,10 +4,13 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
 use axum::{Extension, Json, Router};
+use broker_auth::Permissions;
 use broker_queue_store::values::json;
+use machine::access::acl::{Operation, ResourceType};
 use machine::metadata::command::Command;
 use machine::metadata::image::Vhost;
 use machine::metadata::policy::{ApplyTo, Author, Policy};
+use machine::routing::checks;
 use serde_json::{Value, json};
 
 use super::body::Body;
@@ -97,8 +100,32 @@ async fn put(
     let policy = read(&name, &body)?;
     machine::policy::check(author, &policy.definition)
         .map_err(|invalid| Failure::bad_request(invalid.to_string()))?;
+    may_attach_check(&api, &visitor, &policy)?;
     set(&api, vhost, author, policy).await?;
     Ok(Declared { is_new })
+}
+
+/// A check tells publishers of its subject's schemas. Without a subject the policy reaches any, by the names of new queues.
+fn may_attach_check(api: &Api, visitor: &Visitor, policy: &Policy) -> Result<(), Failure> {
+    let settings = policy.definition.iter();
+    let arguments = settings.map(|(key, value)| (format!("x-{key}"), value.clone()));
+    let Some(topic) = checks::guarding_topic("*", &arguments.collect()) else {
+        return Ok(());
+    };
+    let permissions = Permissions::new(&api.front.security, visitor.origin.clone(), &visitor.login);
+    if visitor.is(Role::Administrator)
+        || permissions.check(
+            &api.image(),
+            Operation::Describe,
+            ResourceType::Topic,
+            &topic,
+        )
+    {
+        return Ok(());
+    }
+    Err(Failure::not_authorised(format!(
+        "the schema check of this policy needs an ACL for Describe on the topic '{topic}'"
+    )))
 }
 
 pub(super) async fn set(

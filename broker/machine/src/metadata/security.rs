@@ -35,6 +35,9 @@ pub struct Security {
     pub listeners: OrdMap<BrokerId, Arc<[Advertised]>>,
     #[serde(default, skip_serializing_if = "Sessions::is_empty")]
     pub sessions: Sessions,
+    /// The log index at which each user was created, from level 10 on. It tells a user from a deleted one of the same name.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub created_at: OrdMap<Arc<str>, u64>,
 }
 
 /// The address of one Kafka listener of a broker.
@@ -101,6 +104,7 @@ impl Security {
     /// A token would let a deleted user log in.
     pub(super) fn forget_user(&mut self, user: &str) {
         self.forget_credentials(user);
+        self.created_at.remove(user);
         let principal = principal_of(user);
         self.drop_tokens(|token| *token.owner == principal);
         self.sessions.close_all(|session| *session.user == *user);

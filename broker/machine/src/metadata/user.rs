@@ -130,6 +130,9 @@ impl Vhost {
     }
 }
 
+/// From this level on the metadata know when each user was created.
+const CREATIONS_LEVEL: Level = Level(10);
+
 /// Sets a user, or takes the place of the one with its name.
 pub(super) fn put(image: &mut Image, user: User) -> Reply {
     if user.is_deleted() {
@@ -140,6 +143,16 @@ pub(super) fn put(image: &mut Image, user: User) -> Reply {
         .is_none_or(|known| known.password_hash != user.password_hash)
     {
         image.security.forget_credentials(&user.name);
+    }
+    let was_absent = image
+        .users
+        .get(&user.name)
+        .is_none_or(|known| known.is_deleted());
+    if was_absent && !user.is_deleted() && image.level >= CREATIONS_LEVEL {
+        image
+            .security
+            .created_at
+            .insert(Arc::clone(&user.name), image.index);
     }
     let known = image.users.insert(Arc::clone(&user.name), Arc::new(user));
     Reply::Declared {

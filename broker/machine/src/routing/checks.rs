@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::metadata::image::{Exchange, Queue, QueueKind, Vhost};
+use crate::metadata::registry::name::topic_of;
 use crate::policy::Matcher;
 use crate::queue::InvalidArgument;
 use crate::value::{Table, Value};
@@ -46,6 +47,21 @@ pub fn is_topic_key(key: &str) -> bool {
         || ["millrace.schema.", "confluent.key.", "confluent.value."]
             .iter()
             .any(|start| key.starts_with(start))
+}
+
+/// The topic whose ACLs guard the subject that a topic's config names, unless that is the topic itself.
+pub fn foreign_topic<'a>(topic: &str, key: &str, value: Option<&'a str>) -> Option<&'a str> {
+    let subject = value.filter(|_| key == "millrace.schema.subject")?.trim();
+    Some(topic_of(subject)).filter(|named| !named.is_empty() && *named != topic)
+}
+
+/// The topic whose ACLs guard the subject of the check that a queue or an exchange asks for.
+pub fn guarding_topic(object: &str, arguments: &Table) -> Option<String> {
+    let subject = SchemaCheck::of(arguments).ok()??.subject;
+    Some(subject.map_or_else(
+        || object.to_owned(),
+        |subject| topic_of(&subject).to_owned(),
+    ))
 }
 
 impl SchemaCheck {

@@ -5,6 +5,8 @@
 //! so that an AMQP consumer gets just these. Records without it come from Kafka clients: they get the
 //! properties that their parts make up.
 
+mod edits;
+
 use amqp_wire::{Properties, ShortStr, Table, Value};
 use broker_queue_store::envelope::{self, NAME as ENVELOPE};
 use broker_queue_store::values;
@@ -112,6 +114,11 @@ pub fn published(record: Record) -> Message {
 fn parts(record: Record) -> (Message, Properties) {
     let published = record.headers.iter().rev().find(|(key, _)| key == ENVELOPE);
     let published = published.and_then(|(_, value)| envelope::decode(value.clone()?));
+    let published = published.map(|(message, mut properties)| {
+        let room = HEADERS_BYTES_MAX.saturating_sub(message.properties.len());
+        edits::follow(&record, &mut properties.headers, room);
+        (message, properties)
+    });
     let (mut message, properties) = published.unwrap_or_else(|| of_kafka(&record));
     message.body = record.value.unwrap_or_default();
     // It has waited in the log.

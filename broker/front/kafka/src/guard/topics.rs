@@ -142,7 +142,10 @@ impl Guard for create_topics::Request {
         let rights = call.rights();
         let creates_any = rights.has_on_cluster(Operation::Create);
         let denied = take_denied(&mut self.topics, |topic| {
-            creates_any || rights.may(Operation::Create, Topic, &topic.name)
+            let configs = topic.configs.iter();
+            let configs = configs.map(|one| (&*one.name, one.value.as_deref()));
+            (creates_any || rights.may(Operation::Create, Topic, &topic.name))
+                && super::configs::may_name_subjects(&rights, &topic.name, configs)
         });
         for topic in self.topics.iter().filter(|_| !self.validate_only) {
             rights.audit_change::<Self>(Topic, &topic.name);

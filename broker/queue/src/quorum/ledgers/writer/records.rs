@@ -59,7 +59,18 @@ pub(super) fn push_gap(builder: &mut Builder) {
 }
 
 /// A member copies an event's headers to its failure report, where these would pass for the member's own statements.
-const REPORT_HEADERS: [&[u8]; 3] = [b"millrace-source", b"millrace-error", b"millrace-permanent"];
+fn is_of_a_failure(header: &[u8]) -> bool {
+    const OWN: [&[u8]; 6] = [
+        b"millrace-source",
+        b"millrace-error",
+        b"millrace-permanent",
+        b"millrace-reason",
+        b"millrace-ordered",
+        b"millrace-replayed",
+    ];
+    const STARTS: [&[u8]; 3] = [b"__dlq.errors.", b"__connect.errors.", b"kafka_dlt-"];
+    OWN.contains(&header) || STARTS.iter().any(|start| header.starts_with(start))
+}
 
 /// The record as its topic has it.
 pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
@@ -76,7 +87,7 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
                 .iter()
                 .filter(|(name, _)| *name != model::batch::DELIVER_AT.as_bytes())
                 .filter(|(name, _)| *name != model::batch::AMQP_ENVELOPE.as_bytes())
-                .filter(|(name, _)| !REPORT_HEADERS.contains(name));
+                .filter(|(name, _)| !is_of_a_failure(name));
             let headers: Vec<_> = headers
                 .map(|(name, value)| (*name, Some(&**value)))
                 .chain(content_type)
@@ -94,7 +105,7 @@ pub(super) fn push_event(builder: &mut Builder, message: &Packed) {
         .headers
         .iter()
         .filter(|(name, _)| name != model::batch::DELIVER_AT.as_bytes())
-        .filter(|(name, _)| !REPORT_HEADERS.contains(&&name[..]));
+        .filter(|(name, _)| !is_of_a_failure(name));
     let headers: Vec<_> = headers
         .map(|(name, value)| (&name[..], value.as_deref()))
         .collect();
