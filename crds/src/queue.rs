@@ -129,9 +129,10 @@ pub struct QueueSpec {
     #[x_kube(validation = Rule::new("self == oldSelf").message("vhost is immutable"))]
     pub vhost: String,
     /// Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker.
-    /// Stream: a topic, which consumers read without taking anything away. Immutable.
+    /// Stream: a topic, which consumers read without taking anything away. A change from Classic to Quorum converts the queue, and
+    /// the change back cancels a conversion that has not ended.
     #[serde(default, rename = "type")]
-    #[x_kube(validation = Rule::new("self == oldSelf").message("type is fixed when the queue is declared"))]
+    #[x_kube(validation = Rule::new("(self == 'Stream') == (oldSelf == 'Stream')").message("type is fixed when the queue is declared; only Classic can become Quorum"))]
     pub type_: QueueType,
     /// Whether the queue outlives a restart of its broker. Immutable.
     #[serde(default = "yes")]

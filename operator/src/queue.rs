@@ -139,7 +139,7 @@ impl Declared for Queue {
             is_still_absent: false,
             notes: note.into_iter().collect(),
             refusals: altered.refusals,
-            is_partial: false,
+            is_partial: alteration(&self.spec, queue, &[]).converts,
         })
     }
 
@@ -162,7 +162,10 @@ impl Declared for Queue {
         let Some(queue) = queue else {
             return Report::absent(status, Self::NOUN);
         };
-        let message = format!("{:?} queue in virtual host {}", queue.kind, queue.vhost);
+        let mut message = format!("{:?} queue in virtual host {}", queue.kind, queue.vhost);
+        if queue.converting {
+            message.push_str(", which is becoming a quorum queue");
+        }
         Report {
             again: Some(queue.ready.map_or(SILENCE_INTERVAL, |_| DEPTH_INTERVAL)),
             ..Report::declared(status, health::of(queue), message)

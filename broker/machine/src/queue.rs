@@ -12,6 +12,7 @@
 mod backlog;
 pub mod config;
 mod consumers;
+mod conversion;
 mod delayed;
 mod disuse;
 mod front;
@@ -378,6 +379,7 @@ impl Machine {
             (Some(own), Some(queue)) => Some(own.min(queue)),
             (own, queue) => own.or(queue),
         };
+        self.end_pause_for(ttl);
         let message = Message {
             position,
             size,
@@ -424,7 +426,7 @@ impl Machine {
         attach: Attach,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ExclusiveInUse> {
-        let heeds_exclusive = self.config.kind == Kind::Classic;
+        let heeds_exclusive = self.config.kind == Kind::Classic || self.config.was_classic;
         if self.consumers.is_consuming(attach.key) {
             // Told again, perhaps with another prefetch.
             self.consumers.limit(attach.key, attach.prefetch);
@@ -623,6 +625,7 @@ impl Machine {
     pub fn next_deadline_ms(&self) -> Option<i64> {
         if self.config.group_key.is_some()
             && !self.ready.is_empty()
+            && !self.consumers.is_paused
             && self.consumers.turns().next().is_some()
         {
             // Many messages were looked at, and all have to wait for others of their keys: it goes on at once.

@@ -346,11 +346,12 @@ impl Driver {
     fn place(&mut self, queue: &Arc<Queue>) -> Vec<Batch> {
         let (id, now_ms) = (queue.id, host::now_ms());
         if !self.carries(queue) {
-            if queue.durable && matches!(queue.kind, QueueKind::Classic { .. }) {
+            let is_classic = matches!(queue.kind, QueueKind::Classic { .. });
+            if (queue.durable && is_classic) || queue.was_classic() {
                 self.elsewhere.insert(id);
             }
             if let Some(hosted) = self.take_out(id) {
-                tracing::info!(vhost = %queue.vhost, queue = %queue.name, to = ?queue.kind, "queue has moved to another broker");
+                tracing::info!(vhost = %queue.vhost, queue = %queue.name, to = ?queue.kind, "queue has moved away");
                 hosted.leave(&mut self.outbox, &self.context);
             }
             return Vec::new();

@@ -47,6 +47,17 @@ pub(crate) enum Host {
     Topic(TopicId),
 }
 
+impl Host {
+    /// Whether `op` concerns deliveries of a classic queue that has become a quorum queue since. Their positions mean
+    /// other messages in the shard.
+    pub(crate) fn has_outdated(self, queue: &Queue, op: &Op) -> bool {
+        matches!(
+            (self, queue.kind),
+            (Self::Shard(_), QueueKind::Classic { .. })
+        ) && op.names_deliveries()
+    }
+}
+
 /// What one session sends one host at once.
 pub(crate) struct Batch {
     pub(crate) session: SessionKey,
@@ -296,8 +307,20 @@ impl Links {
     pub(crate) fn route(&self, queue: &Queue) -> (Host, u64) {
         match self.named_host(queue) {
             host @ (Host::Driver(_) | Host::Broker(_)) => self.routes.host(queue.id, host),
+            // Its gate may still hold earlier requests.
+            host if self.routes.has_any() && queue.was_classic() => {
+                self.routes.host(queue.id, host)
+            }
             host => (host, 0),
         }
+    }
+
+    /// The quorum queue that the classic `queue` has become since it was looked up.
+    pub(crate) fn converted(&self, queue: &Queue) -> Option<Arc<Queue>> {
+        let image = self.image();
+        let now = super::moving::current(&image, queue);
+        now.filter(|now| now.was_classic() && !queue.was_classic())
+            .cloned()
     }
 
     /// The host that `queue` itself names.

@@ -6,9 +6,12 @@
 //! target the home, and the brokers send what they have held to it.
 //!
 //! Whatever ends an attempt, the metadata show it. Each party then cleans up by itself.
+//!
+//! A conversion into a quorum queue is a move into a shard (`attempt::conversion`).
 
 mod attempt;
 mod pace;
+mod renumbering;
 pub(crate) mod routes;
 mod serving;
 #[cfg(test)]
@@ -20,7 +23,7 @@ use std::sync::Arc;
 
 use machine::metadata::changes::Changes;
 use machine::metadata::image::{Image, Queue, QueueKind};
-use model::BrokerId;
+use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -57,6 +60,18 @@ pub(crate) enum MoveError {
     Refused(BrokerId, String),
     #[error("a consumer's broker lost its connection during the hand-over")]
     Disturbed,
+    #[error("shard {0} did not take the copy; it may have no majority")]
+    Shard(ShardId),
+    #[error("a broker is short of disk space; free space or enlarge the disk")]
+    DiskAlarm,
+    #[error("shard {0} has lost the copy, or has begun a later attempt")]
+    ShardRefused(ShardId),
+    #[error(
+        "a consumer holds an unacknowledged message, and a redelivery could break the queue's order; stop the consumers for a moment"
+    )]
+    Unsettled,
+    #[error(transparent)]
+    Unfit(machine::metadata::command::Refusal),
 }
 
 /// The limits and failure counts that one broker's moves share.
@@ -103,11 +118,12 @@ pub(crate) fn follow(links: &Arc<Links>, before: &Image, image: &Image) {
             if has_moved || (new.is_none() && links.routes().knows(old.id)) {
                 links.routes().update(links, old);
             }
-            if old.moving_to.is_some() && new.is_none_or(|new| new.moving_to != old.moving_to) {
+            let target = |queue: &Queue| (queue.moving_to, queue.converting_to);
+            if old.is_leaving() && new.is_none_or(|new| target(new) != target(old)) {
                 links.moves().failures.lock().remove(&old.id);
             }
         }
-        if let Some(new) = new.filter(|new| new.kind == here && new.moving_to.is_some())
+        if let Some(new) = new.filter(|new| new.kind == here && new.is_leaving())
             && old.is_none_or(|old| old.move_attempt != new.move_attempt)
         {
             links.spawn(attempt::run(links.clone(), new.clone()));

@@ -50,13 +50,15 @@ impl Policies {
     /// What `queue` goes by in `image`: its own arguments and what policies add.
     pub(crate) fn arguments_of(&self, image: &Image, queue: &Queue) -> Table {
         let policies = image.vhosts.get(&queue.vhost).map(|vhost| Both::of(vhost));
-        match policies.filter(|policies| !policies.are_none()) {
+        let mut arguments = match policies.filter(|policies| !policies.are_none()) {
             Some(policies) => {
                 let matcher = self.matcher(&queue.vhost, image, policies);
                 matcher.queue_arguments(queue)
             }
             None => queue.own_arguments().into_owned(),
-        }
+        };
+        arguments.remove(crate::quorum::arriving::STAGE);
+        arguments
     }
 
     fn matcher(&self, vhost: &Arc<str>, image: &Image, policies: Both) -> Arc<Matcher> {

@@ -44,6 +44,16 @@ pub struct Request {
     pub op: Op,
 }
 
+impl Op {
+    /// Whether it speaks of deliveries that the consumer has got.
+    pub(crate) fn names_deliveries(&self) -> bool {
+        matches!(
+            self,
+            Self::Settle { .. } | Self::Written { .. } | Self::Resume(..)
+        )
+    }
+}
+
 impl Request {
     /// What the messages take in memory that it carries.
     pub(crate) fn memory_bytes(&self) -> usize {

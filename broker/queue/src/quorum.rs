@@ -12,6 +12,7 @@
 //! that all members change their ways at the same entry.
 
 mod ahead;
+pub(crate) mod arriving;
 mod batch;
 mod bodies;
 mod body_log;
@@ -153,9 +154,16 @@ struct Hosted {
     letters: Tally,
     /// What went through since this member leads; not replicated.
     counts: Counts,
+    /// While the queue is [`arriving`]. It follows from the arguments.
+    stage: Option<arriving::Stage>,
 }
 
 impl Hosted {
+    fn next_deadline_ms(&self) -> Option<i64> {
+        let deadline = self.machine.next_deadline_ms();
+        deadline.filter(|_| self.stage.is_none())
+    }
+
     /// With the default strategy a dead letter has left the queue, as in RabbitMQ.
     fn held_letters(&self) -> u64 {
         let letters = self.letters.volume().messages;
@@ -167,6 +175,9 @@ impl Hosted {
     }
 
     fn observe(&self, metrics: &Metrics, now_ms: i64) {
+        if self.stage.is_some() {
+            return;
+        }
         let mut stats = host::stats(&self.machine, now_ms);
         stats.held_letters = self.held_letters();
         let oldest = super::skew::oldest(&self.machine, now_ms);
@@ -232,6 +243,7 @@ impl Shard {
             Command::Parked { queue, group } => return Ok(self.parked(queue, group)),
             Command::Resolve(resolve) => return Ok(self.resolve(resolve, now_ms)),
             Command::Ledger(call) => return Ok(self.answer_ledger(call, now_ms)),
+            Command::Arrive(arrive) => return Ok(self.arrive(arrive, now_ms)),
             Command::Digest => return Ok(self.digest(entry)),
             Command::Tick => self.tick(now_ms),
             Command::Gone { broker } => self.gone(broker, false, now_ms),
@@ -291,7 +303,7 @@ impl Shard {
         let State {
             queues, ledgers, ..
         } = &self.state;
-        let deadline = |hosted: &Hosted| hosted.machine.next_deadline_ms();
+        let deadline = Hosted::next_deadline_ms;
         for id in touched {
             self.deadlines.set(*id, queues.get(id).and_then(deadline));
         }
@@ -388,7 +400,7 @@ impl StateMachine for Shard {
             hosted.counts = Counts::default();
             if leading {
                 hosted.observe(&self.metrics, host::now_ms());
-            } else {
+            } else if hosted.stage.is_none() {
                 self.metrics.forget(&hosted.labels);
             }
         }

@@ -397,7 +397,7 @@ impl Session {
                 positions.push(next.position);
             }
             let consumer = first.consumer.0;
-            let Some(queue) = self.shared.settled(&self.links, consumer, &positions) else {
+            let Some(queue) = self.shared.settled(&self.links, consumer, &mut positions) else {
                 continue;
             };
             let op = Op::Settle {
@@ -455,8 +455,10 @@ impl Session {
     /// Knows a consumer from now on, before its host does.
     fn enter(&mut self, channel: ChannelId, queue: &Arc<Queue>, resume: Resume) -> Consumer {
         self.next_consumer += 1;
-        let attached = Attached::new(channel, queue.clone(), resume, self.links.is_at_level_4());
         let mut consumers = self.shared.consumers.lock();
+        // Under the lock, so that a conversion either is seen here or finds the consumer.
+        let queue = self.links.converted(queue).unwrap_or_else(|| queue.clone());
+        let attached = Attached::new(channel, queue, resume, self.links.is_at_level_4());
         consumers.insert(self.next_consumer, attached);
         Consumer(self.next_consumer)
     }
@@ -464,6 +466,9 @@ impl Session {
     fn gather(&mut self, queue: &Arc<Queue>, op: Op) {
         self.seal();
         let (host, version) = self.links.route(queue);
+        if host.has_outdated(queue, &op) {
+            return;
+        }
         let request = Request {
             queue: queue.id,
             op,

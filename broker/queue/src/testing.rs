@@ -374,6 +374,7 @@ pub(super) fn queue_of(shard: ShardId, id: u64, arguments: Table) -> Arc<Queue> 
         arguments: arguments.into(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     })
 }

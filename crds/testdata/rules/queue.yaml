@@ -13,7 +13,10 @@ cases:
   - { name: transient quorum queue, create: { durable: false }, refused: always durable }
   - { name: transient quorum queue as written, create: { type: Quorum, durable: false }, refused: always durable }
   - { name: cluster changes, update: { clusterRef: { name: other } }, refused: clusterRef is immutable }
-  - { name: type changes, update: { type: Classic }, refused: type is fixed }
+  - { name: type changes, update: { type: Stream }, refused: type is fixed }
+  - { name: a conversion is cancelled, update: { type: Classic } }
+  - { name: a classic queue is converted, create: { type: Classic }, update: { type: Quorum } }
+  - { name: a classic queue becomes a stream, create: { type: Classic }, update: { type: Stream }, refused: type is fixed }
   - { name: durability changes, create: { type: Classic }, update: { durable: false }, refused: durable is fixed }
   - { name: vhost changes, update: { vhost: other }, refused: vhost is immutable }
   - { name: name changes, create: { name: a }, update: { name: b }, refused: name is immutable }

@@ -106,7 +106,6 @@ rewordings:
   "Bindings that this resource has made or is waiting to make. An entry that leaves the spec is unbound by what is remembered here.": "Bindings that this resource has created or will create. The operator uses this record to delete a binding that was removed from the spec."
   "What was bound.": "The binding as it was declared."
   "Who brought the broker's object into being, as far as a resource knows.": "Whether this resource created the object in the brokers or adopted an existing one."
-  "Quorum: replicated by Raft, survives the loss of a minority. Classic: on one broker. Stream: a topic, which consumers read without taking anything away. Immutable.": "`Quorum` is replicated by Raft and survives the loss of a minority of its brokers. `Classic` is stored on one broker. `Stream` is a topic, so consuming removes no message. Immutable."
   "How long and how much is kept. Absent: the cluster's default.": "Retention by age and by size. Absent: the cluster's default."
   "Age of the newest record of a segment at which the segment goes (retention.ms), or Unlimited.": "A segment is deleted when its newest record reaches this age (retention.ms)."
   "Configs that this resource has set. One that leaves the spec goes back to its default.": "Config keys that this resource has set. A key that is removed from the spec returns to its default."

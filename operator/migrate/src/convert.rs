@@ -21,6 +21,7 @@ mod installation;
 mod kafka_cluster;
 mod kafka_listeners;
 mod kafka_user;
+mod mirrored;
 mod rabbitmq_cluster;
 mod remainder;
 mod resource;
@@ -84,6 +85,7 @@ fn of_documents(
     brokers: &dyn Brokers,
 ) -> Result<Converted> {
     let mut all = collect(documents, options)?;
+    mirrored::convert(&mut all);
     routing::join(&mut all);
     remainder::add_vhosts(&mut all);
     let clusters = installation::manifests(&mut all);

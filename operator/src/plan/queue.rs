@@ -4,7 +4,7 @@
 //! brokers then accept any value for it in a redeclare. An argument therefore stays overridden for good, even when the
 //! spec returns to the declared value: applications may declare any value that the spec ever had.
 
-use api::admin::{self, Arguments, OVERRIDABLE_ARGUMENTS};
+use api::admin::{self, Arguments, CLASSIC_HINTS, FORMER_TYPE, OVERRIDABLE_ARGUMENTS, QueueKind};
 use crds::queue::{MAX_PRIORITY, QueueSpec, QueueType, SINGLE_ACTIVE_CONSUMER};
 use serde_json::Value;
 
@@ -37,6 +37,9 @@ pub const UNITS: [(&str, &[&str]); 6] = [
 /// The first of the [`UNITS`].
 pub const DEAD_LETTER_UNIT: &str = "deadLetter";
 
+/// Overrides that wait for the end of a conversion.
+const QUORUM_ONLY: [&str; 2] = ["x-dead-letter-strategy", "x-delivery-limit"];
+
 /// The changes of an existing queue.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Alteration {
@@ -45,6 +48,10 @@ pub struct Alteration {
     /// Arguments whose value in effect changes, as `name: have -> want`.
     pub changes: Vec<String>,
     pub refusals: Vec<Refusal>,
+    /// Whether the queue is to be converted, if the brokers have yet to be told. That is the first of the `changes`.
+    pub conversion: Option<bool>,
+    /// The classic queue is to become a quorum queue, or is becoming one.
+    pub converts: bool,
 }
 
 /// `overridden_before` names the overrides of an earlier queue of this resource.
@@ -57,16 +64,31 @@ pub fn alteration(
     let want = declaration(spec);
     let mut plan = Alteration::default();
     let mut wrong = Vec::new();
-    wrong.extend(unlike("type", have.kind, want.kind));
+    let converts = (have.kind, want.kind) == (QueueKind::Classic, QueueKind::Quorum);
+    wrong.extend(unlike("type", have.kind, want.kind).filter(|_| !converts));
     wrong.extend(unlike("durable", have.durable, want.durable));
     if have.exclusive {
         wrong.push("it is exclusive to a connection".to_owned());
     }
     let is_another_queue = !wrong.is_empty();
-    wrong.extend(differences(
-        &fixed(&have.arguments),
-        &fixed(&want.arguments),
-    ));
+    let was_classic = converts || have.arguments.contains_key(FORMER_TYPE);
+    let [has, wants] = [&have.arguments, &want.arguments].map(|arguments| {
+        let mut fixed = fixed(arguments);
+        if was_classic {
+            fixed.retain(|name, _| name != FORMER_TYPE && !CLASSIC_HINTS.contains(&name.as_str()));
+        }
+        fixed
+    });
+    wrong.extend(differences(&has, &wants));
+    plan.converts = converts && wrong.is_empty();
+    if plan.converts && !have.converting {
+        plan.conversion = Some(true);
+        plan.changes.push("type: classic -> quorum".to_owned());
+    } else if have.converting && want.kind == QueueKind::Classic {
+        plan.conversion = Some(false);
+        plan.changes
+            .push("type: becoming quorum -> classic".to_owned());
+    }
     if !wrong.is_empty() {
         plan.refusals.push(Refusal {
             field: "arguments",
@@ -83,6 +105,9 @@ pub fn alteration(
     }
     let (in_effect, mut overrides) = (effective(have), Arguments::new());
     for name in OVERRIDABLE_ARGUMENTS {
+        if converts && QUORUM_ONLY.contains(&name) {
+            continue;
+        }
         let (now, wanted) = (in_effect.get(name), want.arguments.get(name));
         if now != wanted {
             let [now, wanted] =
@@ -136,9 +161,9 @@ fn fixed(arguments: &Arguments) -> Arguments {
 pub fn declaration(spec: &QueueSpec) -> admin::QueueSpec {
     admin::QueueSpec {
         kind: match spec.type_ {
-            QueueType::Quorum => admin::QueueKind::Quorum,
-            QueueType::Classic => admin::QueueKind::Classic,
-            QueueType::Stream => admin::QueueKind::Stream,
+            QueueType::Quorum => QueueKind::Quorum,
+            QueueType::Classic => QueueKind::Classic,
+            QueueType::Stream => QueueKind::Stream,
         },
         durable: spec.durable,
         auto_delete: false,

@@ -5,7 +5,7 @@ use api::client::{Admin, Error};
 use crds::queue::QueueSpec;
 
 use crate::plan::queue::{DEAD_LETTER_UNIT, UNITS, alteration};
-use crate::plan::{Refusal, needs_level};
+use crate::plan::{NEEDS_LEVEL, Refusal, needs_level};
 
 pub(crate) struct Altered {
     /// The changes made, as `name: have -> want`.
@@ -22,6 +22,7 @@ pub(crate) async fn run(
     overridden_before: &[String],
 ) -> Result<Altered, Error> {
     let plan = alteration(spec, queue, overridden_before);
+    let of_type = plan.conversion.and_then(|_| plan.changes.first().cloned());
     let (mut changes, mut refusals) = (plan.changes, plan.refusals);
     if let Some(wanted) = plan.overrides
         && let Err(error) = set(brokers, queue, wanted.clone()).await
@@ -36,7 +37,32 @@ pub(crate) async fn run(
         let left = alteration(spec, queue, &[]).changes;
         changes.retain(|change| !left.contains(change));
     }
+    // After the overrides, which may remove what a quorum queue cannot keep.
+    if let Some(is_wanted) = plan.conversion {
+        match brokers
+            .convert_queue(&queue.vhost, &queue.name, is_wanted)
+            .await
+        {
+            Ok(answer) => *queue = answer,
+            Err(error) => {
+                refusals.push(conversion_refusal(error)?);
+                changes.retain(|change| Some(change) != of_type.as_ref());
+            }
+        }
+    }
     Ok(Altered { changes, refusals })
+}
+
+/// Brokers of an older release lack the route. The API has no error code for a feature level that is too low.
+fn conversion_refusal(error: Error) -> Result<Refusal, Error> {
+    if error.code() == Some(admin::ErrorCode::NotFound) || error.to_string().contains("level 10") {
+        return Ok(Refusal {
+            field: "type",
+            reason: NEEDS_LEVEL,
+            message: "converting a classic queue needs feature level 10: upgrade the brokers, then raise the level".to_owned(),
+        });
+    }
+    Refusal::by_brokers("type", error)
 }
 
 async fn set_units(

@@ -65,7 +65,15 @@ pub struct Queue {
     /// The members that serve now. Absent from brokers of level 8.
     #[serde(default)]
     pub online: Option<Vec<i32>>,
+    /// A classic queue is becoming a quorum queue.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub converting: bool,
 }
+
+/// With the value `classic`, this argument marks a quorum queue that clients may declare as a classic one.
+pub const FORMER_TYPE: &str = "x-former-type";
+/// The arguments that a classic queue loses as it becomes a quorum queue.
+pub const CLASSIC_HINTS: [&str; 3] = ["x-queue-master-locator", "x-queue-mode", "x-queue-version"];
 
 /// The arguments that [`QueueOverrides`] may name.
 pub const OVERRIDABLE_ARGUMENTS: [&str; 12] = [

@@ -306,6 +306,7 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     };
     Queue {
         overrides: overrides.unwrap_or_default(),
+        converting: queue.converting_to.is_some(),
         online: Some(members.iter().copied().filter(is_online).collect()),
         vhost: queue.vhost.to_string(),
         name: queue.name.to_string(),

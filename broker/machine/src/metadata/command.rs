@@ -315,6 +315,13 @@ pub enum Command {
         attempt: u64,
         is_copied: bool,
     },
+    /// Has a classic queue converted into a quorum queue, or cancels that. Its attempts end as those of a move. Needs level 10.
+    ConvertQueue {
+        vhost: String,
+        name: String,
+        id: u64,
+        is_wanted: bool,
+    },
     /// Replaces the overrides of a queue's arguments. The admin API has checked them. Needs level 9.
     OverrideQueue {
         vhost: String,

@@ -24,6 +24,7 @@
 //! From level 9 on the logs may hold transactions, groups of the consumer protocol, and share groups.
 //! Level 10 has the requests of [`super::recovery`], and elects by [`super::longest`] after restarts. New patterns are PCRE.
 //! Level 10 also has `NO_REUSE`, the outcomes of retries in ledgers, retention that waits for dead letters, and failure policies without a topic.
+//! It converts classic queues into quorum queues.
 //!
 //! A new cluster is at the newest level from its first broker on, as Kafka formats them.
 
@@ -33,8 +34,9 @@ use serde::{Deserialize, Serialize};
 use super::command::{Command, Refusal, Reply};
 use super::image::{ExchangeKind, Image};
 use super::patterns;
-use super::topology::{SOURCE_TOPIC, retention, stream_bounds};
+use super::topology::{SOURCE_TOPIC, conversion, retention, stream_bounds};
 use crate::placement::zones;
+use crate::queue::config::was_classic;
 use crate::routing::{checks, filter};
 
 /// What clients call the level (KIP-584).
@@ -88,6 +90,8 @@ const NO_REUSE_LEVEL: i16 = 10;
 fn level_of(command: &Command) -> i16 {
     match command {
         Command::Recovery(_) => super::recovery::LEVEL.0,
+        Command::ConvertQueue { .. } => conversion::LEVEL.0,
+        Command::DeclareQueue { arguments, .. } if was_classic(arguments) => conversion::LEVEL.0,
         Command::Registry(super::registry::Request::Configure {
             config: Some(config),
             ..

@@ -312,7 +312,10 @@ pub struct Queue {
     /// The broker to which a durable classic queue is being moved. Needs level 9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving_to: Option<BrokerId>,
-    /// The log index at which the current attempt of that move began; 0 without a move. See
+    /// The shard in which a classic queue is becoming a quorum queue. Needs level 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub converting_to: Option<ShardId>,
+    /// The log index at which the current attempt of that move or conversion began; 0 without one. See
     /// [`super::topology::moving`].
     #[serde(default, skip_serializing_if = "is_zero")]
     pub move_attempt: u64,

@@ -53,6 +53,7 @@ mod tests {
                 arguments: arguments.into(),
                 overrides: None,
                 moving_to: None,
+                converting_to: None,
                 move_attempt: 0,
             };
             insert(&mut vhost.queues, queue);

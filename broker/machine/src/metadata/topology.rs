@@ -9,6 +9,7 @@ use super::indexes::Sources;
 use super::queues;
 use crate::value::Table;
 
+pub mod conversion;
 pub mod deletion;
 pub mod equivalence;
 mod history;
@@ -110,6 +111,7 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
                 arguments: arguments.into(),
                 overrides: None,
                 moving_to: None,
+                converting_to: None,
                 move_attempt: 0,
             };
             declare_queue(image, queue, quorum)
@@ -138,6 +140,12 @@ pub(super) fn carry_out(image: &mut Image, command: Command) -> Result<Reply, Re
             attempt,
             is_copied,
         } => moving::end(image, (&vhost, &name, id), attempt, is_copied),
+        Command::ConvertQueue {
+            vhost,
+            name,
+            id,
+            is_wanted,
+        } => conversion::request(image, (&vhost, &name, id), is_wanted),
         Command::OverrideQueue {
             vhost,
             name,
@@ -330,7 +338,10 @@ fn has_room(image: &Image, queue: &Queue) -> Result<(), Refusal> {
 /// `expected` brokers, as far as they need so many, should have registered.
 pub fn awaits_brokers(image: &Image, command: &Command, expected: usize) -> bool {
     let chooses = match command {
-        Command::DeclareQueue { quorum: true, .. } => image.shards.is_empty(),
+        Command::DeclareQueue { quorum: true, .. }
+        | Command::ConvertQueue {
+            is_wanted: true, ..
+        } => image.shards.is_empty(),
         Command::SetContract {
             contract: Some(contract),
             ..

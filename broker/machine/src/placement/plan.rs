@@ -229,7 +229,7 @@ impl Plan {
                 .and_modify(|count| *count += 1);
         }
         for (queue, home) in movable_queues(image) {
-            if !image.cordoned.contains(&home) || queue.moving_to.is_some() {
+            if !image.cordoned.contains(&home) || queue.is_leaving() {
                 continue;
             }
             let is_up = image

@@ -54,6 +54,7 @@ fn queue(name: &str, quorum: bool, arguments: &[(&str, Value)]) -> Queue {
         arguments: Arc::new(arguments.collect()),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     }
 }

@@ -22,6 +22,9 @@ pub const MAX_PARKED: &str = "x-max-parked";
 /// and settles with [`super::Outcome::Fail`]; the machine does not.
 pub const NACK_COUNTS: &str = "x-nack-counts";
 
+/// With the value `classic`, a quorum queue stands for a classic one: see [`Config::was_classic`].
+pub const FORMER_TYPE: &str = "x-former-type";
+
 /// Highest priority of a quorum queue, and what a message without priority gets there.
 const QUORUM_PRIORITY_MAX: u8 = 31;
 const QUORUM_PRIORITY_DEFAULT: u8 = 4;
@@ -81,6 +84,9 @@ pub struct Config {
     /// Quorum only: a delivery that comes back dies of [`Reason::DeliveryLimit`]. A ledger sets this, not an argument.
     #[serde(default)]
     pub delivers_once: bool,
+    /// Quorum only: the queue ignores priorities and heeds exclusive consumers, as it did before its conversion.
+    #[serde(default)]
+    pub was_classic: bool,
 }
 
 /// RabbitMQ's 406 `invalid arg 'x-…' for queue …`.
@@ -123,6 +129,7 @@ impl Config {
             properties_count: false,
             zero_ttl_lasts_a_millisecond: false,
             delivers_once: false,
+            was_classic: false,
         }
     }
 
@@ -207,6 +214,9 @@ impl Config {
             config.consumer_timeout_ms = (timeout > 0).then_some(timeout);
         }
         config.retry = Retry::from_arguments(kind, arguments)?;
+        if kind == Kind::Quorum && was_classic(arguments) {
+            (config.was_classic, config.priorities) = (true, 0);
+        }
         Ok(config)
     }
 
@@ -244,6 +254,10 @@ impl Config {
         };
         own.unwrap_or(missing).min(self.priorities)
     }
+}
+
+pub fn was_classic(arguments: &Table) -> bool {
+    matches!(arguments.get(FORMER_TYPE), Some(Value::String(kind)) if kind == "classic")
 }
 
 fn overflow(kind: Kind, arguments: &Table) -> Result<Overflow, InvalidArgument> {

@@ -24,6 +24,8 @@ pub(super) struct Consumers {
     consuming: usize,
     /// The shortest that consumers say for themselves, in milliseconds.
     timeout_ms: Option<u64>,
+    /// No consumer gets a message. Of classic queues only, so no snapshot has it.
+    pub(super) is_paused: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -134,6 +136,7 @@ impl Consumers {
             attached: 0,
             taken: 0,
             consuming: 0,
+            is_paused: false,
             timeout_ms: None,
         }
     }
@@ -258,6 +261,9 @@ impl Consumers {
     /// Whose turn it is; taking a message for it is the caller's next step.
     #[inline]
     pub(super) fn next(&mut self) -> Option<ConsumerKey> {
+        if self.is_paused {
+            return None;
+        }
         let mut turns = self.waiting.values();
         turns.find_map(|turn| turn.front().copied())
     }

@@ -10,6 +10,7 @@ pub(super) struct Front {
     /// When the oldest came in, then the oldest behind that one, and so on: they do not come back in the order
     /// in which they came in.
     oldest_ms: VecDeque<i64>,
+    bytes: u64,
 }
 
 impl Front {
@@ -17,6 +18,7 @@ impl Front {
         let came_ms = message.enqueued_ms;
         while self.oldest_ms.pop_back_if(|ms| *ms > came_ms).is_some() {}
         self.oldest_ms.push_back(came_ms);
+        self.bytes += u64::from(message.size);
         self.messages.push_back(message);
     }
 
@@ -24,7 +26,13 @@ impl Front {
     pub(super) fn pop(&mut self) -> Option<Message> {
         let message = self.messages.pop_front()?;
         self.oldest_ms.pop_front_if(|ms| *ms == message.enqueued_ms);
+        self.bytes -= u64::from(message.size);
         Some(message)
+    }
+
+    /// Messages and bytes.
+    pub(super) fn volume(&self) -> (u64, u64) {
+        (self.messages.len() as u64, self.bytes)
     }
 
     pub(super) fn head(&self) -> Option<&Message> {

@@ -12,11 +12,16 @@ impl Machine {
     }
 
     /// Messages and bytes that limits count. What waits in a quorum queue for its time does, as in RabbitMQ.
+    /// A converted queue counts neither that nor the deliveries that came back: its conversion must push no message out.
     #[inline]
     pub fn counted(&self) -> (u64, u64) {
         let (len, bytes) = (self.ready_len(), self.ready_bytes());
         match self.config.kind {
             Kind::Classic => (len, bytes),
+            Kind::Quorum if self.config.was_classic => {
+                let (returned, returned_bytes) = self.ready.front_volume();
+                (len - returned, bytes - returned_bytes)
+            }
             Kind::Quorum => (len + self.delayed.len(), bytes + self.delayed.bytes()),
         }
     }
@@ -66,7 +71,12 @@ impl Machine {
                 return;
             }
             // What waits for others of its key is not among the ready ones.
-            let oldest = self.ready.pop().or_else(|| self.groups.pop_oldest());
+            let oldest = if self.config.was_classic {
+                self.ready.pop_behind_front()
+            } else {
+                self.ready.pop()
+            };
+            let oldest = oldest.or_else(|| self.groups.pop_oldest());
             let Some(message) = oldest else {
                 return;
             };

@@ -109,6 +109,17 @@ impl Ready {
         popped.inspect(|message| self.count_out(message))
     }
 
+    /// The messages and bytes that came back to a quorum queue.
+    pub(super) fn front_volume(&self) -> (u64, u64) {
+        self.front.volume()
+    }
+
+    /// As [`Self::pop`], but passes over those.
+    pub(super) fn pop_behind_front(&mut self) -> Option<Message> {
+        let popped = self.lanes.iter_mut().find_map(Lane::pop);
+        popped.inspect(|message| self.count_out(message))
+    }
+
     /// Takes a message out that was pushed and not taken since. Whether it was there.
     pub(super) fn withdraw(&mut self, position: u64) -> bool {
         let mut lanes = self.lanes.iter_mut();

@@ -33,6 +33,7 @@ fn vhost(text: &str) -> Arc<Vhost> {
                     arguments: Arc::default(),
                     overrides: None,
                     moving_to: None,
+                    converting_to: None,
                     move_attempt: 0,
                 };
                 vhost.queues.insert((*name).into(), Arc::new(queue));

@@ -13,8 +13,8 @@ use model::BrokerId;
 use tokio::sync::oneshot;
 
 use super::hosted::Hosted;
-use super::hosted::arriving::Arriving;
-pub(crate) use super::hosted::leaving::Progress;
+use super::hosted::arriving::{Arriving, check_room};
+pub(crate) use super::hosted::leaving::{Frozen, Progress};
 use super::{Driver, Input};
 use crate::host;
 use crate::links::Links;
@@ -53,6 +53,40 @@ impl<'a> OnDriver<'a> {
     /// See [`Hosted::state`].
     pub(crate) async fn state(&self) -> Result<Bytes, MoveError> {
         self.at_home(|queue| Ok(queue.state())).await
+    }
+
+    /// See [`Hosted::pause`].
+    pub(crate) async fn pause(&self) -> Result<(), MoveError> {
+        self.at_home(|queue| {
+            queue.pause();
+            Ok(())
+        })
+        .await
+    }
+
+    pub(crate) async fn is_draining(&self) -> Result<bool, MoveError> {
+        self.at_home(|queue| Ok(queue.is_draining())).await
+    }
+
+    /// Has no effect on a frozen queue.
+    pub(crate) async fn end_pause(&self) -> Result<(), MoveError> {
+        self.step(|driver, queue| {
+            let hosted = driver.queues.get_mut(&queue.id).ok_or(MoveError::Ended)?;
+            hosted.end_pause(&driver.context, &mut driver.outbox);
+            driver.touched.insert(queue.id);
+            Ok(())
+        })
+        .await
+    }
+
+    /// Whether this broker's disk has room for a second copy of so many bytes.
+    pub(crate) async fn check_room(&self, bytes: u64) -> Result<(), MoveError> {
+        self.step(move |driver, _| check_room(bytes, &driver.context))
+            .await
+    }
+
+    pub(crate) async fn frozen(&self) -> Result<Frozen, MoveError> {
+        self.at_home(|queue| Ok(queue.frozen())).await
     }
 
     /// See [`Hosted::check_undisturbed`].

@@ -31,6 +31,7 @@ fn dead(message: &Message, queue: &str, reason: Reason) -> Dead {
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     Dead {

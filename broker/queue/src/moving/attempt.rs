@@ -1,5 +1,7 @@
 //! One attempt to move a queue, as its home carries it out.
 
+mod conversion;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,6 +35,9 @@ const REPORT_EVERY: Duration = Duration::from_secs(300);
 /// The pause after the first failure. It doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_millis(250);
 const RETRY_MAX: Duration = Duration::from_secs(30);
+/// A conversion's copy may have caused a disk alarm, which blocks all publishers. Its count of failures then jumps to [`ALARMED`].
+const RETRY_AFTER_ALARM: Duration = Duration::from_secs(3_600);
+const ALARMED: u32 = 1 << 30;
 
 /// Runs until the metadata show that the attempt has ended.
 pub(super) async fn run(links: Arc<Links>, queue: Arc<Queue>) {
@@ -70,20 +75,40 @@ impl Attempt<'_> {
         let failures = moves.failures.lock().get(&queue.id).copied();
         if let Some(failures) = failures {
             let pause = RETRY_MIN.saturating_mul(2_u32.saturating_pow(failures - 1));
-            sleep(pause.min(RETRY_MAX)).await;
+            let longest = if failures >= ALARMED {
+                RETRY_AFTER_ALARM
+            } else {
+                RETRY_MAX
+            };
+            sleep(pause.min(longest)).await;
         }
         let _turn = moves.copies.acquire().await;
         let copied = async {
+            if let Some(shard) = queue.converting_to {
+                return self.convert(shard).await;
+            }
             self.copy().await?;
             self.hand_over().await
         };
         let copied = copied.await;
         if let Err(error) = &copied {
-            tracing::warn!(
-                vhost = %queue.vhost, queue = %queue.name, to = %self.target, %error,
-                "a queue could not be moved; it stays in service and the move is tried again"
-            );
-            *moves.failures.lock().entry(queue.id).or_default() += 1;
+            if queue.converting_to.is_some() {
+                tracing::warn!(
+                    vhost = %queue.vhost, queue = %queue.name, %error,
+                    "a queue could not be converted; it stays in service and the conversion is tried again"
+                );
+            } else {
+                tracing::warn!(
+                    vhost = %queue.vhost, queue = %queue.name, to = %self.target, %error,
+                    "a queue could not be moved; it stays in service and the move is tried again"
+                );
+            }
+            let mut failures = moves.failures.lock();
+            let failures = failures.entry(queue.id).or_default();
+            *failures += 1;
+            if matches!(error, MoveError::DiskAlarm) {
+                *failures = ALARMED.max(*failures);
+            }
         }
         // Until the metadata have decided, the queue stays frozen: an unanswered switch may still be carried out.
         let end = moving::end_command(queue, copied.is_ok());
@@ -99,10 +124,7 @@ impl Attempt<'_> {
         let (mut caught_up_at, mut reported_at) = (None, now());
         loop {
             self.await_turn(pause).await?;
-            let share = usize::try_from(pace::limit(self.links) / PARTS_PER_SECOND);
-            let bytes = share.unwrap_or(PART_BYTES_MAX);
-            let bytes = bytes.clamp(PART_BYTES_MIN, PART_BYTES_MAX);
-            let (part, progress) = self.home.read(bytes).await?;
+            let (part, progress) = self.home.read(self.part_bytes()).await?;
             let syncs = progress != Progress::Behind;
             pause = self.send(Piece::Messages { part, syncs }).await?;
             match progress {
@@ -123,6 +145,12 @@ impl Attempt<'_> {
                 Progress::Behind => {}
             }
         }
+    }
+
+    fn part_bytes(&self) -> usize {
+        let share = usize::try_from(pace::limit(self.links) / PARTS_PER_SECOND);
+        let bytes = share.unwrap_or(PART_BYTES_MAX);
+        bytes.clamp(PART_BYTES_MIN, PART_BYTES_MAX)
     }
 
     /// Stops the queue and gives the target the rest. Clients wait meanwhile, so the limit delays only later copies.

@@ -67,6 +67,12 @@ impl Routes {
         (host, self.version.load(Ordering::Acquire))
     }
 
+    /// False until a queue has begun a hand-over or has moved.
+    #[inline]
+    pub(crate) fn has_any(&self) -> bool {
+        self.version.load(Ordering::Acquire) != 0
+    }
+
     pub(super) fn knows(&self, queue: QueueId) -> bool {
         self.table.read().homes.contains_key(&queue)
     }
@@ -109,6 +115,9 @@ impl Routes {
         let mut parts: Vec<(_, Vec<Request>)> = Vec::new();
         for mut request in batch.requests {
             let way = way(&request);
+            if matches!(way, (Host::Shard(_), _)) && request.op.names_deliveries() {
+                continue;
+            }
             if let Op::Publish { copies, .. } = &mut request.op
                 && way != (host, None)
             {
@@ -138,7 +147,7 @@ impl Routes {
     /// Closes the gate for the attempt of `queue`. False if that attempt has ended.
     pub(super) fn close(&self, links: &Links, queue: &Arc<Queue>) -> bool {
         let mut table = self.table.write();
-        let afterwards = self.refresh(&mut table, links, queue);
+        let afterwards = self.refresh(&mut table, links, queue, None);
         // Under the lock, so that the attempt's end either is seen here or finds the gate.
         let is_current = is_under_way(&links.image(), queue);
         if is_current {
@@ -177,12 +186,27 @@ impl Routes {
 
     /// Follows a queue that was as `before` to where it is now.
     pub(super) fn update(&self, links: &Links, before: &Queue) {
-        let afterwards = self.refresh(&mut self.table.write(), links, before);
+        let resumes = links.converted(before).map(|converted| {
+            let sessions = links.sessions().into_iter();
+            Vec::from_iter(sessions.filter_map(|session| session.follow_conversion(&converted)))
+        });
+        let afterwards = self.refresh(&mut self.table.write(), links, before, resumes);
         afterwards.carry_out(links, before.id);
     }
 
-    fn refresh(&self, table: &mut Table, links: &Links, before: &Queue) -> Afterwards {
+    /// `resumes` attach this broker's consumers of a converted queue. No request goes to the shard before them.
+    fn refresh(
+        &self,
+        table: &mut Table,
+        links: &Links,
+        before: &Queue,
+        resumes: Option<Vec<Batch>>,
+    ) -> Afterwards {
         let image = links.image();
+        // The update for that change of the image is still to come.
+        if resumes.is_none() && current(&image, before).is_some_and(|now| now.was_classic()) {
+            return Afterwards::default();
+        }
         let gate = table.gates.get(&before.id);
         if gate.is_some_and(|gate| is_under_way(&image, &gate.queue)) {
             return Afterwards::default();
@@ -193,7 +217,23 @@ impl Routes {
         table.homes.extend(now.map(|home| (before.id, home)));
         self.version.fetch_add(1, Ordering::AcqRel);
         let home = now.unwrap_or(former);
-        let Some(gate) = table.gates.remove(&before.id) else {
+        let gate = table.gates.remove(&before.id);
+        if let Host::Shard(_) = home {
+            let held = gate.into_iter().flat_map(|gate| gate.held.into_inner());
+            let held = held.filter_map(|mut batch| {
+                let requests = &mut batch.requests;
+                requests.retain(|request| !request.op.names_deliveries());
+                (!requests.is_empty()).then_some(batch)
+            });
+            let batches = resumes.into_iter().flatten().chain(held);
+            return Afterwards {
+                refused: batches
+                    .filter_map(|one| links.dispatch(home, one))
+                    .collect(),
+                ..Afterwards::default()
+            };
+        }
+        let Some(gate) = gate else {
             return Afterwards {
                 resumes_at: (home != former).then_some(home),
                 ..Afterwards::default()

@@ -53,7 +53,7 @@ async fn find(links: &Links, subject: &Subject) -> Option<Arc<Queue>> {
     let vhost = image.vhosts.get(subject.vhost.as_str())?;
     let queue = vhost.queues.get(subject.name.as_str())?;
     let is_meant = (queue.id, queue.move_attempt) == (subject.id, subject.attempt);
-    (is_meant && queue.moving_to.is_some()).then(|| queue.clone())
+    (is_meant && queue.is_leaving()).then(|| queue.clone())
 }
 
 async fn await_end(links: &Links, queue: &Queue) -> Result<(), MoveError> {

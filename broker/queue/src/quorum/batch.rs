@@ -77,6 +77,10 @@ impl Shard {
             host::missing(session, &op, deleted, answers);
             return;
         };
+        if hosted.stage.is_some() {
+            self.open_arrived(id, now_ms);
+            return self.request(session, id, op, now_ms, answers);
+        }
         let mut effects = Vec::new();
         match op {
             Op::Publish {

@@ -6,6 +6,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use machine::value::Table;
 use model::BrokerId;
 
+use super::arriving::Arrive;
 use super::parking::{self, Resolve};
 use super::retention::Recall;
 use super::source::{self, Feed, Source};
@@ -99,6 +100,8 @@ pub(crate) enum Command {
     Digest,
     /// Of level 9.
     Ledger(Call),
+    /// Of level 10.
+    Arrive(Arrive),
 }
 
 const BATCH: u8 = 1;
@@ -116,6 +119,7 @@ const RESOLVE: u8 = 12;
 const DIGEST: u8 = 13;
 const RECALL: u8 = 14;
 const LEDGER: u8 = 15;
+const ARRIVE: u8 = 16;
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
@@ -142,6 +146,10 @@ impl Command {
             Self::Ledger(call) => {
                 out.put_u8(LEDGER);
                 call.put(&mut out);
+            }
+            Self::Arrive(arrive) => {
+                out.put_u8(ARRIVE);
+                arrive.put(&mut out);
             }
             Self::Tick => out.put_u8(TICK),
             Self::Gone { broker } => {
@@ -213,6 +221,7 @@ impl Command {
             DIGEST => Self::Digest,
             TICK => Self::Tick,
             LEDGER => Self::Ledger(Call::parse(&mut input)?),
+            ARRIVE => Self::Arrive(Arrive::parse(&mut input)?),
             GONE => {
                 let key = input.get(..4).and_then(|four| four.try_into().ok());
                 let broker = i32::from_be_bytes(key.ok_or(Malformed)?);

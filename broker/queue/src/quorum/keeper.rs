@@ -19,6 +19,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use super::LEVEL_4;
+use super::arriving::{Arrive, Stage, Step};
 use super::command::Command;
 use super::resends::Resends;
 use super::source::Fed;
@@ -338,8 +339,8 @@ pub(super) fn changes(
     let indexes = image.indexes();
     let mut known = outlook.known.lock();
     for id in ids {
-        let wanted = indexes.queues.get(id);
-        let wanted = wanted.filter(|queue| queue.kind == QueueKind::Quorum { shard });
+        let named = indexes.queues.get(id);
+        let wanted = named.filter(|queue| queue.kind == QueueKind::Quorum { shard });
         match (wanted, known.declared.get(&id)) {
             (None, None) => {}
             (Some(queue), None) => commands.push(declare(queue, image, policies)),
@@ -353,6 +354,22 @@ pub(super) fn changes(
                         arguments,
                     });
                 }
+            }
+            (None, Some(declared)) if named.is_some() || is_arriving(declared) => {
+                // The image may be behind the switch of a conversion, so only the end of its attempt drops a copy.
+                let attempt = Stage::of(&declared.arguments).map(|stage| stage.attempt);
+                let has_ended = |attempt: &u64| {
+                    image.index >= *attempt && named.is_none_or(|now| now.move_attempt != *attempt)
+                };
+                commands.extend(attempt.filter(has_ended).map(|attempt| {
+                    Command::Arrive(Arrive {
+                        queue: id,
+                        attempt,
+                        step: Step::Discard,
+                        bodies: Vec::new(),
+                    })
+                }));
+                known.unseen.insert(id);
             }
             (None, Some(_)) if image.has_declared(id) => {
                 commands.push(Command::Remove { queue: id })
@@ -371,6 +388,10 @@ pub(super) fn changes(
         _ => 2,
     });
     commands
+}
+
+fn is_arriving(declared: &Queue) -> bool {
+    Stage::of(&declared.arguments).is_some()
 }
 
 fn has_terms(command: &Command) -> bool {

@@ -6,6 +6,7 @@ use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::{Config, InvalidArgument, Kind, Machine};
 use machine::value::Table;
 
+use super::arriving::Stage;
 use super::{Hosted, LEVEL_4, Shard};
 use crate::dead_letter::Tally;
 use crate::metrics::Labels;
@@ -41,10 +42,12 @@ impl Shard {
             arguments: arguments.into(),
             overrides: None,
             moving_to: None,
+            converting_to: None,
             move_attempt: 0,
         });
         let hosted = Hosted {
             labels: Labels::of(&queue),
+            stage: Stage::of(&queue.arguments),
             queue,
             machine: Machine::new(config, now_ms),
             letters: Tally::default(),
@@ -74,11 +77,15 @@ impl Shard {
             return;
         };
         if let Some(arguments) = arguments {
+            hosted.stage = Stage::of(&arguments);
             hosted.queue = Arc::new(Queue {
                 arguments: arguments.into(),
                 ..Queue::clone(&hosted.queue)
             });
             self.outlook.declared(&hosted.queue);
+        }
+        if hosted.stage.is_some() {
+            return;
         }
         let mut effects = Vec::new();
         let (config, unfit) = config(self.state.level, &hosted.queue.arguments);
@@ -136,7 +143,7 @@ impl Shard {
             .queues
             .iter()
             .filter(|(_, hosted)| {
-                let deadline = hosted.machine.next_deadline_ms();
+                let deadline = hosted.next_deadline_ms();
                 deadline.is_some_and(|deadline| deadline <= now_ms)
             })
             .map(|(id, _)| *id)

@@ -479,6 +479,7 @@ fn parse_queue(shard: ShardId, input: &mut Bytes) -> Result<Queue, Malformed> {
         arguments: serde_json::from_slice(&arguments).map_err(|_| Malformed)?,
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     })
 }
@@ -488,6 +489,7 @@ fn host(state: &mut State, queue: Queue, machine: &Bytes) -> Result<(), Malforme
     let machine = Machine::decode(config, &mut &machine[..]).map_err(|_| Malformed)?;
     let hosted = Hosted {
         labels: Labels::of(&queue),
+        stage: super::arriving::Stage::of(&queue.arguments),
         queue: Arc::new(queue),
         machine,
         letters: Tally::default(),

@@ -108,6 +108,8 @@ impl StoppedShard {
 
     pub fn queues(&self) -> Vec<Arc<Queue>> {
         let queues = self.shard.state.queues.values();
+        // The classic queue still has the messages of an unfinished conversion.
+        let queues = queues.filter(|hosted| hosted.stage.is_none_or(|stage| stage.is_complete));
         queues.map(|hosted| hosted.queue.clone()).collect()
     }
 

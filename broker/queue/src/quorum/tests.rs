@@ -589,6 +589,7 @@ fn queue(id: u64) -> Arc<Queue> {
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     })
 }

@@ -256,10 +256,11 @@ impl Home {
         self.image = image.clone();
     }
 
-    /// A durable queue may have moved away. That does not make it a deleted one.
+    /// A durable queue may have moved away, or into a shard. That does not make it a deleted one.
     fn queue(&self, id: QueueId) -> Option<&Arc<Queue>> {
         self.indexes.queues.get(id).filter(|queue| {
             matches!(queue.kind, QueueKind::Classic { home } if home == self.id || queue.durable)
+                || queue.was_classic()
         })
     }
 

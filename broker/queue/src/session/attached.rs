@@ -9,7 +9,11 @@ use model::BrokerId;
 
 use super::ChannelId;
 use crate::Config;
-use crate::protocol::{Op, Resume};
+use crate::protocol::{Delivered, Op, Resume};
+
+/// Set in the receipts of a consumer whose queue was converted, for the deliveries since then. The front may still have
+/// receipts of the classic queue, whose positions mean other messages in the shard.
+const CONVERTED_MARK: u64 = 1 << 63;
 
 pub(super) struct Attached {
     pub(super) channel: ChannelId,
@@ -28,6 +32,8 @@ pub(super) struct Attached {
     /// Its host has heard of it. Of a shard it is known when: what has not come there yet is not to be resumed,
     /// since it would be attached after that, perhaps for nobody.
     is_known: bool,
+    /// It has consumed from the classic queue that its queue was before.
+    is_converted: bool,
 }
 
 /// Deliveries that are written, of which their host does not know that.
@@ -65,6 +71,7 @@ impl Attached {
         let moves = matches!(queue.kind, QueueKind::Quorum { .. });
         Self {
             is_known: !moves,
+            is_converted: false,
             channel,
             queue,
             resume,
@@ -78,6 +85,34 @@ impl Attached {
             } else {
                 Host::Whoever
             },
+        }
+    }
+
+    /// The quorum queue has taken back what this consumer held. Returns the resume that attaches it there.
+    pub(super) fn convert(&mut self, queue: Arc<Queue>) -> Op {
+        (self.queue, self.is_converted) = (queue, true);
+        self.held = Ring::default();
+        self.settling.clear();
+        self.resume(true)
+    }
+
+    #[inline]
+    pub(super) fn mark(&self, deliveries: &mut [Delivered]) {
+        if self.is_converted {
+            for delivered in deliveries {
+                delivered.position |= CONVERTED_MARK;
+            }
+        }
+    }
+
+    /// Turns receipts into positions, and drops those from before a conversion.
+    #[inline]
+    pub(super) fn unmark(&self, receipts: &mut Vec<u64>) {
+        if self.is_converted {
+            receipts.retain_mut(|receipt| {
+                *receipt ^= CONVERTED_MARK;
+                *receipt & CONVERTED_MARK == 0
+            });
         }
     }
 

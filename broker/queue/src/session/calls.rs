@@ -250,7 +250,7 @@ impl Caller {
     /// [`Error`] when the queue cannot be asked.
     pub async fn declared(&self, queue: &Arc<Queue>) -> Result<Stats, Error> {
         let is_classic = matches!(queue.kind, QueueKind::Classic { .. });
-        if !is_classic || !self.links.is_at_level_4() {
+        if !(is_classic || queue.was_classic()) || !self.links.is_at_level_4() {
             return self.stats(queue).await;
         }
         self.told(queue, |call| Op::Declared { call }).await

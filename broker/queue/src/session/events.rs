@@ -75,7 +75,7 @@ impl Events {
     /// States that everything given so far is on the socket.
     pub fn written(&mut self) {
         let mut batches: Vec<(Host, Vec<Request>)> = Vec::new();
-        for (consumer, unwritten) in std::mem::take(&mut self.unwritten) {
+        for (consumer, mut unwritten) in std::mem::take(&mut self.unwritten) {
             let (queue, op) = if unwritten.positions.is_empty() {
                 let Some((queue, count)) = self.owed(consumer, &unwritten) else {
                     continue;
@@ -84,7 +84,7 @@ impl Events {
             } else {
                 let queue = self
                     .shared
-                    .settled(&self.links, consumer, &unwritten.positions);
+                    .settled(&self.links, consumer, &mut unwritten.positions);
                 let op = Op::Settle {
                     consumer,
                     positions: unwritten.positions,
@@ -94,6 +94,9 @@ impl Events {
             };
             let Some(queue) = queue else { continue };
             let host = self.links.host(&queue);
+            if host.has_outdated(&queue, &op) {
+                continue;
+            }
             let request = Request {
                 queue: queue.id,
                 op,

@@ -49,22 +49,24 @@ impl Shared {
         })
     }
 
-    /// Counts settlements out and forgets a cancelled consumer with its last one.
+    /// Counts settlements out and forgets a cancelled consumer with its last one. Leaves in `positions` those that the
+    /// queue is to be told, and returns the queue if there are any.
     pub(super) fn settled(
         &self,
         links: &Links,
         consumer: u32,
-        positions: &[u64],
+        positions: &mut Vec<u64>,
     ) -> Option<Arc<Queue>> {
         let mut consumers = self.consumers.lock();
         let attached = consumers.get_mut(&consumer)?;
         let is_remote = matches!(links.host(&attached.queue), Host::Broker(_));
+        attached.unmark(positions);
         attached.settle(positions, is_remote);
         let queue = attached.queue.clone();
         if attached.is_done(is_remote) {
             consumers.remove(&consumer);
         }
-        Some(queue)
+        (!positions.is_empty()).then_some(queue)
     }
 
     /// A consumer's last event, the first time; with it what its queue is told, see `Events::end`.
@@ -127,6 +129,25 @@ impl Shared {
         })
     }
 
+    /// Turns the consumers of a classic queue into those of the quorum queue that it has become. Returns their resumes.
+    pub(crate) fn follow_conversion(&self, queue: &Arc<Queue>) -> Option<Batch> {
+        let mut consumers = self.consumers.lock();
+        let is_old = |c: &&mut Attached| c.queue.id == queue.id && !c.queue.was_classic();
+        let resumes = consumers
+            .values_mut()
+            .filter(is_old)
+            .map(|attached| Request {
+                queue: queue.id,
+                op: attached.convert(queue.clone()),
+            });
+        let requests: Vec<Request> = resumes.collect();
+        (!requests.is_empty()).then(|| Batch {
+            session: self.key,
+            requests,
+            permit: self.inflight.take(0),
+        })
+    }
+
     /// Lets the consumers of a queue in a hand-over take deliveries from its next home.
     pub(crate) fn expect_another_host(&self, queue: QueueId) {
         let mut consumers = self.consumers.lock();
@@ -174,6 +195,7 @@ impl Shared {
                 let admitted = from.is_none_or(|from| attached.admits(from));
                 if admitted {
                     attached.hold(deliveries.iter().map(|d| d.position));
+                    attached.mark(deliveries);
                 }
                 admitted
             }
@@ -194,10 +216,13 @@ impl Shared {
                     && let Some(getter) = self.mailbox.getter(*call)
                     && let Some(attached) = consumers.get_mut(&getter)
                 {
-                    if attached.is_taken_back(*call) {
+                    // A shard answers with its reply. So this is a late answer of the former home.
+                    let is_outdated = from.is_some() && attached.queue.was_classic();
+                    if is_outdated || attached.is_taken_back(*call) {
                         *reply = Reply::Unavailable;
                     } else {
                         attached.hold([delivered.position]);
+                        attached.mark(std::slice::from_mut(delivered));
                     }
                 }
                 true

@@ -40,9 +40,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let resources: usize = clusters.iter().map(Manifests::len).sum();
     // A wrong path in a pipeline is not to pass for right manifests.
     if resources == 0 {
-        bail!(
-            "{sources}: no Millrace resource is in there; their apiVersion is millrace.dev/v1"
-        );
+        bail!("{sources}: no Millrace resource is in there; their apiVersion is millrace.dev/v1");
     }
     let subject = if resources == 1 {
         "resource is"

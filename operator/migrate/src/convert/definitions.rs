@@ -256,7 +256,7 @@ impl Item<'_> {
             }
             ("policies", _) => {
                 let definition = fields::table(&self.value["definition"]).unwrap_or_default();
-                remainder::check_policy(all, &origin, "definition", &definition);
+                remainder::check_policy(all, &origin, "definition", &definition, false);
             }
             _ => {}
         }

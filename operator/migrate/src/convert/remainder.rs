@@ -17,10 +17,10 @@ const NAME_FIELDS: [&str; 5] = ["vhost", "name", "component", "user", "exchange"
 
 /// One object of a definitions file.
 pub(super) struct Definition {
-    origin: Origin,
-    cluster: Cluster,
-    list: &'static str,
-    value: Value,
+    pub(super) origin: Origin,
+    pub(super) cluster: Cluster,
+    pub(super) list: &'static str,
+    pub(super) value: Value,
     /// Why it gets no resource.
     reason: String,
 }
@@ -43,10 +43,16 @@ pub(super) fn add(
 }
 
 /// Remarks on the keys of a policy that import and have no effect, or do not import. `field` is the definition's.
-pub(super) fn check_policy(all: &mut Collected<'_>, origin: &Origin, field: &str, of: &Arguments) {
+pub(super) fn check_policy(
+    all: &mut Collected<'_>,
+    origin: &Origin,
+    field: &str,
+    of: &Arguments,
+    is_operators: bool,
+) {
     for key in of.keys() {
         let reason = match key.as_str() {
-            "ha-mode" => {
+            "ha-mode" if is_operators => {
                 "classic queues are not mirrored here; give the queues that it matches the type Quorum"
             }
             "federation-upstream" | "federation-upstream-set" => super::foreign::NO_SHOVELS,

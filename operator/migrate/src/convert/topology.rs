@@ -224,8 +224,14 @@ pub(super) fn policy(all: &mut Collected<'_>, resource: &Resource) -> Result<(),
     let spec: Policy = resource.spec(all)?;
     let cluster = envelope(all, resource, &spec.rabbitmq_cluster_reference)?.cluster;
     let origin = resource.origin.clone();
-    remainder::check_policy(all, &origin, "spec.definition", &spec.definition);
     let is_operators = resource.kind().1 == "OperatorPolicy";
+    remainder::check_policy(
+        all,
+        &origin,
+        "spec.definition",
+        &spec.definition,
+        is_operators,
+    );
     let default = if is_operators { "queues" } else { "all" };
     let mut policy = json!({
         "pattern": spec.pattern, "priority": spec.priority, "definition": spec.definition,

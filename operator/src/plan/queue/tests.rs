@@ -24,6 +24,7 @@ fn there(spec: &QueueSpec) -> admin::Queue {
         delayed: None,
         parked: None,
         held: None,
+        converting: false,
         consumers: None,
     }
 }
@@ -35,7 +36,7 @@ fn typed_fields_become_the_arguments_that_rabbitmq_names() {
         "deliveryLimit": 3, "maxLength": 10, "messageTtl": "2s", "arguments": { "x-overflow": "reject-publish" },
     }));
     let d = declaration(&s);
-    assert_eq!(d.kind, admin::QueueKind::Quorum);
+    assert_eq!(d.kind, QueueKind::Quorum);
     assert_eq!(
         serde_json::to_value(d.arguments).unwrap(),
         json!({
@@ -123,12 +124,12 @@ fn a_fixed_argument_is_refused_by_name_and_holds_back_no_limit() {
 #[test]
 fn a_queue_of_another_type_or_on_brokers_of_level_8_gets_no_override() {
     let wanted = queue(json!({ "maxLength": 5 }));
-    let classic = there(&queue(json!({ "type": "Classic" })));
+    let stream = there(&queue(json!({ "type": "Stream" })));
     let old = admin::Queue {
         online: None,
         ..there(&queue(json!({})))
     };
-    for (live, reason) in [(classic, "Conflict"), (old, "NeedsFeatureLevel")] {
+    for (live, reason) in [(stream, "Conflict"), (old, "NeedsFeatureLevel")] {
         let plan = alteration(&wanted, &live, &[]);
         assert_eq!((plan.overrides, plan.refusals[0].reason), (None, reason));
     }
@@ -147,6 +148,20 @@ fn a_stream_is_declared_as_one() {
     let s =
         spec(json!({ "clusterRef": { "name": "main" }, "type": "Stream", "arguments": arguments }));
     let declared = declaration(&s);
-    assert_eq!(declared.kind, admin::QueueKind::Stream);
+    assert_eq!(declared.kind, QueueKind::Stream);
     assert_eq!(json!(declared.arguments), arguments);
+}
+
+#[test]
+fn a_classic_queue_is_converted_before_it_gets_the_overrides_of_a_quorum_queue() {
+    let wanted = queue(json!({ "type": "Quorum", "deliveryLimit": 3 }));
+    let mut have = there(&queue(json!({ "type": "Classic" })));
+    let plan = alteration(&wanted, &have, &[]);
+    assert!(plan.converts && plan.refusals.is_empty() && plan.overrides.is_none());
+    have.kind = QueueKind::Quorum;
+    have.arguments
+        .insert(FORMER_TYPE.to_owned(), json!("classic"));
+    let plan = alteration(&wanted, &have, &[]);
+    assert!(!plan.converts && plan.refusals.is_empty());
+    assert_eq!(plan.changes, ["x-delivery-limit: none -> 3"]);
 }

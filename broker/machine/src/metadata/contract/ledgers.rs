@@ -230,6 +230,7 @@ fn new_queue(
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     queue.kind = match beside {

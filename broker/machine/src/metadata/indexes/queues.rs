@@ -16,6 +16,7 @@ pub struct Queues {
     by_id: OrdMap<u64, Arc<Queue>>,
     homes: Counts<BrokerId>,
     shards: Counts<ShardId>,
+    converting: Counts<ShardId>,
     /// The topic and the id of each stream.
     streams: OrdSet<(Uuid, u64)>,
     /// The owner and the id of each exclusive queue.
@@ -36,6 +37,11 @@ impl Queues {
     /// The number of quorum queues in `shard`.
     pub fn in_shard(&self, shard: ShardId) -> usize {
         self.shards.of(&shard)
+    }
+
+    /// The number of classic queues that are becoming quorum queues in `shard`.
+    pub fn converting_to(&self, shard: ShardId) -> usize {
+        self.converting.of(&shard)
     }
 
     /// The streams that show `topic`, by virtual host and name.
@@ -70,6 +76,9 @@ impl Queues {
             QueueKind::Quorum { shard } => self.shards.add(shard),
             QueueKind::Stream { topic, .. } => drop(self.streams.insert((topic.0, queue.id))),
         }
+        if let Some(shard) = queue.converting_to {
+            self.converting.add(shard);
+        }
         if let Some(owner) = queue.exclusive {
             self.exclusive.insert((owner, queue.id));
         }
@@ -82,6 +91,9 @@ impl Queues {
             QueueKind::Classic { home } => self.homes.remove(&home),
             QueueKind::Quorum { shard } => self.shards.remove(&shard),
             QueueKind::Stream { topic, .. } => drop(self.streams.remove(&(topic.0, queue.id))),
+        }
+        if let Some(shard) = queue.converting_to {
+            self.converting.remove(&shard);
         }
         if let Some(owner) = queue.exclusive {
             self.exclusive.remove(&(owner, queue.id));
@@ -97,13 +109,14 @@ impl Queues {
     }
 }
 
-/// A queue's id is never used again, and of its declaration only the overrides change.
+/// A queue's id is never used again, and of its declaration only the overrides and the type change.
 fn digest(queue: &Queue) -> u64 {
     if queue.exclusive.is_some() || queue.auto_delete {
         return 0;
     }
     let mut hasher = DefaultHasher::new();
     hasher.write_u64(queue.id);
+    hasher.write_u8(u8::from(queue.converting_to.is_some()) + 2 * u8::from(queue.was_classic()));
     if let Some(overrides) = &queue.overrides {
         hasher.write(format!("{overrides:?}").as_bytes());
     }

@@ -8,7 +8,7 @@ use crate::routing::{checks, delayed_message, filter};
 use crate::value::{Table, Value};
 
 /// Arguments that are compared; unknown ones never matter.
-const QUEUE_ARGUMENTS: [&str; 10] = [
+pub(super) const QUEUE_ARGUMENTS: [&str; 10] = [
     "x-expires",
     "x-message-ttl",
     "x-dead-letter-exchange",
@@ -79,6 +79,8 @@ pub fn queues(present: &Queue, asked: &Queue, quorum: bool) -> Result<(), Refusa
         present.auto_delete,
     )?;
     let (kind, of_kind): (_, &[&str]) = match present.kind {
+        _ if has_both_types(present) && quorum => ("quorum", &QUORUM_ARGUMENTS),
+        _ if has_both_types(present) => ("classic", &CLASSIC_ARGUMENTS),
         QueueKind::Classic { .. } => ("classic", &CLASSIC_ARGUMENTS),
         QueueKind::Quorum { .. } => ("quorum", &QUORUM_ARGUMENTS),
         QueueKind::Stream { .. } => ("stream", &STREAM_ARGUMENTS),
@@ -113,8 +115,16 @@ pub fn queue_type(present: &Queue, asked: &Table) -> Result<(), Refusal> {
         Some(Value::String(kind)) => kind.clone(),
         Some(other) => text_of(other),
     };
+    if has_both_types(present) && matches!(received.as_str(), "classic" | "quorum") {
+        return Ok(());
+    }
     let subject = format!("queue '{}' in vhost '{}'", present.name, present.vhost);
     same(&subject, "x-queue-type", received.as_str(), current)
+}
+
+/// From the start of its conversion on, clients may declare a queue as classic or as quorum.
+fn has_both_types(queue: &Queue) -> bool {
+    queue.converting_to.is_some() || queue.was_classic()
 }
 
 fn same<T: PartialEq + std::fmt::Display>(

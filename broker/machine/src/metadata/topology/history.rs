@@ -69,6 +69,7 @@ pub(super) fn begin(image: &mut Image, vhost: &str, exchange: &Arc<str>) -> Resu
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     if let Some(vhost) = image.vhosts.get_mut(vhost) {

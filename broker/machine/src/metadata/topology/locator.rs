@@ -96,7 +96,7 @@ fn group_size(queue: &Queue) -> Option<usize> {
 
 /// Chooses a shard by these rules, in order: it serves, it has `size` members or more, `leader` should lead it, and it has
 /// the fewest queues. The first quorum queue brings the shards into being.
-fn choose_shard(
+pub(super) fn choose_shard(
     image: &mut Image,
     size: usize,
     leader: Option<BrokerId>,
@@ -109,7 +109,7 @@ fn choose_shard(
     }
     let indexes = image.indexes();
     let chosen = image.shards.values().min_by_key(|shard| {
-        let queues = indexes.queues.in_shard(shard.id);
+        let queues = indexes.queues.in_shard(shard.id) + indexes.queues.converting_to(shard.id);
         let is_small = shard.members.len() < size;
         let is_down = image.observes_shards() && !shard.serves(image);
         (

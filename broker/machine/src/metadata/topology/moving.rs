@@ -11,13 +11,25 @@ use model::BrokerId;
 
 use super::super::command::{Command, Refusal, Reply};
 use super::super::image::{Image, Queue, QueueKind};
+use super::conversion;
 use super::deletion::find;
 
+impl Queue {
+    /// Whether the queue is being moved or converted.
+    pub fn is_leaving(&self) -> bool {
+        self.moving_to.is_some() || self.converting_to.is_some()
+    }
+}
+
 /// The home and the target of a move, if both are registered and not fenced. This does not change during an attempt.
+/// A conversion needs only the home, which counts as its target too.
 pub fn brokers(image: &Image, queue: &Queue) -> Option<(BrokerId, BrokerId)> {
-    let (QueueKind::Classic { home }, Some(to)) = (queue.kind, queue.moving_to) else {
+    let QueueKind::Classic { home } = queue.kind else {
         return None;
     };
+    let to = queue
+        .moving_to
+        .or_else(|| queue.converting_to.map(|_| home))?;
     let is_up = |id| image.brokers.get(&id).is_some_and(|broker| !broker.fenced);
     (is_up(home) && is_up(to)).then_some((home, to))
 }
@@ -52,6 +64,11 @@ pub(super) fn request(
     if let Some(to) = to.filter(|to| !image.brokers.contains_key(to)) {
         return Err(Refusal::BrokerNotRegistered(to));
     }
+    if to.is_some() && queue.converting_to.is_some() {
+        return Err(Refusal::InUse(format!(
+            "queue '{name}' in vhost '{vhost}' is becoming a quorum queue; cancel that to move it"
+        )));
+    }
     if queue.moving_to != to {
         let queue = next_attempt(image, queue, to);
         super::replace_queue(image, queue);
@@ -66,13 +83,16 @@ pub(super) fn end(
     is_copied: bool,
 ) -> Result<Reply, Refusal> {
     let queue = find(image, vhost, name, id)?;
-    if queue.moving_to.is_none() || queue.move_attempt != attempt {
+    if !queue.is_leaving() || queue.move_attempt != attempt {
         return Err(Refusal::InUse(format!(
             "attempt {attempt} to move queue '{name}' in vhost '{vhost}' has ended already"
         )));
     }
-    let queue = match brokers(image, queue) {
-        Some((_, to)) if is_copied => Queue {
+    let queue = match (brokers(image, queue), queue.converting_to) {
+        (Some(_), Some(shard)) if is_copied && conversion::check(image, queue).is_ok() => {
+            conversion::converted(queue, shard)
+        }
+        (Some((_, to)), None) if is_copied => Queue {
             kind: QueueKind::Classic { home: to },
             ..next_attempt(image, queue, None)
         },
@@ -97,7 +117,7 @@ pub(in crate::metadata) fn changed_broker(command: &Command) -> Option<BrokerId>
 pub(in crate::metadata) fn broker_changed(image: &mut Image, broker: BrokerId) {
     let takes_part = |queue: &&Arc<Queue>| {
         let is_home = queue.kind == QueueKind::Classic { home: broker };
-        queue.moving_to.is_some_and(|to| is_home || to == broker)
+        queue.is_leaving() && (is_home || queue.moving_to == Some(broker))
     };
     let queues = image.vhosts.values().flat_map(|v| v.queues.values());
     let changed = queues.filter(takes_part).map(|queue| {
@@ -110,9 +130,10 @@ pub(in crate::metadata) fn broker_changed(image: &mut Image, broker: BrokerId) {
 }
 
 fn next_attempt(image: &Image, queue: &Queue, to: Option<BrokerId>) -> Queue {
+    let goes_on = to.is_some() || queue.converting_to.is_some();
     Queue {
         moving_to: to,
-        move_attempt: to.map_or(0, |_| image.index),
+        move_attempt: if goes_on { image.index } else { 0 },
         ..queue.clone()
     }
 }

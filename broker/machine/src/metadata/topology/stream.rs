@@ -42,6 +42,7 @@ pub(super) fn declare(
         arguments: arguments.into(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     if let Some(present) = present {

@@ -162,7 +162,7 @@ impl Arriving {
 }
 
 /// A copy must not bring the disk near the limit at which publishers wait everywhere.
-fn check_room(bytes: u64, context: &Context) -> Result<(), MoveError> {
+pub(in crate::classic) fn check_room(bytes: u64, context: &Context) -> Result<(), MoveError> {
     let disk = Disk::holding(&context.dir);
     let disk = disk.map_err(commitlog::Error::io("measure the disk of", &context.dir));
     let free = disk.map_err(store::Error::from)?.free_bytes;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use machine::metadata::image::{Image, Queue};
+use machine::queue::{Machine, Reason};
 use model::BrokerId;
 
 use super::{Hosted, state};
@@ -34,6 +35,14 @@ pub(crate) enum Progress {
     /// Every message is copied, and some dead letters are not confirmed yet.
     AwaitsLetters,
     CaughtUp,
+}
+
+/// What a conversion needs of a frozen queue beside the bodies.
+pub(crate) struct Frozen {
+    pub(crate) machine: Machine,
+    pub(crate) letters: Vec<(u64, Reason)>,
+    /// Messages that had lost their bodies before the copy.
+    pub(crate) lost: u64,
 }
 
 impl Hosted {
@@ -90,6 +99,31 @@ impl Hosted {
     pub(in crate::classic) fn state(&self) -> Bytes {
         let letters = self.letters.iter().flat_map(|letters| letters.all());
         state::encode(self.store.marks(), letters.collect(), &self.machine)
+    }
+
+    /// See [`Machine::pause`]. The end of the attempt ends the pause too.
+    pub(in crate::classic) fn pause(&mut self) {
+        self.machine.pause(host::now_ms());
+    }
+
+    pub(in crate::classic) fn is_draining(&self) -> bool {
+        self.machine.is_draining()
+    }
+
+    pub(in crate::classic) fn end_pause(&mut self, context: &Context, outbox: &mut Outbox) {
+        if !self.is_frozen() {
+            self.machine.end_pause(host::now_ms(), &mut self.effects);
+            self.settle_effects(host::now_ms(), context, outbox);
+        }
+    }
+
+    pub(in crate::classic) fn frozen(&self) -> Frozen {
+        let letters = self.letters.iter().flat_map(|letters| letters.all());
+        Frozen {
+            machine: self.machine.clone(),
+            letters: letters.map(|died| (died.position, died.reason)).collect(),
+            lost: self.store.marks().lost,
+        }
     }
 
     /// Fails if a consumer has said something since the freeze: the target would never learn of it.
@@ -155,6 +189,7 @@ impl Hosted {
         self.queue = queue;
         if let Some(leaving) = self.leaving.take_if(|_| has_ended) {
             self.store.end_copy();
+            self.machine.end_pause(now_ms, &mut self.effects);
             if let Leaving::Frozen(deferred) = *leaving {
                 for (session, op) in deferred {
                     self.take(session, op, now_ms, context, outbox);

@@ -52,6 +52,7 @@ fn queue() -> Arc<Queue> {
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     })
 }

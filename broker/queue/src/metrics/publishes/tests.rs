@@ -15,6 +15,7 @@ fn to(ids: std::ops::Range<u64>) -> Routed {
         arguments: Arc::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     Routed {

@@ -25,7 +25,7 @@ fn topology_becomes_retaining_resources_and_the_rest_is_passed_on() {
     })]);
     assert_eq!(
         each(&output, "/spec/type"),
-        json!(["Quorum", "Classic", "Fanout"])
+        json!(["Quorum", "Quorum", "Fanout"])
     );
     assert_eq!(
         each(&output, "/spec/deletionPolicy"),
@@ -46,9 +46,10 @@ fn topology_becomes_retaining_resources_and_the_rest_is_passed_on() {
             "in:1: left out: document: queue: unknown field",
             "in:1: note: global parameter 'internal_cluster_id': ",
             "in:1: left out: parameter 's' of vhost 'v': there are no shovels",
-            "in:1: left out: policy 'p' of vhost 'v': definition.ha-mode: classic queues are not mirrored",
             "in:1: note: queue 'amq.gen-1' of vhost 'v': ",
             "in:1: left out: exchange 'plugin' of vhost 'v': there is no exchange type 'x-lvc'",
+            "in:1: note: queue 'b' of vhost 'v': policy 'p' mirrors it",
+            "in:1: note: policy 'p' of vhost 'v': ha-mode: the policy mirrors no queue here",
             "in:1: note: vhost 'v': vhosts are not resources; it is in the definitions file",
             "in:1: note: user 'app': ",
             "in:1: note: policy 'p' of vhost 'v': ",
@@ -84,4 +85,34 @@ fn the_export_of_one_vhost_needs_its_name() {
 fn a_queue_without_a_name_is_malformed() {
     let text = refusal(&[json!({"queues": [{"vhost": "/", "name": ""}]})]);
     assert_eq!(text, "in:1: queue '' of vhost '/': the queue has no name");
+}
+
+#[test]
+fn a_mirrored_queue_becomes_a_quorum_queue_unless_it_would_lose_a_setting() {
+    let policy = |name: &str, priority: i32, definition| json!({"vhost": "/", "name": name, "pattern": name, "priority": priority, "definition": definition});
+    let queue = |name: &str, arguments| json!({"vhost": "/", "name": name, "durable": true, "arguments": arguments});
+    let (output, _) = with_definitions(&[json!({
+        "policies": [
+            policy("^(?!tmp)", 0, json!({"ha-mode": "all"})),
+            policy("^own", 1, json!({"max-length": 5})),
+            policy("^single", 1, json!({"ha-mode": "exactly", "ha-params": 1})),
+        ],
+        "queues": [
+            queue("lazy", json!({"x-queue-mode": "lazy"})),
+            queue("own", json!({})),
+            queue("ranked", json!({"x-max-priority": 3})),
+            queue("single", json!({})),
+            queue("tmp", json!({})),
+        ],
+    })]);
+    assert_eq!(
+        each(&output, "/spec/type"),
+        json!(["Quorum", "Classic", "Classic", "Classic", "Classic"])
+    );
+    assert_eq!(
+        each(&output, "/spec/arguments")[0],
+        json!({"x-former-type": "classic"})
+    );
+    let remarks = format!("{:?}", output.remarks);
+    assert!(remarks.contains("has no x-max-priority"), "{remarks}");
 }

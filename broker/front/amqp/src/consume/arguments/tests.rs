@@ -14,6 +14,7 @@ fn queue(kind: QueueKind) -> Queue {
         arguments: Default::default(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     }
 }

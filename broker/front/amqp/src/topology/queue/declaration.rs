@@ -161,7 +161,7 @@ async fn declare_pseudo(client: &Client, name: String) -> Result<Declared, Error
 async fn counts(hosts: &Caller, queue: &Arc<Queue>) -> Result<Stats, Error> {
     match queue.kind {
         QueueKind::Quorum { .. } | QueueKind::Stream { .. } => {
-            let stats = timeout(COUNTS_TIMEOUT, hosts.stats(queue)).await;
+            let stats = timeout(COUNTS_TIMEOUT, hosts.declared(queue)).await;
             Ok(stats.ok().and_then(Result::ok).unwrap_or_default())
         }
         QueueKind::Classic { .. } => {
@@ -205,6 +205,7 @@ async fn find_or_submit(
         arguments: arguments.into(),
         overrides: None,
         moving_to: None,
+        converting_to: None,
         move_attempt: 0,
     };
     // Even one that is there: who was given a name declares its queue passively, or a new one.

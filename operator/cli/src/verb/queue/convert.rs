@@ -1,0 +1,56 @@
+//! `millrace queue convert`.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use api::admin::{Queue, QueueKind};
+use api::client::Admin;
+
+use crate::output::{Format, Progress, done, list};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+#[derive(clap::Args)]
+pub(super) struct Convert {
+    name: String,
+    /// Return once the conversion has begun
+    #[arg(long)]
+    no_wait: bool,
+    /// Stop a conversion that is under way, and keep the classic queue
+    #[arg(long, conflicts_with = "no_wait")]
+    cancel: bool,
+}
+
+impl Convert {
+    pub(super) async fn run(self, admin: &Admin, format: Format, vhost: &str) -> Result<()> {
+        let name = &self.name;
+        let mut queue = admin.convert_queue(vhost, name, !self.cancel).await?;
+        if !self.cancel && !self.no_wait {
+            queue = converted(admin, queue).await?;
+        }
+        let state = match queue.kind {
+            _ if queue.converting => "is becoming a quorum queue",
+            QueueKind::Quorum => "is a quorum queue",
+            QueueKind::Classic | QueueKind::Stream => "keeps its type",
+        };
+        done(format, &queue, &format!("queue {name} {state}"))
+    }
+}
+
+async fn converted(admin: &Admin, mut queue: Queue) -> Result<Queue> {
+    let mut progress = Progress::new();
+    while queue.converting {
+        progress.update(&format!(
+            "converting; broker {} logs the cause of each failed attempt",
+            list(&queue.members)
+        ));
+        tokio::time::sleep(POLL_INTERVAL).await;
+        queue = admin.queue(&queue.vhost, &queue.name).await?;
+    }
+    ensure!(
+        queue.kind == QueueKind::Quorum,
+        "the conversion of queue '{}' was cancelled",
+        queue.name
+    );
+    Ok(queue)
+}
