@@ -141,6 +141,8 @@ pub const CERTIFICATES_HEALTHY: &str = "CertificatesHealthy";
         .message("security closes the plain listeners of this cluster: set security.keepPlainListeners to true while clients move, or to false to close them now").field_path(".security"),
     validation = Rule::new("has(self.security) || !has(oldSelf.security) || (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)")
         .message("removing security opens the cluster to everybody: set security.keepPlainListeners to true first").field_path(".security"),
+    validation = Rule::new("!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim")
+        .message("storage.reclaim cannot change while the cluster is stopped: start it first").field_path(".storage"),
     validation = Rule::new("has(self.security) || !has(self.listeners.external) || self.listeners.external.all(l, l.access == 'InsecurePlaintext')")
         .message("an external listener needs spec.security, unless it has access: InsecurePlaintext").field_path(".listeners"),
     validation = Rule::new("!has(self.listeners.external) || self.listeners.external.all(l, l.access != 'ClientCertificate') || (has(self.security) && has(self.security.clientCertificates))")

@@ -141,10 +141,11 @@ impl Brokers {
         args: &Args,
         clusters: Store<Parsed<BrokerCluster>>,
         topics: Store<Parsed<Topic>>,
+        has_new_crds: bool,
     ) -> Self {
         Self {
             desk,
-            upgrades: upgrade::Upgrades::new(args, clusters),
+            upgrades: upgrade::Upgrades::new(args, clusters, has_new_crds),
             namespace: args.lease_namespace.clone(),
             applied: apply::Applied::default(),
             topics,

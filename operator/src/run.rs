@@ -124,11 +124,22 @@ async fn work(client: Client, args: &Args, metrics: Metrics, kinds: Kinds, stop:
         reporter,
         metrics,
     };
+    let served = desk
+        .client
+        .list_api_group_resources("millrace.dev/v1")
+        .await;
+    let has_new_crds = !matches!(served, Err(kube::Error::Api(status)) if status.code == 404);
+    if !has_new_crds {
+        tracing::warn!(
+            "the CRDs are older than this operator, so clusters upgrade all at once, or with an upgrade window not at all; update the CRDs, then restart the operator"
+        );
+    }
     let brokers = cluster::Brokers::new(
         desk.clone(),
         args,
         clusters.store.clone(),
         resources.topics.store.clone(),
+        has_new_crds,
     );
     let controllers = async {
         // Without the stores everything would look gone.

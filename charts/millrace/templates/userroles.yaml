@@ -1,5 +1,5 @@
 {{- /* Who may view or edit a namespace may do the same with its resources of millrace.dev. */}}
-{{- if .Values.watchAllNamespaces }}
+{{- if or .Values.watchAllNamespaces .Values.watchNamespaces }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

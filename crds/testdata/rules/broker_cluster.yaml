@@ -121,5 +121,6 @@ cases:
   - { name: id of retained volumes, update: { clusterId: 0b1c5a3e-7d52-4c6f-9a10-3e8f6f1d2c44 } }
   - { name: id with a line break, create: { clusterId: "a\nnode.id=7" }, refused: does not match }
   - { name: stopped, update: { stopped: true } }
+  - { name: reclaim of a stopped cluster, create: { stopped: true }, update: { storage: { reclaim: Delete } }, refused: while the cluster is stopped }
   - { name: upgrade window, update: { update: { upgradeWindow: "Mon-Wed,Sat 22:00-04:00" } } }
   - { name: upgrade window with a zone, create: { update: { upgradeWindow: "02:00-04:00 CET" } }, refused: does not match }

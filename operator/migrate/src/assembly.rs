@@ -240,7 +240,7 @@ fn resource(draft: &Draft, name: &str) -> Value {
         spec["deletionPolicy"] = json!(policy);
     }
     json!({
-        "apiVersion": format!("{}/{}", crds::GROUP, crds::VERSION),
+        "apiVersion": format!("{}/{}", crds::GROUP, crds::STORED_VERSION),
         "kind": object.kind().name(),
         "metadata": mapping([
             ("name", name.into()),

@@ -1,5 +1,5 @@
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: Topic
 metadata:
   name: audit
@@ -10,7 +10,7 @@ spec:
   partitions: 1
   replicationFactor: 3
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: Topic
 metadata:
   name: orders
@@ -21,7 +21,7 @@ spec:
   partitions: 1
   replicationFactor: 3
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: Queue
 metadata:
   name: "no"
@@ -31,7 +31,7 @@ spec:
   deletionPolicy: Retain
   type: Quorum
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: Queue
 metadata:
   name: eu-no-d968d7ee86
@@ -43,7 +43,7 @@ spec:
   type: Quorum
   vhost: eu
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: Exchange
 metadata:
   name: shop
@@ -62,7 +62,7 @@ spec:
   deletionPolicy: Retain
   type: Topic
 ---
-apiVersion: millrace.dev/v1
+apiVersion: millrace.dev/v1alpha1
 kind: ConsumerGroup
 metadata:
   name: billing-3fe0f290b1

@@ -133,7 +133,8 @@ async fn scale(pass: &Pass<'_>, deployed: &Deployed, pods: i32) -> Result<(), Er
 /// Drops what was observed of the brokers, and every time from which a rebuild or an alert counts. The records of a
 /// restart, a scale-in and a rebuild stay, and the start goes on from them.
 fn rest(status: &mut BrokerClusterStatus, pods: usize) {
-    status.replicas = i32::try_from(pods).ok();
+    // A resource whose brokers have never started keeps no count. By that a restored `spec.recovery` is refused.
+    status.replicas = status.replicas.and_then(|_| i32::try_from(pods).ok());
     status.ready_replicas = Some(0);
     status.brokers.clear();
     status.pending_restart.clear();

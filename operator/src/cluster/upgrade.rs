@@ -31,6 +31,8 @@ pub(super) struct Upgrades {
     /// For clusters without their own.
     window: Option<Window>,
     clusters: Store<Parsed<BrokerCluster>>,
+    /// The CRDs of 0.2.0 have no `status.upgrade`. With them all clusters get the image at once, or with a window never.
+    takes_turns: bool,
     /// The uid of the cluster that got the turn last. The store shows its record only later.
     granted: Mutex<Option<String>>,
 }
@@ -53,8 +55,13 @@ struct World<'a> {
 }
 
 impl Upgrades {
-    pub(super) fn new(args: &Args, clusters: Store<Parsed<BrokerCluster>>) -> Self {
+    pub(super) fn new(
+        args: &Args,
+        clusters: Store<Parsed<BrokerCluster>>,
+        takes_turns: bool,
+    ) -> Self {
         Self {
+            takes_turns,
             image: args.broker_image.clone(),
             window: args.upgrade_window.clone(),
             clusters,
@@ -79,6 +86,13 @@ impl Upgrades {
         else {
             return self.image.clone();
         };
+        if !self.takes_turns {
+            return self
+                .window
+                .as_ref()
+                .map_or(&self.image, |_| deployed)
+                .clone();
+        }
         let window = object.spec.update.upgrade_window.as_ref();
         let world = World {
             wanted: &self.image,
@@ -156,11 +170,13 @@ fn holder(
 ) -> Option<String> {
     let has_turn = |cluster: &&BrokerCluster| {
         let record = cluster.status.as_ref().and_then(|s| s.upgrade.as_ref());
+        let roll = cluster.status.as_ref().and_then(|s| s.roll.as_ref());
         let is_granted = granted.is_some_and(|uid| cluster.metadata.uid.as_deref() == Some(uid));
         (is_granted || record.is_some_and(|record| record.blocks_others))
             && cluster.metadata.uid != asking.metadata.uid
             && cluster.metadata.deletion_timestamp.is_none()
             && cluster.spec.update.strategy == UpdateStrategy::Auto
+            && roll.is_none_or(|roll| roll.phase != RollPhase::Paused)
             && !cluster.is_stopped()
             && !is_paused(*cluster)
     };

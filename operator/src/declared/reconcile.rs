@@ -201,9 +201,14 @@ impl<K: Declared> Declarer<K> {
             );
             return Err(stall("NamespaceNotAllowed", message));
         }
+        // A paused cluster does not stop, whatever its spec says.
+        let is_down = |cluster: &BrokerCluster| {
+            let stop = cluster.status.as_ref().and_then(|s| s.stop.as_ref());
+            stop.is_some_and(|stop| stop.is_down())
+        };
         match self.desk.directory.admin(namespace, name) {
             Ok(brokers) => Ok((cluster, brokers)),
-            Err(_) if cluster.valid().is_some_and(BrokerCluster::is_stopped) => {
+            Err(_) if cluster.valid().is_some_and(is_down) => {
                 let reason = "ClusterStopped";
                 let message = format!("BrokerCluster {namespace}/{name} has spec.stopped");
                 Err(Box::new(Outcome {

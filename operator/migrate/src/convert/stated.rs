@@ -71,7 +71,7 @@ pub(super) fn text(
     spec: Value,
 ) -> Result<String, String> {
     let resource = json!({
-        "apiVersion": format!("{}/{}", crds::GROUP, crds::VERSION),
+        "apiVersion": format!("{}/{}", crds::GROUP, crds::STORED_VERSION),
         "kind": kind,
         "metadata": mapping([
             ("name", name.into()),
