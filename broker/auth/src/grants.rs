@@ -64,6 +64,7 @@ impl GrantSettings {
         if claims
             .get("_claim_names")
             .is_some_and(|names| names.get(claim).is_some())
+            || claims.contains_key("hasgroups")
         {
             return None;
         }

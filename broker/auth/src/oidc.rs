@@ -135,7 +135,10 @@ impl Client {
             ("refresh_token", refresh.expose()),
         ];
         let issued: Issued = self.post(&self.provider.token_endpoint, &form).await?;
-        let mut tokens = issued.tokens(now_s())?;
+        let mut tokens = issued.tokens(now_s()).map_err(|error| Error::Refused {
+            code: "invalid_token".to_owned(),
+            description: error.to_string(),
+        })?;
         tokens.refresh.get_or_insert_with(|| refresh.clone());
         Ok(tokens)
     }

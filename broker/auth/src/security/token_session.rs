@@ -65,6 +65,8 @@ impl Security {
         let Some(login) =
             login.filter(|login| *login.name == *session.user && opens_console(login))
         else {
+            // Without a quorum the next request finds the same, and tries again.
+            self.close_session(token).await.ok();
             return Ok(None);
         };
         let renewed = renewed.map(|tokens| seal.close(&tokens)).transpose()?;
@@ -87,7 +89,8 @@ impl Security {
         }
         match sign_on.renew(&tokens.bearer, refresh).await {
             Ok(renewed) => Ok((self.login_of(origin, &renewed).await, Some(renewed))),
-            Err(oidc::Error::Refused { .. }) => Ok((None, None)),
+            // After a rotation of the client's secret, the broker may still have the old one.
+            Err(oidc::Error::Refused { code, .. }) if code != "invalid_client" => Ok((None, None)),
             Err(outage) => Ok((
                 Some(self.login_of(origin, tokens).await.ok_or(outage)?),
                 None,

@@ -27,6 +27,8 @@ const PAGES_AT_ONCE: usize = 16;
 const FORMS_AT_ONCE: usize = 8;
 const FORM_BYTES_MAX: usize = 4 << 20;
 const FORM_TIMEOUT: Duration = Duration::from_secs(30);
+const LOGOUT_BYTES_MAX: usize = 1024;
+const FOREIGN_FORM: &str = "this form belongs to another login; load its page again";
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
     connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 /// Health checks expect 200 at `/`, so this is no redirect.
@@ -128,6 +130,18 @@ async fn admit(
     }
     let route =
         page::find(path).ok_or_else(|| Problem::not_found("the console has no such page"))?;
+    // A logout needs no identity provider.
+    if let Some(token) = browser
+        .token
+        .as_ref()
+        .filter(|_| is_post && path == "logout")
+    {
+        let given = read_form(body, LOGOUT_BYTES_MAX).await?;
+        if !token.has_form_token(given.text("token")) {
+            return Err(Problem::forbidden(FOREIGN_FORM));
+        }
+        return session::log_out(&console, &browser, token).await;
+    }
     let login = match &browser.token {
         Some(token) => security
             .resume_session(&browser.origin, token, &browser.sealed)
@@ -146,7 +160,7 @@ async fn admit(
         return Ok(redirect(&Link::to("login").with("next", back)));
     };
     let login = resumed.login;
-    if let Some(sealed) = resumed.renewed.filter(|_| path != "logout") {
+    if let Some(sealed) = resumed.renewed {
         *renewed = browser.sealed_cookies(&sealed);
     }
     browser.client.admit();
@@ -163,12 +177,7 @@ async fn admit(
                     resource: head.uri.path(),
                 },
             );
-            return Err(Problem::forbidden(
-                "this form belongs to another login; load its page again",
-            ));
-        }
-        if path == "logout" {
-            return session::log_out(&console, &browser, token).await;
+            return Err(Problem::forbidden(FOREIGN_FORM));
         }
         form = Some(given);
     } else if let Some(merged) = query.merged() {
