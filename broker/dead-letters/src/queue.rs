@@ -263,6 +263,13 @@ impl DeadLetters {
         ) = (self.queue(&job.store)?, job.shown.clone());
         let moves_to = self.check_action(&job.store, &spec.action, &spec.filter)?;
         let is_whole_move = moves_to.is_some() && spec.filter == LetterFilter::default();
+        // Neither an id nor the time of a death tells the chosen messages from equal or later ones.
+        if is_resumed && (!spec.filter.ids.is_empty() || (moves_to.is_some() && !is_whole_move)) {
+            return Err(Error::Invalid(
+                "the job was interrupted; list the messages that are left, and start it again"
+                    .to_owned(),
+            ));
+        }
         let mut filter = spec.filter;
         // The stored progress may be behind, so the count alone would reach letters that came after the job.
         if is_resumed && !is_whole_move {

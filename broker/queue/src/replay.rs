@@ -126,7 +126,7 @@ impl Queues {
         kept.extend(replaying.ahead.drain(..).map(|delivery| delivery.receipt));
         // In their order, and without a word about them.
         kept.sort_unstable_by_key(|receipt| receipt.position);
-        replaying.session.settle(kept, Outcome::Requeue);
+        replaying.session.give_back(queue, kept);
         replaying.session.flush();
         ended.map(|()| replaying.report)
     }

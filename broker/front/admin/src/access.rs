@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use broker_auth::topics::{self, DEFAULT_VHOST};
 use broker_config::effective::with_layers;
-use machine::access::acl::{ANY_USER, Acl, Operation, ResourceType, WILDCARD};
+use machine::access::acl::{ANY_USER, Acl, Operation, Range, ResourceType, WILDCARD};
 use machine::access::{Action, Rights};
 use machine::metadata::image::{ConfigResource, Image};
 use machine::metadata::security::principal_of;
@@ -134,7 +134,7 @@ fn judge(principal: &str, own: &[&Acl], of_all: &[&Acl]) -> AccessRight {
             .filter(move |acl| acl.is_deny == is_deny)
             .map(|acl| &*acl.host)
     };
-    let is_open = |host: &str| hosts(true).all(|denied| denied != WILDCARD && denied != host);
+    let is_open = |host: &str| !hosts(true).any(|denied| covers(denied, host));
     let verdict = if !hosts(false).any(is_open) {
         AccessVerdict::Denied
     } else if hosts(true).next().is_none() && hosts(false).any(|host| host == WILDCARD) {
@@ -156,6 +156,18 @@ fn judge(principal: &str, own: &[&Acl], of_all: &[&Acl]) -> AccessRight {
         verdict,
         reasons,
     }
+}
+
+/// Each is a wildcard, an address or a range.
+fn covers(denied: &str, allowed: &str) -> bool {
+    let length = |range: &str| range.split_once('/')?.1.parse::<u32>().ok();
+    let address = allowed.split('/').next().and_then(|text| text.parse().ok());
+    let is_within = Range::parse(denied)
+        .zip(address)
+        .is_some_and(|(range, address)| {
+            range.contains(address) && length(allowed).is_none_or(|own| Some(own) >= length(denied))
+        });
+    denied == WILDCARD || denied == allowed || is_within
 }
 
 /// Such as `deny User:* Read on the prefix shop. from 10.0.0.0/8`.
@@ -209,6 +221,9 @@ fn by_permissions(
         "a user of the users file needs no permission, and the scopes of a token can grant one"
             .to_owned(),
     ];
+    if asked.kind == AccessKind::Queue && action == Action::Write {
+        notes.push("this right only lets a user bind the queue; publishing needs write on amq.default or on a bound exchange".to_owned());
+    }
     let queue = vhost
         .queues
         .get(asked.name.as_str())

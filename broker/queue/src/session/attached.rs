@@ -96,6 +96,13 @@ impl Attached {
         self.resume(true)
     }
 
+    /// Returns the resume that ends this consumer, and makes its queue take back what it holds.
+    pub(super) fn give_back(&mut self) -> Op {
+        self.held = Ring::default();
+        self.resume.holding = true;
+        self.resume(false)
+    }
+
     #[inline]
     pub(super) fn mark(&self, deliveries: &mut [Delivered]) {
         if self.is_converted {

@@ -4,6 +4,8 @@
 //! The client's broker decides, and the shard's log records the outcome. So the members of a shard stay equal when
 //! their settings differ, and when they learn of a policy at different times.
 
+use std::collections::BTreeSet;
+
 use machine::metadata::image::{Queue, QueueKind};
 use machine::queue::NACK_COUNTS;
 use machine::value::Value;
@@ -25,6 +27,26 @@ impl Session {
                 Outcome::Requeue
             }
         });
+    }
+
+    /// Ends the consumers of these deliveries. A quorum queue gets them back as if they had never arrived: in their order,
+    /// ahead of the rest, and without a count or a retry delay.
+    pub(crate) fn give_back(&mut self, queue: &Queue, receipts: Vec<Receipt>) {
+        if !matches!(queue.kind, QueueKind::Quorum { .. }) {
+            return self.settle(receipts, Outcome::Requeue);
+        }
+        let consumers: BTreeSet<_> = receipts.iter().map(|one| one.consumer.0).collect();
+        for consumer in consumers {
+            let ended = self
+                .shared
+                .consumers
+                .lock()
+                .get_mut(&consumer)
+                .map(|attached| (attached.queue.clone(), attached.give_back()));
+            if let Some((queue, op)) = ended {
+                self.gather(&queue, op);
+            }
+        }
     }
 
     fn counts_requeues(&self, queue: &Queue) -> bool {

@@ -139,7 +139,8 @@ impl Encoder<'_> {
     }
 
     fn symbol(&mut self, symbols: &[String], given: &str) -> Result<(), Mismatch> {
-        self.steps.spend(symbols.len() / BYTES_PER_STEP)?;
+        let bytes: usize = symbols.iter().map(String::len).sum();
+        self.steps.spend(bytes / BYTES_PER_STEP)?;
         let index = symbols.iter().position(|symbol| symbol == given);
         self.count(
             index.ok_or_else(|| {
@@ -149,7 +150,7 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    /// Takes the first branch that fits. Avro's own JSON encoding, such as `{"long": 1}`, names the branch.
+    /// Takes the first branch that fits, and last those that round numbers. Avro's own JSON encoding, such as `{"long": 1}`, names the branch.
     fn union(&mut self, branches: &[Id], json: &str, place: Place) -> Result<(), Mismatch> {
         let (schema, start) = (self.schema, self.out.len());
         let wrapper = serde_json::from_str::<Members<'_>>(json)
@@ -163,10 +164,16 @@ impl Encoder<'_> {
                 let (index, id) = all.find(|(_, id)| schema.node(**id).label() == label)?;
                 Some((index, *id, value.get()))
             });
-        let plain = branches
-            .iter()
-            .enumerate()
-            .map(|(index, id)| (index, *id, json));
+        let rounding = |id: Id| match schema.node(id).kind {
+            Kind::Primitive(Primitive::Float) => 2,
+            Kind::Primitive(Primitive::Double) => 1,
+            _ => 0,
+        };
+        let plain = (0..=2).flat_map(|rank| {
+            let all = branches.iter().enumerate();
+            let ranked = all.filter(move |(_, id)| rounding(**id) == rank);
+            ranked.map(move |(index, id)| (index, *id, json))
+        });
         let mut faults = Vec::new();
         for (index, id, json) in plain.chain(named) {
             self.out.truncate(start);

@@ -149,8 +149,10 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .here()
         .without(&["causes", "letters", "chosen"])
         .at("replay");
-    if !chosen.is_empty() {
-        replay = replay.with("letter", list_of(&chosen));
+    // A choice of letters that are gone must not widen to all letters.
+    let named = visit.query.text("chosen");
+    if !named.is_empty() {
+        replay = replay.with("letter", named);
     }
     let actions = line![
         Span::primary("Dry run of a replay", replay.clone()),
@@ -179,7 +181,7 @@ pub(super) fn show(visit: &Visit) -> Result<Page> {
         .badge(Span::tag(counted(letters.len(), "letter")))
         .action((!letters.is_empty()).then_some(actions))
         .notices((!is_whole).then_some(partial))
-        .notices((!chosen.is_empty()).then_some(choice))
+        .notices((!named.is_empty()).then_some(choice))
         .card(filter.add(causes(visit, store, &letters)))
         .card(
             (!letters.is_empty())

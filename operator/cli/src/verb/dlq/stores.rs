@@ -1,7 +1,7 @@
 //! `millrace dlq list` without a name: the topics and the queues that hold dead letters.
 
 use anyhow::Result;
-use api::admin::{DeadLetterQueue, DeadLetterTopic};
+use api::admin::{DeadLetterQueue, DeadLetterTopic, ErrorCode};
 use api::client::Admin;
 use serde::Serialize;
 
@@ -26,9 +26,16 @@ pub(super) async fn list(admin: &Admin, format: Format, args: &Args) -> Result<(
                 .map(Store::Topic),
         );
     }
-    if !args.topic {
+    // Scripts read a list of topics.
+    if !args.topic && (only_queues || format == Format::Table) {
         match admin.dead_letter_queues().await {
-            Err(error) if error.is_not_found() && !only_queues => {
+            Err(error)
+                if !only_queues
+                    && matches!(
+                        error.code(),
+                        Some(ErrorCode::NotFound | ErrorCode::Forbidden)
+                    ) =>
+            {
                 note(
                     "an older broker lists no queues; see the dead letters of one with millrace dlq list QUEUE",
                 );

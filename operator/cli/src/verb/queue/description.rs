@@ -1,7 +1,7 @@
 //! `millrace queue show`.
 
 use anyhow::{Context as _, Result};
-use api::admin::{Queue, QueueDetails, QueueSetting};
+use api::admin::{ErrorCode, Queue, QueueDetails, QueueSetting};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -30,7 +30,15 @@ pub(super) async fn run(target: &Target, vhost: &str, args: Args) -> Result<()> 
     let (admin, format) = (target.admin()?, target.output);
     let queue = admin.queue(vhost, &args.name).await?;
     let details = match admin.queue_details(vhost, &args.name).await {
-        Err(error) if error.is_not_found() => None,
+        // An older broker keeps the routes that it does not know for administrators.
+        Err(error)
+            if matches!(
+                error.code(),
+                Some(ErrorCode::NotFound | ErrorCode::Forbidden)
+            ) =>
+        {
+            None
+        }
         details => Some(details?),
     };
     let consumers = match queue.consumers {
