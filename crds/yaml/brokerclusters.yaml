@@ -3349,6 +3349,9 @@ spec:
               rule: >-
                 has(self.security) || !has(oldSelf.security) ||
                 (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .storage
+              message: "storage.reclaim cannot change while the cluster is stopped: start it first"
+              rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
             - fieldPath: .listeners
               message: "an external listener needs spec.security, unless it has access: InsecurePlaintext"
               rule: >-
@@ -6081,6 +6084,9 @@ spec:
               rule: >-
                 has(self.security) || !has(oldSelf.security) ||
                 (has(oldSelf.security.keepPlainListeners) && oldSelf.security.keepPlainListeners)
+            - fieldPath: .storage
+              message: "storage.reclaim cannot change while the cluster is stopped: start it first"
+              rule: "!has(self.stopped) || !self.stopped || self.storage.reclaim == oldSelf.storage.reclaim"
             - fieldPath: .listeners
               message: "an external listener needs spec.security, unless it has access: InsecurePlaintext"
               rule: >-

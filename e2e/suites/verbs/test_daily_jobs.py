@@ -126,6 +126,14 @@ def test_json_is_encoded_as_avro(cluster, registry, name):
     assert "has no version 2" in cluster.fails("topic", "produce", name, "--schema", "--schema-version", 2)
 
 
+def test_a_union_takes_the_branch_that_keeps_a_number(cluster, registry, name):
+    cluster.run("topic", "put", name, "--partitions", 1)
+    registry.register_schema(f"{name}-value", Schema('["float", "double", "long"]', "AVRO"))
+    cluster.run("topic", "produce", name, "--schema", stdin="0.123456789012\n9007199254740993")
+    # The byte behind the frame is twice the branch's index.
+    assert [record.value()[5] for record in records(cluster, name, 2)] == [2, 4]
+
+
 def test_json_is_encoded_as_protobuf_and_by_a_json_schema(cluster, registry, name):
     cluster.run("topic", "put", name, "--partitions", 1)
     file, field = descriptor_pb2.FileDescriptorProto(name=f"{name}.proto", package=name, syntax="proto3"), descriptor_pb2.FieldDescriptorProto
@@ -278,10 +286,10 @@ def test_a_queue_is_searched(cluster, name):
     assert bodies(cluster, name, "--key", "other") == ""
 
 
-@pytest.mark.parametrize("kind", ["classic", "quorum"])
+@pytest.mark.parametrize("kind", ["classic", "quorum", "quorum --argument x-delivery-limit=-1"])
 def test_chosen_dead_letters_of_a_queue(cluster, name, kind):
     dead, elsewhere = f"{name}-dead", f"{name}-elsewhere"
-    cluster.run("queue", "put", dead, "--type", kind)
+    cluster.run("queue", "put", dead, "--type", *kind.split())
     cluster.run("queue", "put", elsewhere)
     cluster.run("queue", "put", name, "--argument", "x-dead-letter-exchange=", "--argument", f"x-dead-letter-routing-key={dead}")
     cluster.run("topic", "put", f"{name}.dlq")
@@ -289,6 +297,7 @@ def test_chosen_dead_letters_of_a_queue(cluster, name, kind):
     cluster.run("queue", "get", name, "--reject", "-n", 7, "--yes")
     until("the list", lambda: {(dead, "queue", "7"), (f"{name}.dlq", "topic", "0")} <= {(row["NAME"], row["KIND"], row["LETTERS"]) for row in cluster.table("dlq", "list")})
     assert {row["KIND"] for row in cluster.table("dlq", "list", "--topic")} == {"topic"}
+    assert all("topic" in one for one in cluster.json("dlq", "list"))
     ids = {row["BODY"]: row["LETTER"] for row in cluster.table("dlq", "list", dead)}
 
     assert cluster.json("dlq", "drop", dead, "--letter", ids["b"], "--dry-run")["selected"] == 1

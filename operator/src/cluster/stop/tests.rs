@@ -68,7 +68,7 @@ fn a_stop_ends_the_times_of_a_loss_and_of_a_blocked_roll_and_keeps_the_permit() 
         json!({ "pod": "main-1", "uid": "u", "permit": "p" }),
     );
     let mut status: BrokerClusterStatus = serde_json::from_value(json!({
-        "readyReplicas": 2, "controllerId": 0,
+        "replicas": 3, "readyReplicas": 2, "controllerId": 0,
         "brokers": [{ "id": 2, "pod": "main-2", "ready": false, "lostSince": long_ago }],
         "roll": { "target": "t", "phase": "Blocked", "done": 1, "total": 3, "current": current, "waitingFor": ["x"], "waitingSince": long_ago },
     }))
@@ -79,4 +79,7 @@ fn a_stop_ends_the_times_of_a_loss_and_of_a_blocked_roll_and_keeps_the_permit() 
         json!(status),
         json!({ "replicas": 0, "readyReplicas": 0, "roll": roll })
     );
+    let mut restored = BrokerClusterStatus::default();
+    rest(&mut restored, 0);
+    assert_eq!(restored.replicas, None);
 }
