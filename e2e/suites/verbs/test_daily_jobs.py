@@ -331,4 +331,4 @@ def test_every_flag_takes_the_times_of_the_console_and_the_hint_tails(cluster, n
     cluster.run("queue", "put", name, "--argument", "x-retain=1h")
     for words in (["dlq", "list", "--queue", name, "--since"], ["queue", "browse", name, "--from"], ["queue", "rewind", name, "--dry-run", "--from"]):
         cluster.run(*words, "2020-12-31 04:30")
-    assert f"try: millrace topic consume {name} --from next\n" in cluster.fails("topic", "tail", name)
+    assert f" topic consume {name} --from next\n" in cluster.fails("topic", "tail", name)

@@ -252,3 +252,12 @@ def test_rebalance_ends_with_the_preferred_leaders(cluster, name):
     assert [row["BROKER"] for row in cluster.table("queue", "rebalance")] == ["0", "1", "2"]
     leaders, shards = cluster.json("queue", "rebalance"), cluster.http("GET", "v1/shards")
     assert [one["queues"] for one in leaders] == [sum(s["queues"] for s in shards if s["preferred"] == broker) for broker in range(3)]
+
+
+def test_a_classic_queue_is_converted_with_its_messages(cluster, name):
+    declare(cluster, name, "a", kind="classic")
+    assert cluster.json("queue", "convert", name, "--cancel")["kind"] == "classic"
+    assert cluster.run("queue", "convert", name).stdout == f"queue {name} is a quorum queue\n"
+    converted = cluster.json("queue", "convert", name, "--no-wait")
+    assert (converted["ready"], converted["arguments"]) == (1, {"x-former-type": "classic"})
+    assert "cannot become a classic queue again" in cluster.fails("queue", "convert", name, "--cancel")
