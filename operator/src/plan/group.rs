@@ -202,4 +202,26 @@ mod tests {
             [[false, true], [true, true], [false, false]]
         );
     }
+
+    #[test]
+    fn a_status_lists_500_partitions_and_counts_the_records_of_all() {
+        let reset = json!({"requestId": "r", "position": "Earliest"});
+        let reset = serde_json::from_value(reset).unwrap();
+        for count in [500, 501] {
+            let moved = |partition| admin::ResetPartition {
+                topic: "orders".to_owned(),
+                partition,
+                from: Some(1),
+                to: Some(0),
+            };
+            let plan = ResetPlan {
+                phase: admin::ResetPhase::Planned,
+                members: 0,
+                partitions: (0..count).map(moved).collect(),
+            };
+            let status = status(&reset, &plan, None);
+            assert_eq!(status.partitions.len(), 500);
+            assert_eq!(status.repeated_records, i64::from(count));
+        }
+    }
 }

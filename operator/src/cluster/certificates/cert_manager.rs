@@ -149,5 +149,10 @@ mod tests {
             advertised: Vec::new(),
         };
         assert_eq!(spec("s", &server, &issuer)["commonName"], "main.shop.svc");
+        let longest = Server {
+            hosts: ["a".repeat(64)].into(),
+            ..server
+        };
+        assert_eq!(spec("s", &longest, &issuer)["commonName"], "a".repeat(64));
     }
 }

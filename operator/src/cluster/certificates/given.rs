@@ -85,3 +85,18 @@ fn text<'a>(files: &'a Files, key: &str) -> Result<&'a str, String> {
         Some(text) => Ok(text),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_of_a_secret_has_at_most_32_kib() {
+        let size = |bytes| {
+            let files = Files::from([("ca.crt".to_owned(), "x".repeat(bytes))]);
+            text(&files, "ca.crt").map(str::len)
+        };
+        assert_eq!(size(32 << 10), Ok(32 << 10));
+        assert!(size((32 << 10) + 1).is_err_and(|why| why.contains("32768 bytes in ca.crt")));
+    }
+}

@@ -70,3 +70,15 @@ async fn another_protocol_is_refused_by_its_length() {
     let error = relay(near, far, |_| Ok(1)).await.unwrap_err();
     assert!(error.to_string().contains("speaks Kafka"), "{error}");
 }
+
+#[tokio::test]
+async fn a_request_has_at_most_100_mib() {
+    let mut sizes = Vec::new();
+    for size in [100 << 20, (100 << 20) + 1_u32] {
+        let length = size.to_be_bytes();
+        let mut client = AsyncReadExt::chain(&length[..], tokio::io::repeat(0));
+        let frame = read_frame(&mut client, FRAME_BYTES_MAX).await;
+        sizes.push(frame.ok().flatten().map(|frame| frame.len()));
+    }
+    assert_eq!(sizes, [Some(100 << 20), None]);
+}
