@@ -186,7 +186,7 @@ fn holder(
     holders.map(name).min()
 }
 
-/// What a cluster waits for before it gets the operator's image, in one line.
+/// The obstacle to a cluster's upgrade to the operator's image, in one line.
 pub(super) fn pending(status: &BrokerClusterStatus) -> Option<String> {
     let record = status.upgrade.as_ref()?;
     let obstacle = record.waiting_for.as_ref()?;

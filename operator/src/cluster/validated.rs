@@ -49,7 +49,7 @@ pub(super) struct Cluster {
     pub(super) claim_size: Quantity,
     pub(super) zone_label: String,
     pub(super) resources: Option<Resources>,
-    /// What a spec without `resources` gets; fixed when the cluster is made.
+    /// The requests for a spec without `resources`. They are fixed when the cluster is created.
     pub(super) default_resources: Option<Resources>,
     pub(super) node_selector: BTreeMap<String, String>,
     pub(super) tolerations: Vec<Toleration>,

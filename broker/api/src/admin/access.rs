@@ -1,4 +1,4 @@
-//! Who may do one operation on one object.
+//! The principals that may do one operation on one object.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! What a queue's machine does for the conversion of a classic queue into a quorum queue.
+//! The pause, the renumbering and the copies by which a classic queue's machine becomes that of a quorum queue.
 
 use super::ready::Place;
 use super::{Config, Effect, Machine, Message, NEVER};

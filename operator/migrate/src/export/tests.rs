@@ -289,3 +289,18 @@ fn a_managed_object_is_named_or_left_out() {
     assert_eq!(unmanaged.resources, all.resources - 1);
     assert!(!unmanaged.manifests.contains("name: orders"));
 }
+
+#[test]
+fn a_topic_with_more_than_15_replicas_is_left_out() {
+    let replicated = |name, count| topic(name, json!({"partitions": partitions(&[count])}));
+    let output = exported(&Snapshot {
+        topics: vec![replicated("most", 15), replicated("more", 16)],
+        queues: Vec::new(),
+        exchanges: Vec::new(),
+        groups: Vec::new(),
+        ..shop()
+    });
+    assert_eq!(each(&output, "/spec/replicationFactor"), json!([15]));
+    let remarks = format!("{:?}", output.remarks);
+    assert!(remarks.contains("'more'"), "{remarks}");
+}

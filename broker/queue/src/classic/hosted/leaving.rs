@@ -37,7 +37,7 @@ pub(crate) enum Progress {
     CaughtUp,
 }
 
-/// What a conversion needs of a frozen queue beside the bodies.
+/// The state of a frozen queue without its bodies, for a conversion.
 pub(crate) struct Frozen {
     pub(crate) machine: Machine,
     pub(crate) letters: Vec<(u64, Reason)>,
