@@ -1073,6 +1073,11 @@ spec:
                         maxLength: 255
                         pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
                         type: string
+                      groupsClaimRequired:
+                        description: |-
+                          Absent or true: a token that lacks groupsClaim is refused. With false, such a token has no
+                          groups, and no deny for a group applies to it.
+                        type: boolean
                       issuer:
                         description: A token must have this iss claim.
                         maxLength: 1024
@@ -4805,6 +4810,8 @@ spec:
                         maxLength: 255
                         pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$
                         type: string
+                      groupsClaimRequired:
+                        type: boolean
                       issuer:
                         maxLength: 1024
                         pattern: ^[^\s\\]([^\r\n\\]*[^\s\\])?$

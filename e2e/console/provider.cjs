@@ -5,7 +5,7 @@ const { createServer } = require("node:http");
 const { text } = require("node:stream/consumers");
 const { pathToFileURL } = require("node:url");
 
-const state = { groups: {}, lifetime: 600, key: "key1", padding: "", isDown: false };
+const state = { groups: {}, lifetime: 600, key: "key1", padding: "", isDown: false, areKeysDown: false };
 const page = (body) => `<!doctype html><title>Provider</title><link rel=icon href="data:,">${body}`;
 const withButton = (ctx, form, id) => void (ctx.body = page(`${form}<button form="${id}">Continue</button>`));
 const keyOf = (kid) => ({ ...generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ format: "jwk" }), kid });
@@ -80,7 +80,7 @@ const server = createServer().listen(0, "127.0.0.1", async () => {
       // The library keeps its grants outside the instance.
       if (isRotation) provider = new Provider(issuer, configuration());
       response.end("{}");
-    } else if (state.isDown) {
+    } else if (state.isDown || (state.areKeysDown && request.url === "/jwks")) {
       response.writeHead(503).end();
     } else if (request.url.startsWith("/interaction/")) {
       await interact(provider, request, response);

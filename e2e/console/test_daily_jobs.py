@@ -161,6 +161,26 @@ def test_chosen_dead_letters_are_replayed_dropped_and_moved(cluster, tab):
     channel.connection.close()
 
 
+def test_a_choice_of_letters_that_are_gone_takes_no_other_letter(cluster, tab):
+    channel = cluster.channel()
+    scene.declare_with_dead_letters(channel, "stale", "stale.dead")
+    for body in "abc":
+        channel.basic_publish("", "stale", body)
+    scene.poison(channel, "stale", 3)
+    until("the dead letters", lambda: scene.ready(cluster, "stale.dead") == 3)
+    tab.go("dead-letters")
+    tab.click("stale.dead")
+    click_in_row(tab, "a", "Choose")
+    channel.basic_get("stale.dead", auto_ack=True)
+    until("the chosen letter to go", lambda: bodies(cluster, "stale.dead") == "bc")
+    tab.page.reload()
+    assert "takes only the 0 chosen letters" in tab.text(".notice")
+    tab.click("Drop")
+    expect(tab.tile("Selected")).to_have_text("0")
+    assert "Start the drop" not in tab.text()
+    channel.connection.close()
+
+
 def test_common_arguments_are_fields_and_an_unknown_one_gets_a_warning(cluster, tab):
     tab.go("queue-new")
     fields = {"message-ttl": "5000", "max-length": "9", "overflow": "reject-publish", "dead-letter-routing-key": "failed"}

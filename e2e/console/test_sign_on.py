@@ -86,7 +86,7 @@ def both(tmp_path_factory):
 
 @pytest.fixture
 def provider(both):
-    both[0].set(groups=GROUPS, lifetime=600, padding="", isDown=False)
+    both[0].set(groups=GROUPS, lifetime=600, padding="", isDown=False, areKeysDown=False)
     return both[0]
 
 
@@ -221,6 +221,40 @@ def test_requests_at_once_share_a_renewal_and_an_outage_keeps_the_session(provid
     until("the end of the token and of the tolerance for clocks", lambda: session.request("topic-new").status == 503)
     provider.set(isDown=False)
     until("a renewal", renewals)
+
+
+def test_a_session_outlasts_a_new_key_that_cannot_be_fetched(provider, cluster, page):
+    provider.set(lifetime=4)
+    log_in(page, cluster, "ann", "topic-new")
+    expect_user(page, "ann")
+
+    def status_at(broker):
+        answer = page.goto(f"{origin(cluster, broker)}/console/topic-new")
+        assert "/login" not in page.url
+        return answer.status
+
+    provider.set(key="key4", areKeysDown=True, lifetime=600)
+    until("a token with the new key", lambda: status_at(0) == 503)
+    expect(page.locator("main")).to_contain_text("no key that verifies")
+    provider.set(areKeysDown=False)
+    # The first refresh token is spent, and the other broker knows no renewal. So the 503 must have brought the new tokens.
+    until("the new key", lambda: status_at(1) == 200)
+
+
+def test_a_logout_needs_no_provider(provider, cluster, page):
+    provider.set(lifetime=4)
+    log_in(page, cluster, "ann", "topic-new")
+    expect_user(page, "ann")
+    provider.set(isDown=True)
+    copy = with_cookies(cluster, cookies(page), broker=1)
+    until("the end of the token", lambda: copy.request("topic-new").status == 503)
+    page.get_by_role("button", name="Log out").click()
+    page.wait_for_url("**/login")
+    assert cookies(page) == {}
+    assert copy.request("topic-new").status == 303
+    provider.set(isDown=False)
+    # A broker remembers a failed discovery for a moment, which would fail the next test's login.
+    until("the provider", lambda: all(Session(cluster, broker).request("oidc").status == 303 for broker in (0, 1)))
 
 
 @pytest.mark.parametrize(("user", "cause"), [("eve", "needs one of the tags"), ("", "access_denied: <b>declined</b>")])

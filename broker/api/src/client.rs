@@ -35,8 +35,10 @@ mod security;
 mod shard;
 #[cfg(test)]
 mod tests;
+mod unknown;
 
 pub use access::{Access, Login};
+pub use unknown::{NO_SUCH_PATH, Unknown};
 
 /// Time for one request other than the long poll, connecting included.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);

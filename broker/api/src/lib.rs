@@ -14,6 +14,7 @@ pub mod http;
 pub mod identity;
 pub mod manifest;
 pub mod metric;
+pub mod oauth;
 pub mod port;
 pub mod secret;
 pub mod time;

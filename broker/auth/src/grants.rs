@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use api::oauth::{Scope, TAG};
 use serde_json::{Map, Value};
 
 use super::jwt::Rejected;
-use super::scope::Scope;
 
 /// RabbitMQ always reads these. The second is where Keycloak's requesting party tokens have their scopes.
 const SCOPE_CLAIMS: [&str; 2] = ["scope", "authorization.permissions.scopes"];
-const TAG: &str = "tag:";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct GrantSettings {
@@ -17,6 +16,8 @@ pub(crate) struct GrantSettings {
     pub(crate) scope_prefix: Option<String>,
     pub(crate) scope_claims: Vec<String>,
     pub(crate) groups_claim: Option<String>,
+    /// A token without the groups claim is taken, and has no groups.
+    pub(crate) is_groups_claim_optional: bool,
     /// A group and one of its scopes, without the prefix.
     pub(crate) group_scopes: Vec<(String, String)>,
 }
@@ -40,7 +41,7 @@ impl GrantSettings {
     /// # Errors
     /// The token's groups cannot be read. Taking it without them would lift the ACLs that deny a group.
     pub(crate) fn read(&self, claims: &Map<String, Value>) -> Result<Grants, Rejected> {
-        let groups = self.groups(claims).ok_or(Rejected::Groups)?;
+        let groups = self.groups(claims)?;
         let mut texts = self.own_scopes(claims);
         let of_groups = self.group_scopes.iter();
         let of_groups = of_groups.filter(|(group, _)| groups.contains(&group.as_str()));
@@ -56,9 +57,9 @@ impl GrantSettings {
         })
     }
 
-    fn groups<'a>(&self, claims: &'a Map<String, Value>) -> Option<Vec<&'a str>> {
+    fn groups<'a>(&self, claims: &'a Map<String, Value>) -> Result<Vec<&'a str>, Rejected> {
         let Some(claim) = &self.groups_claim else {
-            return Some(Vec::new());
+            return Ok(Vec::new());
         };
         // Microsoft Entra ID replaces a long list by a reference to it.
         if claims
@@ -66,12 +67,16 @@ impl GrantSettings {
             .is_some_and(|names| names.get(claim).is_some())
             || claims.contains_key("hasgroups")
         {
-            return None;
+            return Err(Rejected::Groups);
+        }
+        // At many providers the client chooses, by the scopes that it asks for, whether its token has the claim.
+        if !self.is_groups_claim_optional && !has_claim(claims, claim) {
+            return Err(Rejected::NoGroups);
         }
         let values = values_at(claims, claim).into_iter();
         values
             .filter(|value| !value.is_null())
-            .map(Value::as_str)
+            .map(|value| value.as_str().ok_or(Rejected::Groups))
             .collect()
     }
 
@@ -97,10 +102,17 @@ impl GrantSettings {
     }
 }
 
-/// Whether a group may be given this scope.
-pub(crate) fn is_scope(text: &str) -> bool {
-    text.strip_prefix(TAG).is_some_and(|tag| !tag.is_empty())
-        || Scope::parse(text, |_| Some("claim")).is_some()
+/// `path` is as for [`values_at`]. An empty list counts as present, and `null` as absent.
+fn has_claim(claims: &Map<String, Value>, path: &str) -> bool {
+    if let Some(value) = claims.get(path) {
+        return !value.is_null();
+    }
+    path.split_once('.').is_some_and(|(first, rest)| {
+        let has_rest = |item: &Value| item.as_object().is_some_and(|inner| has_claim(inner, rest));
+        claims
+            .get(first)
+            .is_some_and(|outer| items(outer).iter().all(has_rest))
+    })
 }
 
 /// `path` is the name of a claim, or else names with dots between them. A list stands for its items.
@@ -141,6 +153,7 @@ mod tests {
             scope_prefix: Some("mq.".into()),
             scope_claims: vec!["realm.roles".into(), "https://a.example/s".into()],
             groups_claim: Some("groups".into()),
+            is_groups_claim_optional: true,
             group_scopes: vec![("ops".into(), "tag:ops".into())],
         }
     }
@@ -187,11 +200,42 @@ mod tests {
     }
 
     #[test]
+    fn a_token_needs_the_groups_claim_unless_it_is_optional() {
+        for (path, claims, has_it) in [
+            ("groups", json!({"groups": []}), true),
+            ("groups", json!({"groups": null}), false),
+            ("groups", json!({"scope": "mq.tag:a"}), false),
+            ("realm.groups", json!({"realm": {"groups": []}}), true),
+            ("realm.groups", json!({"realm.groups": "a"}), true),
+            ("realm.groups", json!({"realm": [{"groups": "a"}]}), true),
+            ("realm.groups", json!({"realm": {}}), false),
+            ("realm.groups", json!({"realm": null}), false),
+            ("realm.groups", json!({"groups": []}), false),
+        ] {
+            let refusal = |is_groups_claim_optional| {
+                let settings = GrantSettings {
+                    groups_claim: Some(path.into()),
+                    is_groups_claim_optional,
+                    ..settings()
+                };
+                tags(&settings, &claims).err()
+            };
+            assert_eq!(
+                refusal(false),
+                (!has_it).then_some(Rejected::NoGroups),
+                "{claims}"
+            );
+            assert_eq!(refusal(true), None, "{claims}");
+        }
+    }
+
+    #[test]
     fn a_token_whose_groups_cannot_be_read_is_refused() {
         for claims in [
             json!({"groups": [{"name": "ops"}]}),
             json!({"groups": 7}),
             json!({"_claim_names": {"groups": "src1"}}),
+            json!({"hasgroups": true}),
         ] {
             assert_eq!(
                 tags(&settings(), &claims),

@@ -46,8 +46,7 @@ impl Provider {
         let mut keys = self.keys.subscribe();
         let known = keys.borrow().clone();
         let verified = verify(known);
-        // A provider may put a new key under the old id, or use no ids.
-        if !matches!(verified, Err(Rejected::UnknownKey | Rejected::Signature)) {
+        if !verified.as_ref().is_err_and(|why| why.lacks_key()) {
             return verified;
         }
         self.wanted.notify_one();

@@ -53,6 +53,19 @@ pub enum Rejected {
     NoUser,
     #[error("the token's groups are no list of names, or are kept outside the token")]
     Groups,
+    #[error(
+        "the token lacks the groups claim, which millrace.oauthbearer.groups.claim.required demands"
+    )]
+    NoGroups,
+    #[error("the listener takes no tokens")]
+    Listener,
+}
+
+impl Rejected {
+    /// Whether newer keys may verify the token. A provider may put a new key under the old id, or use no ids.
+    pub(crate) fn lacks_key(self) -> bool {
+        matches!(self, Self::UnknownKey | Self::Signature)
+    }
 }
 
 #[derive(Debug, Default)]

@@ -26,7 +26,6 @@ mod permissions;
 pub mod principal;
 mod rights;
 pub mod sasl;
-mod scope;
 pub mod scram;
 mod security;
 mod settings;

@@ -20,7 +20,7 @@ pub use attempt::Attempt;
 pub use device::DeviceCode;
 use tokens::Issued;
 pub use tokens::Tokens;
-pub(crate) use transport::protected_url;
+use transport::protected_url;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {

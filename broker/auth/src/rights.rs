@@ -1,10 +1,10 @@
 //! The rights of a login to the queues and exchanges of one virtual host: those of its stored user, and those of its token.
 
+use api::oauth::{self, Scope};
 use machine::access::{self, Action};
 use machine::metadata::user::Granted;
 
 use super::Login;
-use super::scope::Scope;
 
 #[derive(Debug)]
 pub struct Rights {
@@ -32,7 +32,7 @@ impl Rights {
             || self
                 .scopes
                 .iter()
-                .any(|scope| scope.allows(&self.vhost, action, name))
+                .any(|scope| scope.allows(&self.vhost, in_scopes(action), name))
     }
 
     /// For a routing key of a topic exchange. The caller also asks [`Self::allow`].
@@ -42,8 +42,16 @@ impl Rights {
         let by_user = (self.scopes.is_empty() || stored.allow(action, exchange))
             && stored.allow_topic(action, exchange, routing_key);
         let fits = |scope: &Scope| {
-            scope.allows(vhost, action, exchange) && scope.allows_key(vhost, routing_key)
+            scope.allows(vhost, in_scopes(action), exchange) && scope.allows_key(vhost, routing_key)
         };
         by_user || self.scopes.iter().any(fits)
+    }
+}
+
+fn in_scopes(action: Action) -> oauth::Action {
+    match action {
+        Action::Configure => oauth::Action::Configure,
+        Action::Write => oauth::Action::Write,
+        Action::Read => oauth::Action::Read,
     }
 }

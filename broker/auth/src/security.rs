@@ -25,6 +25,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::audit::{Audit, Event, PendingChange};
 use super::delegation::TokenKey;
+use super::jwt::Rejected;
 use super::metrics::Metrics;
 use super::settings::{AclSettings, Limits, Settings, TokenSecret};
 use super::throttle::Throttle;
@@ -202,6 +203,7 @@ impl Security {
     ) -> Option<Login> {
         let began = Instant::now();
         let verified = self.verify_token(origin, token).await;
+        let verified = verified.map_err(|why| why.to_string());
         let login = match &verified {
             Err(reason) => Err(reason.as_str()),
             Ok(login) if acting_as.is_some_and(|name| name != login.name) => {
@@ -213,19 +215,12 @@ impl Security {
             .await
     }
 
-    async fn verify_token(&self, origin: &Origin, token: &[u8]) -> Result<Login, String> {
-        let provider = origin
-            .listener
-            .provider
-            .as_ref()
-            .ok_or("the listener takes no tokens")?;
-        let token = provider
-            .verify(token)
-            .await
-            .map_err(|why| why.to_string())?;
-        let grants = provider.settings.grants.read(&token.claims);
+    async fn verify_token(&self, origin: &Origin, token: &[u8]) -> Result<Login, Rejected> {
+        let provider = origin.listener.provider.as_ref();
+        let provider = provider.ok_or(Rejected::Listener)?;
+        let token = provider.verify(token).await?;
         Ok(Login::of(&self.image(), &token.user, Proof::Token)
-            .with_grants(grants.map_err(|why| why.to_string())?)
+            .with_grants(provider.settings.grants.read(&token.claims)?)
             .until(token.valid_until_s.saturating_mul(1_000)))
     }
 

@@ -229,6 +229,8 @@ fn check_names(config: &Config, problems: &mut Vec<Problem>) {
         .settings
         .keys()
         .filter(|key| is_secured && protection::unprefixed(key).is_some())
+        // `tokens::check_used` checks the prefixes of these.
+        .filter(|key| !key.contains(".millrace.oauthbearer."))
     {
         if let Some((name, _)) = key
             .strip_prefix("listener.name.")

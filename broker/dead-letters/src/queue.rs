@@ -30,7 +30,7 @@ use crate::{DeadLetters, Error};
 
 const PROGRESS_EVERY: Duration = Duration::from_millis(500);
 /// An older broker cannot read a stored job with ids, and fails a move with a filter.
-const CHOICE_LEVEL: Level = Level(10);
+const LETTER_CHOICE_LEVEL: Level = Level(10);
 
 struct Running<'a> {
     service: &'a DeadLetters,
@@ -122,10 +122,10 @@ impl DeadLetters {
         }
         let is_narrow_move =
             matches!(action, LetterAction::ReplayTo(_)) && *filter != LetterFilter::default();
-        if (is_narrow_move || !filter.ids.is_empty()) && self.image().level < CHOICE_LEVEL {
+        if (is_narrow_move || !filter.ids.is_empty()) && self.image().level < LETTER_CHOICE_LEVEL {
             return Err(Error::Invalid(format!(
                 "a choice of letters by id, or a move with a filter, needs feature level {} of millrace.version; upgrade the brokers, then raise the level",
-                CHOICE_LEVEL.0
+                LETTER_CHOICE_LEVEL.0
             )));
         }
         let LetterAction::ReplayTo(name) = action else {

@@ -116,6 +116,10 @@ pub struct OAuth {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 255), pattern(VALUE))]
     pub groups_claim: Option<String>,
+    /// Absent or true: a token that lacks groupsClaim is refused. With false, such a token has no
+    /// groups, and no deny for a group applies to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups_claim_required: Option<bool>,
     /// The tags and permissions that the members of groups have. Needs groupsClaim.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]

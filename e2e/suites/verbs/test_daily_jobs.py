@@ -1,7 +1,9 @@
 """The daily jobs in the terminal. e2e/console/test_daily_jobs.py does them in the browser."""
 
 import json
+import os
 import re
+import signal
 from decimal import Decimal
 from pathlib import Path
 
@@ -306,6 +308,25 @@ def test_chosen_dead_letters_of_a_queue(cluster, name, kind):
         until(f"{left} to stay", lambda left=left: bodies(cluster, dead) == left)
     assert (bodies(cluster, name), bodies(cluster, elsewhere)) == ("c", "e")
     assert "have no ids" in cluster.fails("dlq", "drop", f"{name}.dlq", "--letter", ids["a"])
+
+
+def test_a_job_by_id_is_not_resumed_after_a_crash(private_cluster):
+    cluster = private_cluster()
+    cluster.run("queue", "put", "dead", "--type", "quorum")
+    cluster.run("queue", "put", "work", "--argument", "x-dead-letter-exchange=", "--argument", "x-dead-letter-routing-key=dead")
+    cluster.run("publish", "--queue", "work", stdin="x\n" * 100)
+    cluster.run("queue", "get", "work", "--reject", "-n", 100, "--yes")
+    letters = until("the dead letters", lambda: len(listed := cluster.table("dlq", "list", "dead", "--limit", 100)) == 100 and listed)
+
+    def job():
+        listed = cluster.run("dlq", "jobs", "dead", "-o", "json", check=False)
+        return next(iter(json.loads(listed.stdout or "[]")), {})
+
+    cluster.spawn("dlq", "drop", "dead", "--letter", ",".join(row["LETTER"] for row in letters), "--rate", 1, "--yes")
+    until("the first drop", lambda: job().get("done"))
+    os.kill(cluster.pid(0), signal.SIGKILL)
+    until("the end of the job", lambda: job().get("state") == "failed")
+    assert "the job was interrupted; list the messages that are left" in job()["message"]
 
 
 def test_an_unknown_argument_gets_a_warning(cluster, name):

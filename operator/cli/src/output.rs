@@ -225,18 +225,15 @@ fn with_causes(error: &anyhow::Error) -> String {
     match error.downcast_ref().and_then(client::Error::code) {
         Some(ErrorCode::Unauthenticated) => format!("{text}; {LOGIN_ADVICE}"),
         Some(ErrorCode::Forbidden) => format!("{text}; {ROLE_ADVICE}"),
-        Some(ErrorCode::Invalid | ErrorCode::NotFound) => too_new(&text).unwrap_or(text),
-        _ => text,
+        _ => error.downcast_ref().and_then(too_new).unwrap_or(text),
     }
 }
 
 /// The error for a route, a field or a value that a broker has refused because it does not know it.
-pub(crate) fn too_new(refusal: &str) -> Option<String> {
-    let mut signs = ["unknown field `", "unknown variant `"].into_iter();
-    let lacking = match signs.find_map(|sign| refusal.split_once(sign)?.1.split_once('`')) {
-        Some((name, _)) if refusal.contains("the JSON body") => format!("'{name}'"),
-        _ if refusal.contains("no such path in the admin API") => "this function".to_owned(),
-        _ => return None,
+fn too_new(refusal: &client::Error) -> Option<String> {
+    let lacking = match refusal.unknown_part()? {
+        client::Unknown::Name(name) => format!("'{name}'"),
+        client::Unknown::Route => "this function".to_owned(),
     };
     Some(format!(
         "millrace: the brokers are older than this command and do not know {lacking}; upgrade them"

@@ -1,6 +1,7 @@
 //! The brokers' keys for TLS, logins and ACLs, and the keys that `spec.config` may not have beside them. Pure.
 
 use api::config::protection;
+use api::oauth::{check_scope, is_console_url, is_jwks_url, is_sign_on_key, protected_url};
 use crds::broker_cluster::{
     Access, BrokerClusterSpec, Mechanism, OAuth, Protocol, Routing, Security,
 };
@@ -142,6 +143,11 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
             (None, Some(protection)) => {
                 format!("{key} asks for {protection}: remove it, and use spec.security")
             }
+            (None, None) if is_sign_on_key(key) => {
+                format!(
+                    "{key} is a setting of single sign-on: remove it, and use spec.security.oauth"
+                )
+            }
             (None, None) if !RESERVED.contains(&key.as_str()) => continue,
             _ => {
                 format!("the operator sets {key} from spec.security and spec.listeners: remove it")
@@ -157,7 +163,7 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
         return Err(Refusal {
             field: "security",
             reason: "InvalidSecurity",
-            message: message.to_owned(),
+            message,
         });
     }
     let has_no_scram = |s: &Security| s.mechanisms.iter().all(|m| *m == Mechanism::Plain);
@@ -172,19 +178,31 @@ pub(super) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
 }
 
 /// The brokers would not start with these fields.
-fn unusable_oauth(spec: &BrokerClusterSpec) -> Option<&'static str> {
+fn unusable_oauth(spec: &BrokerClusterSpec) -> Option<String> {
     let oauth = spec.security.as_ref()?.oauth.as_ref()?;
-    let secure = ["https://", "http://localhost:", "http://127.0.0.1:"];
-    if !oauth.groups.is_empty() && oauth.groups_claim.is_none() {
-        Some("oauth.groups needs the claim that lists a user's groups: set oauth.groupsClaim")
+    let console_url = oauth.console.as_ref().and_then(|own| own.url.as_deref());
+    let message = if !is_jwks_url(&oauth.jwks_url) {
+        "oauth.jwksUrl is no address: write it like https://id.example.com/keys"
+    } else if !oauth.groups.is_empty() && oauth.groups_claim.is_none() {
+        "oauth.groups needs the claim that lists a user's groups: set oauth.groupsClaim"
+    } else if oauth.groups_claim_required.is_some() && oauth.groups_claim.is_none() {
+        "oauth.groupsClaimRequired has no effect alone: set oauth.groupsClaim"
     } else if !oauth.scope_claims.is_empty() && oauth.scope_prefix.is_none() {
-        Some("oauth.scopeClaims has no effect alone: set oauth.scopePrefix")
-    } else if oauth.console.is_some() && !secure.iter().any(|start| oauth.issuer.starts_with(start))
-    {
-        Some("oauth.console logs in at oauth.issuer: make that the provider's https address")
+        "oauth.scopeClaims has no effect alone: set oauth.scopePrefix"
+    } else if oauth.console.is_some() && protected_url(&oauth.issuer).is_none() {
+        "oauth.console logs in at oauth.issuer: make that the provider's https address"
+    } else if console_url.is_some_and(|url| !is_console_url(url)) {
+        "oauth.console.url is no address: write it like https://example.com/console/"
     } else {
-        None
-    }
+        return oauth.groups.iter().find_map(|group| {
+            let fault = group.scopes.iter().find_map(|own| check_scope(own).err())?;
+            Some(format!(
+                "in the group {:?} of oauth.groups, {fault}",
+                group.name
+            ))
+        });
+    };
+    Some(message.to_owned())
 }
 
 /// A broker with TLS does not start with a TLS or SASL key for a listener that it lacks.
@@ -293,6 +311,10 @@ impl Keys {
         self.list(
             "millrace.oauthbearer.groups.claim",
             oauth.groups_claim.iter().cloned(),
+        );
+        self.list(
+            "millrace.oauthbearer.groups.claim.required",
+            oauth.groups_claim_required.iter().map(bool::to_string),
         );
         let groups = oauth.groups.iter();
         let groups: Vec<String> = groups

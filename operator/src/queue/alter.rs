@@ -7,6 +7,8 @@ use crds::queue::QueueSpec;
 use crate::plan::queue::{DEAD_LETTER_UNIT, UNITS, alteration};
 use crate::plan::{NEEDS_LEVEL, Refusal, needs_level};
 
+const CONVERSION_LEVEL: i16 = 10;
+
 pub(crate) struct Altered {
     /// The changes made, as `name: have -> want`.
     pub(crate) changes: Vec<String>,
@@ -45,7 +47,7 @@ pub(crate) async fn run(
         {
             Ok(answer) => *queue = answer,
             Err(error) => {
-                refusals.push(conversion_refusal(error)?);
+                refusals.push(conversion_refusal(brokers, error).await?);
                 changes.retain(|change| Some(change) != of_type.as_ref());
             }
         }
@@ -53,13 +55,20 @@ pub(crate) async fn run(
     Ok(Altered { changes, refusals })
 }
 
-/// Brokers of an older release lack the route. The API has no error code for a feature level that is too low.
-fn conversion_refusal(error: Error) -> Result<Refusal, Error> {
-    if error.code() == Some(admin::ErrorCode::NotFound) || error.to_string().contains("level 10") {
+/// Brokers of an older release lack the route. The API has no error code for a feature level that is too low, so this asks for the level.
+async fn conversion_refusal(brokers: &Admin, error: Error) -> Result<Refusal, Error> {
+    let is_below_level = match brokers.features().await {
+        Ok(features) => features.level < CONVERSION_LEVEL,
+        Err(failure) if failure.is_not_found() => true,
+        Err(failure) => return Err(failure),
+    };
+    if is_below_level {
         return Ok(Refusal {
             field: "type",
             reason: NEEDS_LEVEL,
-            message: "converting a classic queue needs feature level 10: upgrade the brokers, then raise the level".to_owned(),
+            message: format!(
+                "converting a classic queue needs feature level {CONVERSION_LEVEL}: upgrade the brokers, then raise the level"
+            ),
         });
     }
     Refusal::by_brokers("type", error)

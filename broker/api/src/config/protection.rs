@@ -25,7 +25,7 @@ pub fn unprefixed(key: &str) -> Option<&str> {
     let own = own
         .filter(|suffix| rest.ends_with(**suffix))
         .map(|suffix| rest.len() - suffix.len());
-    let families = [".sasl.", ".ssl."]
+    let families = [".sasl.", ".ssl.", ".millrace.oauthbearer."]
         .iter()
         .filter_map(|family| rest.rfind(family));
     rest.get(own.min().or_else(|| families.max())? + 1..)
@@ -149,6 +149,11 @@ mod tests {
             (
                 "listener.name.ssl.millrace.ssl.key.location",
                 "/tls.key",
+                false,
+            ),
+            (
+                "listener.name.a.millrace.oauthbearer.groups.claim",
+                "groups",
                 false,
             ),
             (

@@ -18,16 +18,11 @@ struct Refusal {
     error_description: Option<String>,
 }
 
-/// Codes and tokens leave this machine only over TLS.
-pub(crate) fn protected_url(address: &str) -> Result<Url, Error> {
-    let is_protected = |url: &Url| {
-        let host = url.host_str().unwrap_or_default();
-        let ip = host.trim_matches(['[', ']']).parse::<std::net::IpAddr>();
-        let is_loopback = host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback());
-        url.scheme() == "https" || (url.scheme() == "http" && is_loopback)
-    };
-    Url::parse(address).ok().filter(is_protected).ok_or_else(|| {
-        Error::Invalid(format!("{address:?} is no https address; an identity provider needs TLS, except on loopback"))
+pub(super) fn protected_url(address: &str) -> Result<Url, Error> {
+    api::oauth::protected_url(address).ok_or_else(|| {
+        Error::Invalid(format!(
+            "{address:?} is no https address; an identity provider needs TLS, except on loopback"
+        ))
     })
 }
 

@@ -21,6 +21,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{Security, token_session};
 use crate::audit::Event;
+use crate::jwt::Rejected;
 use crate::oidc::{self, Tokens};
 use crate::password::valid_previous;
 use crate::users::is_password;
@@ -42,8 +43,9 @@ pub struct SessionCookies {
 }
 
 pub struct Resumed {
-    pub login: Login,
-    /// Replaces the browser's [`SessionCookies::sealed`].
+    /// An error keeps the session: its token cannot be renewed or verified at present.
+    pub login: Result<Login, SessionRefused>,
+    /// Replaces the browser's [`SessionCookies::sealed`], also beside an error.
     pub renewed: Option<String>,
 }
 
@@ -65,7 +67,11 @@ pub enum SessionRefused {
     #[error(
         "the broker refuses the provider's token: {0}; compare the provider's settings with the keys sasl.oauthbearer.*"
     )]
-    Token(String),
+    Token(Rejected),
+    #[error(
+        "the broker has no key that verifies this session's token; try again, or log in again. The broker's log says if it cannot fetch sasl.oauthbearer.jwks.endpoint.url"
+    )]
+    Key,
     #[error(
         "the provider's tokens have more than {} bytes; put fewer groups or scopes into them",
         token_session::BYTES_MAX
@@ -224,15 +230,12 @@ impl Security {
     }
 
     /// The login of a session that has not expired, and whose user has not changed.
-    ///
-    /// # Errors
-    /// The session's token has expired, and the provider cannot renew it at present.
     pub async fn resume_session(
         &self,
         origin: &Origin,
         token: &SessionToken,
         sealed: &str,
-    ) -> Result<Option<Resumed>, SessionRefused> {
+    ) -> Option<Resumed> {
         let digest = token.digest();
         let stored = self
             .image()
@@ -247,17 +250,14 @@ impl Security {
                 .get(&digest, wall_ms())
                 .cloned()
         };
-        let Some(session) = stored.or_else(local) else {
-            return Ok(None);
-        };
+        let session = stored.or_else(local)?;
         if session.fingerprint.starts_with(token_session::MARK) {
             return Box::pin(self.resume_token_session(origin, token, &session, sealed)).await;
         }
-        let login = self.resume_password_session(origin, token, session).await;
-        Ok(login.map(|login| Resumed {
-            login,
+        Some(Resumed {
+            login: Ok(self.resume_password_session(origin, token, session).await?),
             renewed: None,
-        }))
+        })
     }
 
     async fn resume_password_session(

@@ -7,7 +7,7 @@ use std::time::Duration;
 use api::http::Trust;
 use api::secret::Secret;
 use parking_lot::Mutex;
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{Security, SessionCookies, SessionRefused};
@@ -20,25 +20,30 @@ const REDEMPTIONS_AT_ONCE: usize = 16;
 /// The provider's addresses, its CAs and the client's secret are read again after this time.
 const CLIENT_LIFETIME: Duration = Duration::from_secs(60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// Each is a task. Further ones wait on their HTTP connections.
+const RENEWALS_AT_ONCE: usize = 16;
 const RENEWALS_MAX: usize = 256;
 const RENEWAL_LIFETIME: Duration = Duration::from_secs(30);
 
 type Discovered = Result<Arc<Client>, Error>;
+/// Locked while the provider is asked.
+type Renewed = Arc<tokio::sync::Mutex<Option<Tokens>>>;
 
 pub(super) struct SignOn {
     settings: ConsoleClient,
     /// With the time until which it is used.
     client: tokio::sync::Mutex<Option<(Instant, Discovered)>>,
     redemptions: Semaphore,
+    renewing: Arc<Semaphore>,
     /// The newest is last.
-    renewals: Mutex<VecDeque<Arc<Renewal>>>,
+    renewals: Mutex<VecDeque<Renewal>>,
 }
 
 /// Many providers end a login whose refresh token is used twice. So the requests that bring the same tokens share one renewal.
 struct Renewal {
     began: Instant,
     replaced: Secret,
-    tokens: OnceCell<Tokens>,
+    tokens: Renewed,
 }
 
 impl Security {
@@ -112,6 +117,7 @@ impl SignOn {
             settings,
             client: tokio::sync::Mutex::default(),
             redemptions: Semaphore::new(REDEMPTIONS_AT_ONCE),
+            renewing: Arc::new(Semaphore::new(RENEWALS_AT_ONCE)),
             renewals: Mutex::default(),
         })
     }
@@ -121,32 +127,38 @@ impl SignOn {
         replaced: &Secret,
         refresh: &Secret,
     ) -> Result<Tokens, Error> {
-        let (sign_on, renewal, refresh) = (self.clone(), self.renewal(replaced), refresh.clone());
+        let mut renewed = self.renewal(replaced).lock_owned().await;
+        if let Some(tokens) = &*renewed {
+            return Ok(tokens.clone());
+        }
+        let turn = self.renewing.clone().acquire_owned().await;
+        let (sign_on, refresh) = (self.clone(), refresh.clone());
         // The task outlives a browser that leaves, so that its next request finds the new tokens.
         let task = tokio::spawn(async move {
-            let ask = || async { sign_on.client().await?.renew(&refresh).await };
-            renewal.tokens.get_or_try_init(ask).await.cloned()
+            let _turn = turn;
+            let tokens = sign_on.client().await?.renew(&refresh).await?;
+            Ok(renewed.insert(tokens).clone())
         });
         task.await
             .unwrap_or_else(|error| Err(Error::Unreachable(error.to_string())))
     }
 
-    fn renewal(&self, replaced: &Secret) -> Arc<Renewal> {
+    fn renewal(&self, replaced: &Secret) -> Renewed {
         let mut renewals = self.renewals.lock();
         renewals.retain(|renewal| renewal.began.elapsed() < RENEWAL_LIFETIME);
         if let Some(known) = renewals.iter().find(|known| known.replaced == *replaced) {
-            return known.clone();
+            return known.tokens.clone();
         }
         if renewals.len() == RENEWALS_MAX {
             renewals.pop_front();
         }
-        let renewal = Arc::new(Renewal {
+        let tokens = Renewed::default();
+        renewals.push_back(Renewal {
             began: Instant::now(),
             replaced: replaced.clone(),
-            tokens: OnceCell::new(),
+            tokens: tokens.clone(),
         });
-        renewals.push_back(renewal.clone());
-        renewal
+        tokens
     }
 
     async fn client(&self) -> Discovered {
@@ -189,5 +201,34 @@ async fn read(path: &std::path::Path, key: &str) -> Result<String, Error> {
             "the broker cannot log in to the provider; make {key} a readable file that is not empty"
         ))),
         text => Ok(text.to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::runtime::Handle;
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn browsers_that_leave_during_an_outage_leave_few_tasks() {
+        let sign_on = SignOn::new(ConsoleClient {
+            issuer: String::new(),
+            truststore: None,
+            id: String::new(),
+            secret_file: None,
+            scopes: Vec::new(),
+            url: None,
+        });
+        let _discovery_that_hangs = sign_on.client.lock().await;
+        for (sessions, tasks) in [(1, 1), (100, RENEWALS_AT_ONCE)] {
+            for request in 0..100 {
+                let token = Secret::new((request % sessions).to_string());
+                let left = timeout(Duration::ZERO, sign_on.renew(&token, &token)).await;
+                assert!(left.is_err());
+            }
+            assert_eq!(Handle::current().metrics().num_alive_tasks(), tasks);
+        }
     }
 }

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::session::{LIFETIME, opens_console, random, random_text};
 use super::{Resumed, Security, SessionCookies, SessionRefused, SessionToken};
+use crate::jwt::Rejected;
 use crate::oidc::{self, Tokens};
 use crate::{Login, Origin, scram};
 
@@ -23,6 +24,9 @@ pub(super) const MARK: &str = "token:";
 pub(super) const BYTES_MAX: usize = 11_000;
 
 struct Seal(LessSafeKey);
+
+/// `None` ends the session. An error fails one request, and keeps the session.
+type Current = Option<Result<Login, SessionRefused>>;
 
 impl Security {
     pub(super) async fn open_token_session(
@@ -56,52 +60,61 @@ impl Security {
         token: &SessionToken,
         session: &Session,
         sealed: &str,
-    ) -> Result<Option<Resumed>, SessionRefused> {
-        let seal = Seal::new(&origin.listener.name, token, &session.fingerprint);
-        let Some((tokens, seal)) = seal.and_then(|seal| Some((seal.open(sealed)?, seal))) else {
-            return Ok(None);
-        };
-        let (login, renewed) = self.current_login(origin, &tokens).await?;
-        let Some(login) =
-            login.filter(|login| *login.name == *session.user && opens_console(login))
-        else {
+    ) -> Option<Resumed> {
+        let seal = Seal::new(&origin.listener.name, token, &session.fingerprint)?;
+        let (login, renewed) = self.current_login(origin, &seal.open(sealed)?).await;
+        let fits = |login: &Login| *login.name == *session.user && opens_console(login);
+        let Some(login) = login.filter(|login| login.as_ref().map_or(true, fits)) else {
             // Without a quorum the next request finds the same, and tries again.
             self.close_session(token).await.ok();
-            return Ok(None);
+            return None;
         };
-        let renewed = renewed.map(|tokens| seal.close(&tokens)).transpose()?;
-        Ok(Some(Resumed { login, renewed }))
+        Some(
+            match renewed.map(|tokens| seal.close(&tokens)).transpose() {
+                Ok(renewed) => Resumed { login, renewed },
+                Err(refused) => Resumed {
+                    login: Err(refused),
+                    renewed: None,
+                },
+            },
+        )
     }
 
     /// Also returns the tokens that replace `tokens`. They are renewed when they are due, and when their key is withdrawn.
-    async fn current_login(
-        &self,
-        origin: &Origin,
-        tokens: &Tokens,
-    ) -> Result<(Option<Login>, Option<Tokens>), oidc::Error> {
+    async fn current_login(&self, origin: &Origin, tokens: &Tokens) -> (Current, Option<Tokens>) {
         let Some((sign_on, refresh)) = self.0.sign_on.as_ref().zip(tokens.refresh.as_ref()) else {
-            return Ok((self.login_of(origin, tokens).await, None));
+            return (current(self.login_of(origin, tokens).await), None);
         };
         if !tokens.is_due()
-            && let Some(login) = self.login_of(origin, tokens).await
+            && let Ok(login) = self.login_of(origin, tokens).await
         {
-            return Ok((Some(login), None));
+            return (Some(Ok(login)), None);
         }
         match sign_on.renew(&tokens.bearer, refresh).await {
-            Ok(renewed) => Ok((self.login_of(origin, &renewed).await, Some(renewed))),
+            Ok(renewed) => (
+                current(self.login_of(origin, &renewed).await),
+                Some(renewed),
+            ),
             // After a rotation of the client's secret, the broker may still have the old one.
-            Err(oidc::Error::Refused { code, .. }) if code != "invalid_client" => Ok((None, None)),
-            Err(outage) => Ok((
-                Some(self.login_of(origin, tokens).await.ok_or(outage)?),
-                None,
-            )),
+            Err(oidc::Error::Refused { code, .. }) if code != "invalid_client" => (None, None),
+            Err(outage) => {
+                let login = self.login_of(origin, tokens).await;
+                (Some(login.map_err(|_| outage.into())), None)
+            }
         }
     }
 
-    async fn login_of(&self, origin: &Origin, tokens: &Tokens) -> Option<Login> {
+    async fn login_of(&self, origin: &Origin, tokens: &Tokens) -> Result<Login, Rejected> {
         self.verify_token(origin, tokens.bearer.expose().as_bytes())
             .await
-            .ok()
+    }
+}
+
+/// The token has been valid, or comes straight from the provider. So a missing key may be one that cannot be fetched at present.
+fn current(verified: Result<Login, Rejected>) -> Current {
+    match verified {
+        Ok(login) => Some(Ok(login)),
+        Err(why) => why.lacks_key().then_some(Err(SessionRefused::Key)),
     }
 }
 

@@ -78,7 +78,7 @@ impl ListenerSettings {
             Kind::Peer => false,
         };
         let oauth = if takes_tokens {
-            oauth(keys, own.for_mechanism("oauthbearer"))?
+            oauth(own.for_mechanism("oauthbearer"))?
         } else {
             None
         };
@@ -182,15 +182,14 @@ fn jaas_users(own: Scoped<'_>, mechanisms: &[Mechanism]) -> Result<Vec<(String, 
     Ok(users)
 }
 
-fn oauth(keys: &Keys<'_>, own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
+fn oauth(own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
     let key = "sasl.oauthbearer.jwks.endpoint.url";
     let Some(url) = own.get(key) else {
         return Ok(None);
     };
     // The catalogue has refused every class but Kafka's own validator, whose work this broker does.
     own.get("sasl.server.callback.handler.class");
-    if !reqwest::Url::parse(url).is_ok_and(|url| matches!(url.scheme(), "https" | "http" | "file"))
-    {
+    if !api::oauth::is_jwks_url(url) {
         return Err(own.refused(key, "give an https, http or file address"));
     }
     let audiences: Vec<String> = items(own.get("sasl.oauthbearer.expected.audience"))
@@ -241,7 +240,7 @@ fn oauth(keys: &Keys<'_>, own: Scoped<'_>) -> Result<Option<OAuth>, Problem> {
                 .to_owned(),
             skew_s: number("sasl.oauthbearer.clock.skew.seconds", 30).into(),
         },
-        grants: tokens::grants(keys)?,
+        grants: tokens::grants(own)?,
     }))
 }
 

@@ -276,3 +276,55 @@ fn a_key_for_scopes_groups_or_the_console_is_obeyed_or_refused() {
     let expected = ["tag:x", "read:*/q"].map(|scope| ("cn=a b,o=c".to_owned(), scope.to_owned()));
     assert_eq!(oauth.unwrap().grants.group_scopes, expected);
 }
+
+#[test]
+fn a_listeners_own_key_for_scopes_or_groups_is_obeyed_or_refused() {
+    let shared = "sasl.oauthbearer.jwks.endpoint.url=https://id/keys|sasl.oauthbearer.expected.audience=a|\
+                  sasl.oauthbearer.expected.issuer=i|millrace.oauthbearer.groups.claim=all";
+    let own = "listener.name.amqp.millrace.oauthbearer.groups.claim";
+    let more = format!("{shared}|{own}=own|{own}.required=false");
+    let listeners = read("AMQP MANAGEMENT", &more).unwrap().listeners;
+    let grants = listeners.into_iter().filter_map(|own| own.oauth);
+    let claims: Vec<_> = grants
+        .map(|own| {
+            (
+                own.grants.groups_claim.unwrap(),
+                own.grants.is_groups_claim_optional,
+            )
+        })
+        .collect();
+    assert_eq!(claims, [("own".into(), true), ("all".into(), false)]);
+    for (key, cause) in [
+        (
+            "listener.name.kafka.millrace.oauthbearer.groups.claim",
+            "reads it",
+        ),
+        (
+            "listener.name.AMQP.millrace.oauthbearer.groups.claim",
+            "reads it",
+        ),
+        (
+            "listener.name.amqp.millrace.oauthbearer.group.claim",
+            "reads it",
+        ),
+        (
+            "listener.name.management.millrace.console.oidc.client.id",
+            "reads it",
+        ),
+        (
+            "listener.name.amqp.millrace.oauthbearer.scope.claims",
+            "no effect alone",
+        ),
+        (
+            "listener.name.amqp.millrace.oauthbearer.group.scopes",
+            "names no group",
+        ),
+        ("millrace.console.oidc.scopes", "no effect alone"),
+    ] {
+        let problem = read("KAFKA AMQP MANAGEMENT", &format!("{shared}|{key}=x")).unwrap_err();
+        assert!(
+            problem.contains(key) && problem.contains(cause),
+            "{problem}"
+        );
+    }
+}

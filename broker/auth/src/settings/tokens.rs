@@ -2,21 +2,22 @@
 
 use std::path::PathBuf;
 
+use api::oauth;
 use broker_config::Problem;
 use machine::metadata::image::Listener as Kind;
-use reqwest::Url;
 
 use super::ListenerSettings;
-use super::keys::{Keys, items, refused};
-use crate::grants::{GrantSettings, is_scope};
-use crate::oidc;
+use super::keys::{Keys, Scoped, items, refused};
+use crate::grants::GrantSettings;
 
 const SCOPE_PREFIX: &str = "millrace.oauthbearer.scope.prefix";
 const SCOPE_CLAIMS: &str = "millrace.oauthbearer.scope.claims";
 const GROUPS_CLAIM: &str = "millrace.oauthbearer.groups.claim";
+const GROUPS_REQUIRED: &str = "millrace.oauthbearer.groups.claim.required";
 const GROUP_SCOPES: &str = "millrace.oauthbearer.group.scopes";
 const CLIENT_ID: &str = "millrace.console.oidc.client.id";
 const SECRET_FILE: &str = "millrace.console.oidc.client.secret.file";
+const CONSOLE_SCOPES: &str = "millrace.console.oidc.scopes";
 const CONSOLE_URL: &str = "millrace.console.oidc.url";
 
 /// The console as a client of the identity provider.
@@ -31,17 +32,27 @@ pub(crate) struct ConsoleClient {
     pub(crate) url: Option<String>,
 }
 
-pub(super) fn grants(keys: &Keys<'_>) -> Result<GrantSettings, Problem> {
-    needs(keys, SCOPE_CLAIMS, SCOPE_PREFIX)?;
-    needs(keys, GROUP_SCOPES, GROUPS_CLAIM)?;
-    let prefix = keys.get(SCOPE_PREFIX);
+pub(super) fn grants(own: Scoped<'_>) -> Result<GrantSettings, Problem> {
+    for (key, other) in [
+        (SCOPE_CLAIMS, SCOPE_PREFIX),
+        (GROUP_SCOPES, GROUPS_CLAIM),
+        (GROUPS_REQUIRED, GROUPS_CLAIM),
+    ] {
+        if own.get(key).is_some() && own.get(other).is_none() {
+            return Err(own.refused(key, alone(other)));
+        }
+    }
+    let prefix = own.get(SCOPE_PREFIX);
     Ok(GrantSettings {
         // RabbitMQ writes the empty prefix in the same way.
         scope_prefix: prefix.map(|prefix| if prefix == "''" { "" } else { prefix }.to_owned()),
-        scope_claims: items(keys.get(SCOPE_CLAIMS)).map(str::to_owned).collect(),
-        groups_claim: keys.get(GROUPS_CLAIM).map(str::to_owned),
-        group_scopes: group_scopes(keys.get(GROUP_SCOPES).unwrap_or_default())
-            .map_err(|reason| refused(GROUP_SCOPES, reason))?,
+        scope_claims: items(own.get(SCOPE_CLAIMS)).map(str::to_owned).collect(),
+        groups_claim: own.get(GROUPS_CLAIM).map(str::to_owned),
+        is_groups_claim_optional: own
+            .get(GROUPS_REQUIRED)
+            .is_some_and(|value| value.eq_ignore_ascii_case("false")),
+        group_scopes: group_scopes(own.get(GROUP_SCOPES).unwrap_or_default())
+            .map_err(|reason| own.refused(GROUP_SCOPES, reason))?,
     })
 }
 
@@ -54,34 +65,30 @@ fn group_scopes(text: &str) -> Result<Vec<(String, String)>, String> {
             .filter(|(group, _)| !group.trim().is_empty())
             .ok_or_else(|| format!("{entry:?} names no group; write GROUP=SCOPE SCOPE, and semicolons between groups"))?;
         for scope in scopes.split_ascii_whitespace() {
-            if !is_scope(scope) {
-                return Err(format!(
-                    "{scope:?} is no scope; write it like tag:monitoring or read:VHOST/NAME, with %2F for the virtual host /"
-                ));
-            }
+            oauth::check_scope(scope)?;
             pairs.push((group.trim().to_owned(), scope.to_owned()));
         }
     }
     Ok(pairs)
 }
 
+/// Call it after the listeners are read, and before [`ConsoleClient::read`].
 pub(super) fn check_used(keys: &Keys<'_>, listeners: &[ListenerSettings]) -> Result<(), Problem> {
     let takes_tokens = listeners.iter().any(|listener| listener.oauth.is_some());
-    let mut all = [
-        SCOPE_PREFIX,
-        SCOPE_CLAIMS,
-        GROUPS_CLAIM,
-        GROUP_SCOPES,
-        CLIENT_ID,
-    ]
-    .into_iter();
-    match all.find(|key| !takes_tokens && keys.get(key).is_some()) {
-        Some(key) => Err(refused(
-            key,
-            "no listener takes tokens; set sasl.oauthbearer.jwks.endpoint.url",
-        )),
-        None => Ok(()),
+    for (key, value) in &keys.config.settings {
+        if !oauth::is_sign_on_key(key) || value.trim().is_empty() || keys.was_read(key) {
+            continue;
+        }
+        if !takes_tokens {
+            let reason = "no listener takes tokens; set sasl.oauthbearer.jwks.endpoint.url";
+            return Err(refused(key, reason));
+        }
+        if key.starts_with("listener.name.") {
+            let reason = "no listener that takes tokens reads it; put such a listener's name, in lower case, before a key millrace.oauthbearer.*, or remove the prefix";
+            return Err(refused(key, reason));
+        }
     }
+    Ok(())
 }
 
 impl ConsoleClient {
@@ -89,10 +96,10 @@ impl ConsoleClient {
         keys: &Keys<'_>,
         listeners: &[ListenerSettings],
     ) -> Result<Option<Self>, Problem> {
-        needs(keys, SECRET_FILE, CLIENT_ID)?;
-        needs(keys, CONSOLE_URL, CLIENT_ID)?;
         let Some(id) = keys.get(CLIENT_ID) else {
-            return Ok(None);
+            let mut others = [SECRET_FILE, CONSOLE_SCOPES, CONSOLE_URL].into_iter();
+            let set = others.find(|key| keys.get(key).is_some());
+            return set.map_or(Ok(None), |key| Err(refused(key, alone(CLIENT_ID))));
         };
         let mut consoles = listeners
             .iter()
@@ -108,19 +115,14 @@ impl ConsoleClient {
             ));
         };
         let issuer = oauth.expected.issuer.as_deref();
-        let Some(issuer) = issuer.filter(|issuer| oidc::protected_url(issuer).is_ok()) else {
+        let Some(issuer) = issuer.filter(|issuer| oauth::protected_url(issuer).is_some()) else {
             return Err(refused(
                 CLIENT_ID,
                 "set sasl.oauthbearer.expected.issuer to the provider's https address",
             ));
         };
-        let is_address = |url: Url| {
-            matches!(url.scheme(), "http" | "https")
-                && url.query().is_none()
-                && url.fragment().is_none()
-        };
         let url = keys.get(CONSOLE_URL);
-        if url.is_some_and(|url| !Url::parse(url).is_ok_and(is_address)) {
+        if url.is_some_and(|url| !oauth::is_console_url(url)) {
             return Err(refused(
                 CONSOLE_URL,
                 "write an address like https://example.com/console/",
@@ -131,17 +133,12 @@ impl ConsoleClient {
             truststore: oauth.truststore.clone(),
             id: id.to_owned(),
             secret_file: keys.get(SECRET_FILE).map(PathBuf::from),
-            scopes: items(keys.get("millrace.console.oidc.scopes"))
-                .map(str::to_owned)
-                .collect(),
+            scopes: items(keys.get(CONSOLE_SCOPES)).map(str::to_owned).collect(),
             url: url.map(|url| format!("{}/", url.trim_end_matches('/'))),
         }))
     }
 }
 
-fn needs(keys: &Keys<'_>, key: &str, other: &str) -> Result<(), Problem> {
-    if keys.get(key).is_some() && keys.get(other).is_none() {
-        return Err(refused(key, format!("it has no effect alone; set {other}")));
-    }
-    Ok(())
+fn alone(needed: &str) -> String {
+    format!("it has no effect alone; set {needed}")
 }

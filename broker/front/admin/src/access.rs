@@ -248,3 +248,35 @@ fn allowed(principal: &str, reason: &str) -> AccessRight {
         reasons: vec![reason.to_owned()],
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_denied_range_closes_only_the_hosts_within_it() {
+        use AccessVerdict::{Denied, FromSomeHosts};
+        let rule = |host: &str, is_deny| Acl {
+            resource: ResourceType::Topic,
+            is_prefix: false,
+            name: "t".into(),
+            principal: "User:ann".into(),
+            host: host.into(),
+            operation: Operation::Read,
+            is_deny,
+        };
+        for (denied, allowed, verdict) in [
+            ("10.0.0.0/8", "10.1.2.3", Denied),
+            ("10.0.0.0/8", "10.1.0.0/16", Denied),
+            ("*", "10.0.0.0/8", Denied),
+            ("2001:db8::/32", "2001:db8:0:0:0:0:0:1", Denied),
+            ("10.0.0.0/16", "10.0.0.0/8", FromSomeHosts),
+            ("10.0.0.0", "10.0.0.0/8", FromSomeHosts),
+            ("10.0.0.0/8", "11.0.0.1", FromSomeHosts),
+            ("10.0.0.0/8", "*", FromSomeHosts),
+        ] {
+            let right = judge("User:ann", &[&rule(allowed, false)], &[&rule(denied, true)]);
+            assert_eq!(right.verdict, verdict, "deny {denied}, allow {allowed}");
+        }
+    }
+}

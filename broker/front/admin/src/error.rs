@@ -96,7 +96,7 @@ impl IntoResponse for Failure {
 }
 
 pub(super) async fn no_such_path() -> Failure {
-    Failure::new(ErrorCode::NotFound, "no such path in the admin API")
+    Failure::new(ErrorCode::NotFound, api::client::NO_SUCH_PATH)
 }
 
 /// A JSON body whose faults are answered like every other failure.

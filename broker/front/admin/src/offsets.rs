@@ -14,7 +14,7 @@ use super::error::{Body, Failure};
 
 const LEVEL: i16 = 9;
 /// An older coordinator cannot read a reset of single partitions, or to an offset.
-const CHOICE_LEVEL: i16 = 10;
+const PARTITION_RESET_LEVEL: i16 = 10;
 /// Every offset of a reset is stored with it.
 const GROUP_BYTES_MAX: usize = 512;
 const REQUEST_ID_BYTES_MAX: usize = 63;
@@ -90,7 +90,7 @@ pub(super) async fn reset(
     if !reset.partitions.is_empty() || matches!(reset.to, ResetTarget::Offset(_)) {
         require_level(
             &api,
-            CHOICE_LEVEL,
+            PARTITION_RESET_LEVEL,
             "a reset of single partitions or to an offset",
         )?;
     }

@@ -189,6 +189,25 @@ pub(super) fn route(
     })
 }
 
+/// Repeats the access checks of [`route`], for a publish that waits for its commit.
+pub(super) fn check_again(client: &Client, routed: &Routed) -> Result<(), Error> {
+    let (vhost, message) = (client.vhost(), &routed.message);
+    client.may_publish(&message.exchange, &routed.to)?;
+    let properties = Properties::parse(message.properties.clone())?;
+    check_user(client, &properties)?;
+    let Some(exchange) = vhost.exchanges.get(&*message.exchange) else {
+        return Ok(());
+    };
+    let mut keys = vec![&*message.routing_key];
+    keys.extend(sender_selected(properties.headers.as_ref(), CC)?);
+    let blind = message.blind_copies.as_deref().unwrap_or_default();
+    keys.extend(blind.iter().map(|key| &**key));
+    for key in keys {
+        client.may_by_topic(&vhost, Action::Write, exchange, key)?;
+    }
+    Ok(())
+}
+
 /// For dead letters, which queues of older builds would not understand.
 fn blind_copies(client: &Client, keys: &[&str]) -> Option<Arc<[Arc<str>]>> {
     if keys.is_empty() || client.front.metadata.image().level < Level(4) {

@@ -146,7 +146,6 @@ async fn admit(
         Some(token) => security
             .resume_session(&browser.origin, token, &browser.sealed)
             .await
-            .map_err(sign_on::problem)?
             .map(|resumed| (token, resumed)),
         None => None,
     };
@@ -159,10 +158,10 @@ async fn admit(
         let back = Link::to(route.path).with_all(&query);
         return Ok(redirect(&Link::to("login").with("next", back)));
     };
-    let login = resumed.login;
     if let Some(sealed) = resumed.renewed {
         *renewed = browser.sealed_cookies(&sealed);
     }
+    let login = resumed.login.map_err(sign_on::problem)?;
     browser.client.admit();
     let (mut form, mut _memory) = (None, None);
     if is_post {

@@ -91,6 +91,7 @@ pub(crate) fn problem(refused: SessionRefused) -> Problem {
         SessionRefused::Provider(
             error @ (oidc::Error::Unreachable(_) | oidc::Error::Invalid(_)),
         ) => Problem::unavailable(error.to_string()),
+        SessionRefused::Key => Problem::unavailable(refused.to_string()),
         refused => Problem::forbidden(refused.to_string()),
     }
 }

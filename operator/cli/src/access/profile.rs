@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
 
-use super::{Api, Flags};
+use super::{Api, Flags, SavedLogin};
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(
@@ -149,7 +149,12 @@ impl Profile {
             *path = std::path::absolute(&path)?;
         }
         self.check_addresses()?;
-        self.flags().access(Api::Admin)?;
+        let mut flags = self.flags();
+        // A login that has ended must not keep its profile from being changed.
+        flags
+            .token_file
+            .take_if(|_| self.saved_login().is_some() && self.user.is_none());
+        flags.access(Api::Admin)?;
         for api in [Api::Admin, Api::Management, Api::Registry] {
             if !self.addresses(api)?.is_empty() {
                 return Ok(());
@@ -158,6 +163,12 @@ impl Profile {
         anyhow::bail!(
             "a profile needs an address; add --admin, or --credentials with the keys of a User's Secret"
         )
+    }
+
+    /// The token file, if `millrace login` has written it.
+    pub(crate) fn saved_login(&self) -> Option<&Path> {
+        let file = self.token_file.as_deref();
+        file.filter(|file| matches!(SavedLogin::read(file), Ok(Some(_))))
     }
 
     fn check_addresses(&self) -> Result<()> {

@@ -44,9 +44,9 @@ pub(crate) struct Args {
 
 #[derive(Subcommand)]
 enum Verb {
-    /// The ACLs that match the flags; a flag that is left out matches all
+    /// List the ACLs that match the flags; a flag that is left out matches all
     List(Rule),
-    /// Who may read a topic, a group, a queue or an exchange, or do another operation on it, with the rules that decide
+    /// Show the principals that have a right to a topic, a group, a queue or an exchange, and the rules that decide
     Who(who::Args),
     /// Add an ACL for each resource and operation; by default it allows, for a literal name, from any host
     Add {

@@ -2,6 +2,7 @@
 
 mod browser;
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use crate::access::{Profiles, SavedLogin};
 use crate::output::{note, print};
 
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(600);
+const TOKEN_FILE: &str = "MILLRACE_TOKEN_FILE";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -41,13 +43,14 @@ pub(crate) struct Args {
     place: Place,
 }
 
+// Clap does not read the variables here, because either flag wins over both.
 #[derive(clap::Args)]
 pub(crate) struct Place {
-    /// The profile that uses the login [default: the one of `millrace profile use`]
-    #[arg(long, value_name = "NAME", env = "MILLRACE_PROFILE")]
+    /// The profile that uses the login [default: MILLRACE_PROFILE, or the one of `millrace profile use`]
+    #[arg(long, value_name = "NAME")]
     profile: Option<String>,
-    /// Keep the login in this file instead, for --token-file of the other verbs
-    #[arg(long, value_name = "FILE", env = "MILLRACE_TOKEN_FILE")]
+    /// Keep the login in this file instead, for --token-file of the other verbs [default without --profile: MILLRACE_TOKEN_FILE]
+    #[arg(long, value_name = "FILE", conflicts_with = "profile")]
     token_file: Option<PathBuf>,
 }
 
@@ -55,6 +58,12 @@ pub(crate) async fn run(args: Args) -> Result<()> {
     let (path, profile) = args.place.find()?;
     if args.print_token {
         return print(&format!("{}\n", SavedLogin::token(&path)?.expose()));
+    }
+    if let Some(name) = &profile {
+        ensure!(
+            Profiles::read()?.named(name)?.user.is_none(),
+            "profile '{name}' logs in with a password; remove that with millrace profile set {name} --unset user,password-file"
+        );
     }
     let mut saved = args.settings(SavedLogin::read(&path)?)?;
     let client = saved.client().await?;
@@ -80,6 +89,11 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         profile.token_file = Some(path);
         Ok(())
     })?;
+    if variable(TOKEN_FILE).is_some() {
+        note(&format!(
+            "the other verbs prefer {TOKEN_FILE} to this login; unset it"
+        ));
+    }
     print(&format!("logged in with the profile '{name}'\n"))
 }
 
@@ -87,8 +101,8 @@ pub(crate) async fn run(args: Args) -> Result<()> {
 pub(crate) async fn log_out(place: Place) -> Result<()> {
     let (path, _) = place.find()?;
     let lock = SavedLogin::lock(&path)?;
-    let Some(mut saved) = SavedLogin::read(&path)? else {
-        return print("logged out\n");
+    let Some(mut saved) = SavedLogin::read(&path)?.filter(|saved| saved.tokens.is_some()) else {
+        return print("millrace login has no tokens here, so nothing was changed\n");
     };
     let refresh = saved.tokens.take().and_then(|tokens| tokens.refresh);
     saved.write(&path)?;
@@ -151,20 +165,25 @@ impl Args {
 impl Place {
     /// The file of the login, and the profile that is to use it.
     fn find(&self) -> Result<(PathBuf, Option<String>)> {
-        if let Some(file) = &self.token_file {
-            return Ok((file.clone(), None));
+        let named = self.profile.clone().filter(|name| !name.is_empty());
+        let of_variable = variable(TOKEN_FILE).filter(|_| named.is_none());
+        if let Some(file) = self
+            .token_file
+            .clone()
+            .or_else(|| of_variable.map(PathBuf::from))
+        {
+            return Ok((file, None));
         }
         let profiles = Profiles::read()?;
-        let named = self.profile.clone().filter(|name| !name.is_empty());
+        let named = named.or_else(|| Some(variable("MILLRACE_PROFILE")?.display().to_string()));
         let name = named.or_else(|| profiles.current.clone()).context(
             "a login belongs to a profile; create one with millrace profile set and name it with --profile, or give --token-file",
         )?;
-        ensure!(
-            profiles.named(&name)?.user.is_none(),
-            "profile '{name}' logs in with a password; remove that with millrace profile set {name} --unset user,password-file"
-        );
-        let dir = |variable| {
-            std::env::var_os(variable)
+        if let Some(file) = profiles.named(&name)?.saved_login() {
+            return Ok((file.to_owned(), Some(name)));
+        }
+        let dir = |name| {
+            variable(name)
                 .map(PathBuf::from)
                 .filter(|dir| dir.is_absolute())
         };
@@ -176,4 +195,9 @@ impl Place {
         );
         Ok((state.join(file), Some(name)))
     }
+}
+
+/// An empty variable counts as unset.
+fn variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| !value.is_empty())
 }

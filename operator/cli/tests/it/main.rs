@@ -4,3 +4,4 @@ mod broker;
 mod check;
 mod edges;
 mod local;
+mod login;

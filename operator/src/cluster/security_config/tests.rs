@@ -10,7 +10,7 @@ fn everything() -> Value {
         "security": {
             "keepPlainListeners": true, "clientCertificates": {}, "delegationTokens": true, "superUsers": ["a", "b"],
             "oauth": { "jwksUrl": "https://id/keys", "issuer": "https://id", "audience": "m", "usernameClaim": "n", "caSecretName": "c",
-                "scopePrefix": "", "scopeClaims": ["roles"], "groupsClaim": "g", "groups": [{ "name": "ops", "scopes": ["tag:editor"] }],
+                "scopePrefix": "", "scopeClaims": ["roles"], "groupsClaim": "g", "groupsClaimRequired": false, "groups": [{ "name": "ops", "scopes": ["tag:editor"] }],
                 "console": { "clientId": "c", "clientSecretName": "s", "scopes": ["groups"], "url": "https://m/console/" } },
         },
         "listeners": { "management": { "port": 15672 }, "external": [
@@ -94,6 +94,13 @@ fn a_security_key_in_the_config_is_obeyed_or_refused() {
             false,
         ),
         (&secured, EXEMPT, "KAFKA_TLS", false),
+        (&secured, "millrace.oauthbearer.group.scopes", "a", false),
+        (
+            &secured,
+            "listener.name.amqps.millrace.oauthbearer.groups.claim",
+            "g",
+            false,
+        ),
         (&secured, "authorizer.class.name", "", false),
         (&secured, "super.users", "User:b", false),
         (&secured, "sasl.enabled.mechanisms", "PLAIN", false),
@@ -182,4 +189,48 @@ fn a_listener_that_cannot_work_is_refused_with_its_cause() {
     unprotected["security"] = Value::Null;
     let refusal = check_access(&with_storage(unprotected).spec).unwrap_err();
     assert!(refusal.message.starts_with("one needs spec.security"));
+}
+
+#[test]
+fn the_groups_claim_is_optional_only_on_request() {
+    let (key, mut spec) = ("millrace.oauthbearer.groups.claim.required", everything());
+    assert_eq!(validated(spec.clone()).properties[key], "false");
+    spec["security"]["oauth"]["groupsClaimRequired"] = Value::Null;
+    assert!(!validated(spec).properties.contains_key(key));
+}
+
+#[test]
+fn oauth_fields_with_which_no_broker_starts_are_refused() {
+    let group = |scope: &str| json!({ "groups": [{ "name": "ops", "scopes": ["tag:a", scope] }] });
+    for (change, words) in [
+        (group("read:%2F/{sub}.*"), None),
+        (group("read:*/{sub"), Some("\"read:*/{sub\" is no scope")),
+        (group("read:*/%FF"), Some("in the group \"ops\"")),
+        (
+            json!({ "groups": [], "groupsClaim": null }),
+            Some("groupsClaimRequired"),
+        ),
+        (
+            json!({ "jwksUrl": "https://id:port" }),
+            Some("oauth.jwksUrl"),
+        ),
+        (json!({ "issuer": "http://[::1]:8080" }), None),
+        (
+            json!({ "issuer": "http://localhost:1@id" }),
+            Some("oauth.issuer"),
+        ),
+        (
+            json!({ "console": { "clientId": "c", "url": "https://[" } }),
+            Some("oauth.console.url"),
+        ),
+    ] {
+        let mut spec = everything();
+        let fields = spec["security"]["oauth"].as_object_mut().unwrap();
+        fields.extend(change.as_object().unwrap().clone());
+        match (check(&with_storage(spec).spec), words) {
+            (Ok(()), None) => {}
+            (Err(refusal), Some(words)) if refusal.message.contains(words) => {}
+            (checked, _) => panic!("{change}: {checked:?}"),
+        }
+    }
 }

@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::Connection;
-use crate::access::Denied;
 use crate::channel::{Channel, Mode};
+use crate::publish;
 use crate::reply_code::Error;
 use crate::topology::Client;
 
@@ -98,7 +98,7 @@ impl Connection {
             .iter()
             .filter_map(|(number, channel)| Some((*number, check(&self.client, channel).err()?)));
         for (number, denied) in denied.collect::<Vec<_>>() {
-            self.fail(number, Error::from(denied).exception());
+            self.fail(number, denied.exception());
         }
     }
 
@@ -143,14 +143,14 @@ impl Connection {
     }
 }
 
-fn check(client: &Client, channel: &Channel) -> Result<(), Denied> {
+fn check(client: &Client, channel: &Channel) -> Result<(), Error> {
     let attaching = channel.attaching.iter().map(|(_, consumer, _)| consumer);
     for consumer in channel.consumers.values().chain(attaching) {
         client.may_consume(&consumer.queue)?;
     }
     if let Mode::Transaction(transaction) = &channel.mode {
-        for publish in &transaction.publishes {
-            client.may_publish(&publish.message.exchange, &publish.to)?;
+        for routed in &transaction.publishes {
+            publish::check_again(client, routed)?;
         }
     }
     Ok(())

@@ -11,22 +11,22 @@ use crate::output::{Format, Table, note, show};
 #[derive(clap::Args)]
 #[command(group(ArgGroup::new("object").required(true)))]
 pub(super) struct Args {
-    /// A topic
+    /// The topic to ask about
     #[arg(long, group = "object", value_name = "NAME")]
     topic: Option<String>,
-    /// A group
+    /// The group to ask about
     #[arg(long, group = "object", value_name = "ID")]
     group: Option<String>,
-    /// A queue
+    /// The queue to ask about
     #[arg(long, group = "object", value_name = "NAME")]
     queue: Option<String>,
-    /// An exchange
+    /// The exchange to ask about
     #[arg(long, group = "object", value_name = "NAME")]
     exchange: Option<String>,
     /// The virtual host of the queue or the exchange [default: /]
     #[arg(long, conflicts_with_all = ["topic", "group"])]
     vhost: Option<String>,
-    /// The operation; alter stands for the permission to configure a queue or an exchange
+    /// The operation to ask about; alter stands for the permission to configure a queue or an exchange
     #[arg(long, default_value = "read", ignore_case = true, value_parser = one_of::<AclOperation>(&OPERATIONS[1..]))]
     operation: AclOperation,
 }

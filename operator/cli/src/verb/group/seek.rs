@@ -12,7 +12,7 @@ use api::admin::{
 use api::client::Admin;
 use clap::ArgGroup;
 
-use crate::output::{Consent, Format, Loss, Table, counted, known, note, show, too_new};
+use crate::output::{Consent, Format, Loss, Table, counted, known, note, show};
 
 const ONLY_PLANNED: &str = "nothing was changed; add --execute to apply this plan";
 
@@ -65,7 +65,7 @@ pub(super) struct Args {
 
 pub(super) async fn run(admin: &Admin, format: Format, args: Args) -> Result<()> {
     let found = match admin.group_offsets(&args.group).await {
-        Err(error) if error.is_not_found() && too_new(&error.to_string()).is_none() => {
+        Err(error) if error.is_not_found() && error.unknown_part().is_none() => {
             ensure!(
                 args.create,
                 "{error}; see millrace group list, or create the group with --create and --topic"

@@ -4,14 +4,20 @@
 
 use std::borrow::Cow;
 
-use machine::access::Action;
 use percent_encoding::percent_decode_str;
 
 /// Names have at most 255 bytes, so a longer pattern matches nothing.
 const PATTERN_BYTES_MAX: usize = 1_024;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action {
+    Configure,
+    Write,
+    Read,
+}
+
 #[derive(Clone, Debug)]
-pub(crate) struct Scope {
+pub struct Scope {
     action: Action,
     vhost: Pattern,
     name: Pattern,
@@ -24,7 +30,7 @@ struct Pattern(Vec<Vec<String>>);
 
 impl Scope {
     /// `None` if the text is no permission, or needs a claim that the token lacks.
-    pub(crate) fn parse<'a>(text: &str, claim: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+    pub fn parse<'a>(text: &str, claim: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
         let (action, patterns) = text.split_once(':')?;
         let action = match action {
             "configure" => Action::Configure,
@@ -42,16 +48,16 @@ impl Scope {
         patterns.next().is_none().then_some(scope)
     }
 
-    pub(crate) fn opens(&self, vhost: &str) -> bool {
+    pub fn opens(&self, vhost: &str) -> bool {
         self.vhost.matches(vhost, vhost)
     }
 
-    pub(crate) fn allows(&self, vhost: &str, action: Action, name: &str) -> bool {
+    pub fn allows(&self, vhost: &str, action: Action, name: &str) -> bool {
         self.action == action && self.opens(vhost) && self.name.matches(vhost, name)
     }
 
     /// A scope without a third part allows no routing key of a topic exchange.
-    pub(crate) fn allows_key(&self, vhost: &str, routing_key: &str) -> bool {
+    pub fn allows_key(&self, vhost: &str, routing_key: &str) -> bool {
         let pattern = self.routing_key.as_ref();
         pattern.is_some_and(|pattern| pattern.matches(vhost, routing_key))
     }
