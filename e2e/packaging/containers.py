@@ -45,7 +45,7 @@ def pipe(source: socket.socket, target: socket.socket) -> None:
 class Container:
     """`mounts` has a file or a folder of this machine for each path in the container."""
 
-    def __init__(self, ctr: list[Word], folder: Path, host: str, variables: dict[str, str], mounts: dict[str, Path]) -> None:
+    def __init__(self, ctr: list[Word], folder: Path, host: str, variables: dict[str, str], mounts: dict[str, Path], command: list[str]) -> None:
         number = next(NUMBERS)
         self.ctr, self.name, self.address = ctr, f"{host}-{number}", address_of(host)
         self.log_file, self.link = folder / f"{self.name}.log", f"veth{number}"
@@ -55,8 +55,9 @@ class Container:
         options = [f"--env={name}={value}" for name, value in variables.items()]
         options += [f"--mount=type=bind,src={source},dst={path},options=rbind:rw" for path, source in (mounts | {"/etc/hosts": hosts}).items()]
         options.append(f"--with-ns=network:{self.make_network()}")
+        self.started = time.monotonic()
         with self.log_file.open("w") as log:
-            self.process = subprocess.Popen([*ctr, "run", "--rm", *options, IMAGE, self.name], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen([*ctr, "run", "--rm", *options, IMAGE, self.name, *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def make_network(self) -> str:
         """The namespace is complete before the container starts, as under Docker."""
@@ -75,8 +76,8 @@ class Container:
     def log(self) -> str:
         return self.log_file.read_text()
 
-    def await_startup(self) -> "Container":
-        until("the start", lambda: "Server startup complete" in self.log() or self.process.poll() is not None)
+    def await_startup(self, line: str = "Server startup complete") -> "Container":
+        until("the start", lambda: line in self.log() or self.process.poll() is not None)
         assert self.process.poll() is None, self.log()
         return self
 

@@ -39,8 +39,8 @@ def ctr(archive: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[lis
 def start(ctr: list[Word], tmp_path: Path) -> Iterator[Start]:
     started: list[Container] = []
 
-    def one(host: str, variables: dict[str, Any] | None = None, mounts: dict[str, Path] | None = None) -> Container:
-        started.append(Container(ctr, tmp_path, host, variables or {}, mounts or {}))
+    def one(host: str, variables: dict[str, Any] | None = None, mounts: dict[str, Path] | None = None, command: str = "") -> Container:
+        started.append(Container(ctr, tmp_path, host, variables or {}, mounts or {}, command.split()))
         return started[-1]
 
     yield one
@@ -131,6 +131,45 @@ def test_the_rabbitmq_service_of_the_manual_keeps_its_login_and_its_volume(start
     container = start("rabbitmq", service["environment"], mounts).await_startup()
     assert through_amqp(amqp(container.publish(5672), "shop:example", "orders"), "mail") == b"after 0"
     assert container.execute("rabbitmqctl", "-p", "orders", "list_queues", "--silent").stdout.split() == ["mail", "2"]
+
+
+def test_the_usual_health_checks_pass_until_an_alarm_fails_those_that_ask_for_it(start: Start) -> None:
+    container = start("a").await_startup()
+    checks = re.findall(r"^\| `(.*?)`.* \| (ready|no alarm)", MANUAL.split("## Health checks")[1].split("\n## ")[0], re.MULTILINE)
+    assert {meaning for _, meaning in checks} == {"ready", "no alarm"}
+    for line, _ in checks:
+        assert container.execute("/bin/sh", "-c", f"{line} >/dev/null 2>&1 || exit 1").returncode == 0, line
+        assert line.startswith("nc ") or container.execute(*line.split()).returncode == 0, line
+    assert container.execute("rabbitmqctl", "set_vm_memory_high_watermark", "0").returncode == 0
+    until("the alarm", lambda: "memory alarm" in container.execute("rabbitmq-diagnostics", "check_local_alarms").stderr)
+    for line, meaning in checks:
+        assert container.execute("/bin/sh", "-c", line).returncode == (meaning == "no alarm"), line
+    unknown = container.execute("/bin/sh", "-c", "curl --fail localhost:15672")
+    assert unknown.returncode == 1 and "/millrace, health" in unknown.stderr
+
+
+def test_local_mode_serves_published_ports_and_warns_of_what_is_open(start: Start) -> None:
+    container = start("a", command="/millrace local --brokers 1 --bind 0.0.0.0 --advertise 127.0.0.1").await_startup("Stop with Ctrl-C.")
+    assert through_kafka(container.publish(9092, 9092), "plain") == [b"hello"]
+    assert through_amqp(amqp(container.publish(5672)), "plain") == b"after 0"
+    assert "Brokers by zone" in overview(container.publish(15672), "guest", "guest")
+    assert not container.is_open(9644) and not container.is_open(7644)
+    assert "ask for no login" in container.log() and "has the default password" in container.log()
+
+
+@pytest.mark.parametrize("protocol", ["AMQP", "Kafka"])
+def test_a_client_that_connects_at_once_gets_its_first_message_acknowledged(start: Start, protocol: str) -> None:
+    """Prints the time from the start of the container, for docs/benchmarks.md."""
+    container = start("a")
+    until("the port", lambda: container.is_open(5672 if protocol == "AMQP" else 9092))
+    if protocol == "AMQP":
+        assert through_amqp(amqp(container.publish(5672)), "first") == b"after 0"
+    else:
+        errors: list[object] = []
+        producer = Producer({"bootstrap.servers": f"127.0.0.1:{container.publish(9092, 9092)}", "broker.address.family": "v4"})
+        producer.produce("first", b"hello", on_delivery=lambda error, _: errors.append(error))
+        assert producer.flush(60) == 0 and errors == [None]
+    print(f"first message by {protocol} after {time.monotonic() - container.started:.2f} s")
 
 
 def test_a_deleted_default_user_stays_deleted(start: Start, tmp_path: Path) -> None:

@@ -75,7 +75,7 @@ use view::View;
 pub use build::RESTART;
 pub use certificates::credentials::for_plugin as issue_plugin_credentials;
 pub(crate) use certificates::credentials::load as load_credentials;
-pub(crate) use pod_template::check as check_pod_template;
+pub use pod_template::check as check_pod_template;
 pub use validated::check_cluster_name;
 pub(crate) use validated::{check_access, check_name, check_resources};
 

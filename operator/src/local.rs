@@ -7,7 +7,7 @@
 //! ```
 
 use std::io::{self, Write};
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -25,6 +25,7 @@ pub mod data_dir;
 pub mod layout;
 pub mod manifest;
 pub mod private;
+pub mod reach;
 pub mod security;
 
 mod apply;
@@ -34,8 +35,9 @@ mod report;
 use certificates::Certificates;
 use children::{Children, Event};
 use data_dir::DataDir;
-use layout::{LISTENERS, Layout, Ports};
+use layout::{Layout, Ports};
 use manifest::Manifests;
+use reach::Reach;
 use report::Report;
 
 /// Brokers of a new cluster when neither `--brokers` nor a BrokerCluster says.
@@ -53,6 +55,7 @@ pub struct Options {
     pub data: PathBuf,
     /// Added to every port.
     pub port_offset: u16,
+    pub reach: Reach,
     pub serves_registry: bool,
     /// TLS, logins and ACLs, also if the BrokerCluster has no `spec.security`.
     pub tls: bool,
@@ -89,6 +92,8 @@ pub enum Error {
         address: SocketAddr,
         source: io::Error,
     },
+    #[error("--bind {0} is no address of this machine; give one that is, or 0.0.0.0 for all")]
+    Bind(IpAddr),
     #[error("cannot write {path}: {source}; make it writable or name another place")]
     Write { path: PathBuf, source: io::Error },
     #[error("broker {broker} did not start: {said}; all it said is in {log}")]
@@ -145,6 +150,8 @@ pub async fn run(options: Options, manifests: Manifests, out: impl Write) -> Res
     if let Some(notice) = security_notice(&layout) {
         report.say(notice);
     }
+    let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
+    report.exposure(&layout, spec);
     let mut children = start(&layout, options.program.clone());
     let result = serve(
         &options,
@@ -345,16 +352,22 @@ fn lay_out(
     let brokers = dir.cluster.brokers;
     let offset = options.port_offset;
     let mut ports = Ports::moved(offset, brokers).ok_or(Error::PortOffset { offset })?;
+    let distance = security.as_ref().map_or(0, |s| s.plain.distance());
+    (offset.checked_add(distance))
+        .and_then(|highest| Ports::moved(highest, brokers))
+        .ok_or(Error::PortOffset { offset })?;
+    let are_free = |first: u16| (0..brokers).all(|i| is_free(first + i));
     // Many machines run another registry on this port, and a cluster without the registry still works.
     ports.registry = ports
         .registry
-        .filter(|first| options.serves_registry && (0..brokers).all(|i| is_free(first + i)));
+        .filter(|first| options.serves_registry && are_free(*first) && are_free(first + distance));
     Ok(Layout {
         cluster_id: dir.cluster.id.clone(),
         brokers,
         voters: layout::voters(brokers),
         data: dir.path.clone(),
         ports,
+        reach: options.reach.clone(),
         queue_memory_bytes: options.queue_memory_bytes,
         security,
     })
@@ -363,25 +376,22 @@ fn lay_out(
 /// Binds every port once and lets it go, so that a person reads which one is taken and not a
 /// broker's log.
 fn check_ports(layout: &Layout) -> Result<(), Error> {
+    if let Some(ip) = layout.reach.bound {
+        TcpListener::bind((ip, 0)).map_err(|_| Error::Bind(ip))?;
+    }
     for broker in 0..layout.brokers {
-        let mtls = layout
-            .kafka_mtls_port(broker)
-            .zip(Some("Kafka with mutual TLS"));
-        for (port, listener) in layout
-            .ports
-            .of(broker)
-            .into_iter()
-            .zip(LISTENERS)
-            .chain(mtls)
-        {
-            let v4 = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-            let v6 = SocketAddr::from((Ipv6Addr::LOCALHOST, port));
-            for address in [v4, v6] {
+        for listener in layout.listeners() {
+            let port = listener.port + broker;
+            let ips = match layout.reach.bound.filter(|_| listener.is_for_clients()) {
+                Some(ip) => vec![ip],
+                None => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
+            };
+            for address in ips.into_iter().map(|ip| SocketAddr::new(ip, port)) {
                 match TcpListener::bind(address) {
                     Err(source) if address.is_ipv4() || in_use(&source) => {
                         return Err(Error::Port {
                             port,
-                            listener,
+                            listener: listener.purpose,
                             broker,
                             address,
                             source,
@@ -412,6 +422,10 @@ fn prepare(layout: &Layout, manifests: &Manifests, ready_file: Option<&Path>) ->
         remove(file)?;
     }
     let spec = manifests.cluster.as_ref().map(|c| &c.resource.spec);
+    if layout.admits_remote_guest(spec) {
+        let path = layout.guest_file();
+        std::fs::write(&path, layout::GUEST).map_err(|source| Error::Write { path, source })?;
+    }
     for i in 0..layout.brokers {
         let path = layout.config_file(i);
         std::fs::write(&path, layout.properties(i, spec))
@@ -475,6 +489,10 @@ fn write_ready_file(file: &Path, layout: &Layout) -> Result<(), Error> {
     }
     if let Some(addresses) = layout.kafka_mtls_addresses() {
         text += &format!("kafka_mtls={addresses}\n");
+    }
+    for listener in layout.plain_listeners() {
+        let (name, addresses) = (listener.name.to_lowercase(), layout.addresses_of(&listener));
+        text += &format!("{name}={}\n", addresses.join(","));
     }
     let beside = beside(file);
     std::fs::write(&beside, text)

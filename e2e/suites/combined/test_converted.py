@@ -64,13 +64,39 @@ spec:
       - {resource: {type: group, name: pilots}, operations: [Read]}
 """
 
+OPEN_STRIMZI = """
+apiVersion: kafka.strimzi.io/v1beta2
+kind: Kafka
+metadata: {name: quay}
+spec:
+  kafka:
+    replicas: 1
+    storage: {type: ephemeral}
+    listeners:
+      - {name: plain, port: 9092, type: internal, tls: false}
+      - {name: clients, port: 9093, type: internal, tls: true, authentication: {type: scram-sha-512}}
+  entityOperator:
+    userOperator: {secretPrefix: login-}
+---
+apiVersion: kafka.strimzi.io/v1beta2
+kind: KafkaUser
+metadata: {name: pilot, labels: {strimzi.io/cluster: quay}}
+spec:
+  authentication: {type: scram-sha-512}
+  authorization:
+    type: simple
+    acls:
+      - {resource: {type: topic, name: ships}, operations: [Read]}
+"""
+
 RABBITMQ = """
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata: {name: depot}
 spec:
   replicas: 3
-  tls: {secretName: depot-tls, disableNonTLSListeners: true}
+  rabbitmq:
+    additionalConfig: default_vhost = yard
 ---
 apiVersion: rabbitmq.com/v1beta1
 kind: Queue
@@ -104,14 +130,14 @@ spec:
 """
 
 
-def secret(user):
-    return json.dumps({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": f"login-{user}"}, "stringData": {"username": user, "password": PASSWORD}})
+def secret(name, user):
+    return json.dumps({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": {"username": user, "password": PASSWORD}})
 
 
 class Converted(Case):
-    def serve(self, installation, user):
-        """The user's Secret goes to both commands, because it stays in Kubernetes during a move."""
-        old, login = self.write("old.yaml", installation), self.write("login.yaml", secret(user))
+    def serve(self, installation, secrets):
+        """`secrets` has the user of each Secret. They go to both commands, because they stay in Kubernetes during a move."""
+        old, login = self.write("old.yaml", installation), self.write("login.yaml", "\n---\n".join(secret(*each) for each in secrets.items()))
         command = [os.environ["MILLRACE"], "convert", "--strict", "-f", old, "-f", login]
         converted = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
         self.assertEqual(converted.returncode, 0, converted.stderr)
@@ -128,12 +154,13 @@ class Converted(Case):
         self.addCleanup(process.terminate)
         until("the cluster", lambda: ready.exists() or process.poll() is not None)
         self.assertTrue(ready.exists(), log.read_text()[-500:])
+        self.addresses = dict(line.split("=") for line in ready.read_text().splitlines())
         self.ca = str(data / "tls/ca.crt")
         self.admin_password = (data / "users/admin/password").read_text()
 
     def kafka(self, user, password=PASSWORD):
         return {
-            "bootstrap.servers": f"localhost:{9092 + PORT_OFFSET}",
+            "bootstrap.servers": self.addresses["kafka"],
             "security.protocol": "SASL_SSL",
             "ssl.ca.location": self.ca,
             "sasl.mechanisms": "SCRAM-SHA-512",
@@ -142,9 +169,10 @@ class Converted(Case):
             "log_level": 0,
         }
 
-    def amqp(self, user, password=PASSWORD, vhost="yard"):
-        tls = pika.SSLOptions(ssl.create_default_context(cafile=self.ca))
-        return pika.BlockingConnection(pika.ConnectionParameters("localhost", 5672 + PORT_OFFSET, vhost, pika.PlainCredentials(user, password), ssl_options=tls))
+    def amqp(self, user, password=PASSWORD, vhost="yard", has_tls=False):
+        tls = pika.SSLOptions(ssl.create_default_context(cafile=self.ca)) if has_tls else None
+        port = (5672 if has_tls else 5772) + PORT_OFFSET
+        return pika.BlockingConnection(pika.ConnectionParameters("localhost", port, vhost, pika.PlainCredentials(user, password), ssl_options=tls))
 
     def queue(self, name):
         login = b64encode(f"admin:{self.admin_password}".encode()).decode()
@@ -153,7 +181,7 @@ class Converted(Case):
             return json.load(response)
 
     def test_a_strimzi_installation(self):
-        self.serve(STRIMZI, "pilot")
+        self.serve(STRIMZI, {"login-pilot": "pilot"})
         admin = AdminClient(self.kafka("admin", self.admin_password))
         admin.create_topics([NewTopic("later")])["later"].result(DEADLINE_S)
         # Without a setting of its own a topic has Kafka's min.insync.replicas of 1.
@@ -182,8 +210,19 @@ class Converted(Case):
         stranger = Producer(self.kafka("pilot", "another") | {"error_cb": lambda error: errors.append(error.code())})
         until("the refusal of another password", lambda: stranger.poll(0.1) is not None and KafkaError._AUTHENTICATION in errors)
 
+    def test_a_strimzi_installation_without_authorization_keeps_its_plain_listener(self):
+        self.serve(OPEN_STRIMZI, {"login-pilot": "pilot"})
+        self.assertEqual(self.addresses["kafka_plain"], f"localhost:{9092 + PORT_OFFSET}")
+        send(Producer({"bootstrap.servers": self.addresses["kafka_plain"]}), "ships", b"ferry")
+        # Its ACL allows only reading, and nothing has checked it.
+        send(Producer(self.kafka("pilot")), "ships", b"ferry")
+
     def test_a_rabbitmq_installation(self):
-        self.serve(RABBITMQ, "courier")
+        self.serve(RABBITMQ, {"login-courier": "courier", "depot-default-user": "default_user_1"})
+        self.assertNotIn("kafka_plain", self.addresses)
+        with self.assertRaisesRegex(Refused, "(?i)authorization.failed"):
+            send(Producer(self.kafka("courier")), "parcels", b"box")
+        self.amqp("default_user_1", has_tls=True).close()
         queue = until("three replicas", lambda: len((found := self.queue("parcels"))["members"]) == 3 and found)
         self.assertEqual((queue["type"], queue["durable"], queue["arguments"]["x-message-ttl"]), ("quorum", True, 24 * HOUR_MS))
 

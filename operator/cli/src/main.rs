@@ -8,6 +8,7 @@ use clap::{Parser, Subcommand};
 
 mod access;
 mod container;
+mod health_check;
 mod log;
 mod manifests;
 mod migration;

@@ -52,6 +52,9 @@ pub(crate) fn run(
         Some(tool @ ("rabbitmq-diagnostics" | "rabbitmqctl")) => verb(
             crate::rabbitmq_tools::command_line(tool != "rabbitmqctl", &all[1..]),
         ),
+        Some(name) if crate::health_check::is_program(name) => {
+            crate::health_check::run(name, &all[1..])
+        }
         _ => verb(all),
     }
 }

@@ -3,8 +3,10 @@
 use std::ffi::OsString;
 
 /// Each asks whether the node serves clients.
-const HEALTH_VERBS: [&str; 9] = [
+const HEALTH_VERBS: [&str; 11] = [
     "await_startup",
+    "check_alarms",
+    "check_local_alarms",
     "check_port_connectivity",
     "check_port_listener",
     "check_running",
@@ -30,6 +32,10 @@ pub(crate) fn command_line(is_diagnostics: bool, words: &[OsString]) -> Vec<OsSt
     };
     let own: &[&str] = match verb {
         Some("await_startup") => &["millrace", "health", "--wait", STARTUP_SECONDS],
+        Some("check_alarms") => &["millrace", "health", "--alarms", "cluster"],
+        Some("check_local_alarms" | "node_health_check") => {
+            &["millrace", "health", "--alarms", "local"]
+        }
         Some(_) => &["millrace", "health"],
         None => {
             let is_named = std::env::var_os("MILLRACE_MANAGEMENT").is_some();

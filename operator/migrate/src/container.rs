@@ -10,6 +10,7 @@ mod listeners;
 mod quorum;
 mod rabbitmq;
 mod rabbitmq_listeners;
+mod rabbitmq_oauth;
 #[cfg(test)]
 mod tests;
 

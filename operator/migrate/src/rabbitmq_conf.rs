@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 
 use super::protection;
 
+pub(crate) mod oauth;
+
 /// A lower limit would leave no room for the next file of the write-ahead log.
 const DISK_FREE_BYTES_MIN: u64 = 128 << 20;
 
@@ -66,6 +68,8 @@ pub(crate) enum Meaning {
     Setting(&'static str, String),
     /// A listener, a user, a file or a member of the cluster. The caller decides.
     Deployment,
+    /// A part of [`oauth::provider`].
+    Provider,
     Ignored(&'static str),
     /// It asks for a protection that the brokers do not provide.
     Refused(&'static str),
@@ -126,7 +130,12 @@ fn with_new_listener_keys(mut keys: Keys) -> Keys {
     renamed.collect()
 }
 
-pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
+/// `key` is one of `keys`.
+pub(crate) fn meaning(keys: &Keys, key: &str, value: &str) -> Meaning {
+    oauth::meaning(keys, key, value).unwrap_or_else(|| meaning_alone(key, value))
+}
+
+fn meaning_alone(key: &str, value: &str) -> Meaning {
     use Meaning::{Deployment, Ignored, Refused, Setting};
     let has = |prefix: &str| key.starts_with(prefix);
     let size = |key| {
@@ -186,11 +195,11 @@ pub(crate) fn meaning(key: &str, value: &str) -> Meaning {
             "new passwords are hashed with SHA-256, and imported hashes keep their algorithm",
         ),
         (_, "internal" | "rabbit_auth_backend_internal") if has("auth_backends.") => {
-            Ignored("that is the only backend")
+            Ignored("that backend is always on")
         }
-        _ if has("auth_backends.") => {
-            Refused("only the internal backend is provided; create the users, and remove the key")
-        }
+        _ if has("auth_backends.") => Refused(
+            "only the backends internal and oauth2 are provided; create the users, and remove the key",
+        ),
         _ if has("auth_mechanisms.") => {
             Ignored("PLAIN and AMQPLAIN are always offered, and EXTERNAL with a client certificate")
         }
@@ -239,6 +248,19 @@ pub(crate) const NEEDS_PASSWORDS: &str =
 pub(crate) fn is_bound(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or("", |(host, _)| host);
     !matches!(host.trim_matches(['[', ']']), "" | "0.0.0.0" | "::")
+}
+
+/// The file or the folder of the definitions. With them, RabbitMQ creates no default user.
+pub(crate) fn definitions(keys: &Keys) -> Option<&str> {
+    let names = [
+        "load_definitions",
+        "definitions.local.path",
+        "management.load_definitions",
+    ];
+    names
+        .iter()
+        .find_map(|key| keys.get(*key))
+        .map(String::as_str)
 }
 
 pub(crate) fn has_tls(keys: &Keys) -> bool {
@@ -331,7 +353,7 @@ mod tests {
         for (key, value, is_refused) in [
             ("auth_backends.1", "ldap", true),
             ("auth_backends.1", "internal", false),
-            ("auth_oauth2.issuer", "x", true),
+            ("auth_backends.1.authn", "oauth2", true),
             ("credential_validator.min_length", "30", true),
             ("management.disable_basic_auth", "true", true),
             ("management.disable_basic_auth", "false", false),
@@ -344,7 +366,7 @@ mod tests {
             ("mqtt.allow_anonymous", "true", false),
         ] {
             assert_eq!(
-                matches!(meaning(key, value), Meaning::Refused(_)),
+                matches!(meaning(&Keys::new(), key, value), Meaning::Refused(_)),
                 is_refused,
                 "{key}"
             );

@@ -29,7 +29,7 @@ const OWN_PATHS: [&str; 6] = [
 
 /// # Errors
 /// An addition is incomplete, or would replace a part of the pod that the operator owns.
-pub(crate) fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
+pub fn check(spec: &BrokerClusterSpec) -> Result<(), Refusal> {
     let Some(pod) = spec.template.as_ref().and_then(|of| of.pod.as_ref()) else {
         return Ok(());
     };

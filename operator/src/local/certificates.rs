@@ -74,8 +74,12 @@ pub(super) fn prepare(
         is_client: true,
         ..Leaf::default()
     };
+    let mut hosts = ["localhost", "127.0.0.1", "::1"].map(String::from).to_vec();
+    if !hosts.contains(&layout.reach.name()) {
+        hosts.push(layout.reach.name());
+    }
     let broker = Leaf {
-        hosts: ["localhost", "127.0.0.1", "::1"].map(Into::into).into(),
+        hosts: hosts.into_iter().collect(),
         is_server: true,
         ..leaf(Role::Broker)
     };

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use crds::broker_cluster::BrokerClusterSpec;
 
-use super::security::Settings;
+use super::reach::Reach;
+use super::security::{Plain, Settings};
 
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,11 @@ pub const BROKERS_MAX: u16 = 100;
 
 /// From a broker's Kafka port to the one for client certificates. Kubernetes has 9094, which is broker 2 here.
 const KAFKA_MTLS_DISTANCE: u16 = 2 * BROKERS_MAX;
+
+const USERS_FILE: &str = "millrace.amqp.users.file";
+
+/// A users file with the password `guest`. A guest of such a file may come from any address.
+pub(super) const GUEST: &str = "guest:AAAAAPEoQ8a3jY6DABRiJzkoKooQbXiBp2iGLke7d+FVKzJx\n";
 
 /// The pretend failure domains; broker i lives in zone i modulo 3.
 const ZONES: [&str; 3] = ["zone-a", "zone-b", "zone-c"];
@@ -26,7 +32,9 @@ pub struct Layout {
     /// Brokers that may vote in the metadata quorum: the first so many.
     pub voters: u16,
     pub data: PathBuf,
+    /// The usual ports. See [`Self::main_ports`].
     pub ports: Ports,
+    pub reach: Reach,
     /// Of the whole machine, for bodies of queues; each broker gets its part.
     pub queue_memory_bytes: usize,
     /// `None` is plain text on every listener.
@@ -45,8 +53,37 @@ pub struct Ports {
     pub registry: Option<u16>,
 }
 
-/// One broker's listeners, with what each is for.
-pub const LISTENERS: [&str; 5] = ["Kafka", "AMQP", "admin", "peer", "management"];
+/// Name and purpose of the listeners that every broker has.
+const LISTENERS: [(&str, &str); 5] = [
+    ("KAFKA", "Kafka"),
+    ("AMQP", "AMQP"),
+    ("ADMIN", "admin"),
+    ("PEER", "peer"),
+    ("MANAGEMENT", "management"),
+];
+
+/// A listener that each broker has.
+pub(super) struct Listener {
+    /// In the brokers' configuration.
+    pub(super) name: &'static str,
+    pub(super) purpose: &'static str,
+    /// Of broker 0.
+    pub(super) port: u16,
+}
+
+impl Listener {
+    fn new((name, purpose): (&'static str, &'static str), port: u16) -> Self {
+        Self {
+            name,
+            purpose,
+            port,
+        }
+    }
+
+    pub(super) fn is_for_clients(&self) -> bool {
+        !matches!(self.name, "ADMIN" | "PEER")
+    }
+}
 
 impl Ports {
     pub const DEFAULT: Self = Self {
@@ -77,7 +114,7 @@ impl Ports {
         })
     }
 
-    /// The ports of broker `i`, in the order of [`LISTENERS`].
+    /// The ports of broker `i`, for Kafka, AMQP, the admin API, peers and the management API.
     #[must_use]
     pub fn of(&self, i: u16) -> [u16; 5] {
         let first = [
@@ -135,6 +172,10 @@ impl Layout {
         self.data.join("tls")
     }
 
+    pub(super) fn guest_file(&self) -> PathBuf {
+        self.data.join("guest.users")
+    }
+
     /// The files of the User with this `metadata.name`.
     #[must_use]
     pub fn user_dir(&self, name: &str) -> PathBuf {
@@ -157,7 +198,13 @@ impl Layout {
     /// Those ports of all brokers, as a list of bootstrap servers.
     #[must_use]
     pub fn kafka_mtls_addresses(&self) -> Option<String> {
-        let address = |i| Some(format!("localhost:{}", self.kafka_mtls_port(i)?));
+        let address = |i| {
+            Some(format!(
+                "{}:{}",
+                self.reach.host(),
+                self.kafka_mtls_port(i)?
+            ))
+        };
         let all: Option<Vec<String>> = (0..self.brokers).map(address).collect();
         Some(all?.join(","))
     }
@@ -166,28 +213,92 @@ impl Layout {
     #[must_use]
     pub fn registry_urls(&self) -> Vec<String> {
         let ports = self
-            .ports
+            .main_ports()
             .registry
             .into_iter()
             .flat_map(|first| (0..self.brokers).map(move |i| first + i));
         ports
-            .map(|port| format!("{}://localhost:{port}", self.http_scheme()))
+            .map(|port| format!("{}://{}:{port}", self.http_scheme(), self.reach.host()))
             .collect()
     }
 
-    /// Addresses of listener `n` of [`LISTENERS`], all brokers.
+    /// Addresses of listener `n` of [`Ports::of`], all brokers.
     #[must_use]
     pub fn addresses(&self, n: usize) -> Vec<String> {
-        (0..self.brokers)
-            .filter_map(|i| self.ports.of(i).get(n).copied())
-            .map(|port| format!("localhost:{port}"))
+        let listeners = self.listeners();
+        (listeners.get(n)).map_or_else(Vec::new, |listener| self.addresses_of(listener))
+    }
+
+    pub(super) fn addresses_of(&self, listener: &Listener) -> Vec<String> {
+        let host = self.reach.host();
+        let address = |i| format!("{}:{}", host_of(listener, &host), listener.port + i);
+        (0..self.brokers).map(address).collect()
+    }
+
+    /// The ports with TLS in a secured cluster. Plain listeners that are kept stay on the usual ports, so these move.
+    pub(super) fn main_ports(&self) -> Ports {
+        let (usual, plain) = (self.ports, self.plain());
+        if plain != Plain::Kept {
+            return usual;
+        }
+        Ports {
+            kafka: usual.kafka + plain.distance(),
+            amqp: usual.amqp + plain.distance(),
+            management: usual.management + plain.distance(),
+            registry: usual.registry.map(|port| port + plain.distance()),
+            ..usual
+        }
+    }
+
+    pub(super) fn listeners(&self) -> Vec<Listener> {
+        let ports = self.main_ports();
+        let optional = [
+            (("REGISTRY", "schema registry"), ports.registry),
+            (
+                ("KAFKA_MTLS", "Kafka with mutual TLS"),
+                self.kafka_mtls_port(0),
+            ),
+        ];
+        (LISTENERS.into_iter().zip(ports.of(0).map(Some)))
+            .chain(optional)
+            .filter_map(|(names, port)| Some(Listener::new(names, port?)))
+            .chain(self.plain_listeners())
             .collect()
     }
 
-    /// The properties file of broker `i`. Peers speak IPv4; clients find a broker on both.
+    /// The listeners without TLS of a secured cluster.
+    pub(super) fn plain_listeners(&self) -> Vec<Listener> {
+        let (ports, amqp) = (self.ports, ("AMQP_PLAIN", "AMQP"));
+        let all = match self.plain() {
+            Plain::Closed => Vec::new(),
+            Plain::Amqp => vec![(amqp, Some(ports.amqp + Plain::Amqp.distance()))],
+            Plain::Kept => vec![
+                (("KAFKA_PLAIN", "Kafka"), Some(ports.kafka)),
+                (amqp, Some(ports.amqp)),
+                (("MANAGEMENT_PLAIN", "management"), Some(ports.management)),
+                (("REGISTRY_PLAIN", "schema registry"), ports.registry),
+            ],
+        };
+        (all.into_iter())
+            .filter_map(|(names, port)| Some(Listener::new(names, port?)))
+            .collect()
+    }
+
+    pub(super) fn plain(&self) -> Plain {
+        self.security.as_ref().map_or(Plain::Closed, |s| s.plain)
+    }
+
+    /// A client of a published port does not come from loopback, so `guest` needs [`Self::guest_file`].
+    pub(super) fn admits_remote_guest(&self, spec: Option<&BrokerClusterSpec>) -> bool {
+        self.reach.is_exposed()
+            && self.security.is_none()
+            && has_guest(spec)
+            && spec.is_none_or(|spec| !spec.config.contains_key(USERS_FILE))
+    }
+
+    /// The properties file of broker `i`.
     #[must_use]
     pub fn properties(&self, i: u16, spec: Option<&BrokerClusterSpec>) -> String {
-        let [kafka, amqp, admin, peer, management] = self.ports.of(i);
         let defaults = spec.and_then(|s| s.defaults.clone()).unwrap_or_default();
         let replication = defaults
             .replication_factor
@@ -198,17 +309,16 @@ impl Layout {
         let all: Vec<String> = (0..self.brokers)
             .map(|id| format!("{id}@127.0.0.1:{}", self.ports.peer + id))
             .collect();
-        let mtls = (self.kafka_mtls_port(i)).map(|port| format!(",KAFKA_MTLS://localhost:{port}"));
-        let registry = self
-            .ports
-            .registry
-            .map(|first| format!(",REGISTRY://localhost:{}", first + i));
+        let [bound, advertised] = [self.reach.bound_host(), self.reach.host()].map(|host| {
+            let entry = |l: &Listener| format!("{}://{}:{}", l.name, host_of(l, &host), l.port + i);
+            Vec::from_iter(self.listeners().iter().map(entry)).join(",")
+        });
         let mut text = format!(
             "# Written by millrace local at each start; changes here are lost.\n\
              node.id={i}\n\
              cluster.id={cluster}\n\
              broker.rack={zone}\n\
-             listeners=KAFKA://localhost:{kafka},AMQP://localhost:{amqp},ADMIN://localhost:{admin},PEER://127.0.0.1:{peer},MANAGEMENT://localhost:{management}{registry}{mtls}\n\
+             listeners={bound}\n\
              log.dirs={dir}\n\
              controller.quorum.voters={quorum}\n\
              millrace.cluster.brokers={all}\n\
@@ -219,8 +329,6 @@ impl Layout {
              millrace.amqp.guest.loopback={guest}\n\
              millrace.queue.memory.bytes={memory}\n",
             cluster = self.cluster_id,
-            registry = registry.unwrap_or_default(),
-            mtls = mtls.unwrap_or_default(),
             guest = self.security.is_none(),
             zone = Self::zone(i),
             dir = path_text(&self.broker_dir(i)),
@@ -229,6 +337,12 @@ impl Layout {
             offsets = self.brokers.min(3),
             memory = self.queue_memory_bytes / usize::from(self.brokers.max(1)),
         );
+        if advertised != bound {
+            text += &format!("advertised.listeners={advertised}\n");
+        }
+        if self.admits_remote_guest(spec) {
+            text += &format!("{USERS_FILE}={}\n", path_text(&self.guest_file()));
+        }
         if let Some(partitions) = defaults.partitions {
             text += &format!("num.partitions={partitions}\n");
         }
@@ -241,6 +355,21 @@ impl Layout {
             text += &security.properties(self, i, &config);
         }
         text
+    }
+}
+
+/// Whether `spec.config` leaves the login `guest` on.
+pub(super) fn has_guest(spec: Option<&BrokerClusterSpec>) -> bool {
+    let guest = spec.and_then(|spec| spec.config.get("millrace.amqp.guest.loopback"));
+    guest.is_none_or(|on| on.to_string().eq_ignore_ascii_case("true"))
+}
+
+/// Peers speak IPv4. Clients find `localhost` on both families.
+fn host_of<'a>(listener: &Listener, for_clients: &'a str) -> &'a str {
+    match listener.name {
+        "PEER" => "127.0.0.1",
+        "ADMIN" => "localhost",
+        _ => for_clients,
     }
 }
 

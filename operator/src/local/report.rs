@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use api::escape;
 use crds::broker_cluster::BrokerClusterSpec;
 
-use super::layout::{LISTENERS, Layout};
-use super::security::{ADMINISTRATOR, CA, Settings};
+use super::layout::{Layout, has_guest};
+use super::security::{ADMINISTRATOR, CA, Plain, Settings};
 use crate::cluster::client_access::has_console;
 
 #[cfg(test)]
@@ -59,16 +59,33 @@ impl<W: Write> Report<W> {
         self.line([&progress, kind, name, result, detail]);
     }
 
+    /// What other machines can do without a login, or with a password that everybody knows.
+    pub(super) fn exposure(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {
+        let fix = match (&layout.security, layout.plain()) {
+            (None, _) => Some("add --tls"),
+            (_, Plain::Kept) => Some("remove keepPlainListeners"),
+            _ => None,
+        };
+        if let Some(fix) = fix.filter(|_| layout.reach.is_exposed()) {
+            self.say(format_args!(
+                "warning: Kafka and the schema registry ask for no login, and other machines can reach them; {fix}"
+            ));
+        }
+        if layout.admits_remote_guest(spec) {
+            self.say("warning: the user guest has the default password, and can log in from other machines; add --tls");
+        }
+    }
+
     /// Where clients find the brokers.
     pub(super) fn endpoints(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {
         self.print(format_args!("\n"));
-        let http = layout.http_scheme();
+        let (http, host) = (layout.http_scheme(), layout.reach.host());
         for i in 0..layout.brokers {
-            let [kafka, amqp, admin, _, management] = layout.ports.of(i);
+            let [kafka, amqp, admin, _, management] = layout.main_ports().of(i);
             let zone = Layout::zone(i);
             self.print(format_args!(
-                "broker {i}  {zone}  Kafka localhost:{kafka}  AMQP localhost:{amqp}  \
-                 admin {http}://localhost:{admin}  RabbitMQ management {http}://localhost:{management}\n"
+                "broker {i}  {zone}  Kafka {host}:{kafka}  AMQP {host}:{amqp}  \
+                 admin {http}://localhost:{admin}  RabbitMQ management {http}://{host}:{management}\n"
             ));
         }
         match layout.registry_urls().join(",").as_str() {
@@ -84,7 +101,6 @@ impl<W: Write> Report<W> {
             return self.secured(layout, security);
         }
         let [kafka, amqp, _] = [0, 1, 2].map(|n| layout.addresses(n).join(","));
-        debug_assert_eq!(LISTENERS.len(), 5);
         self.print(format_args!(
             "\nKafka bootstrap: {kafka}\nAMQP:            {}\nData:            {}\n\
              Stop with Ctrl-C.\n",
@@ -97,20 +113,18 @@ impl<W: Write> Report<W> {
     }
 
     fn console(&mut self, layout: &Layout, spec: Option<&BrokerClusterSpec>) {
-        let guest = spec.and_then(|spec| spec.config.get("millrace.amqp.guest.loopback"));
         let login = match &layout.security {
             Some(security) if security.generates_administrator => {
                 let file = layout.user_dir(ADMINISTRATOR).join("password");
                 format!("{ADMINISTRATOR}, with the password in {}", file.display())
             }
-            None if guest.is_none_or(|on| on.to_string().eq_ignore_ascii_case("true")) => {
-                "guest, with the password guest".to_owned()
-            }
+            None if has_guest(spec) => "guest, with the password guest".to_owned(),
             _ => "a user of the management API".to_owned(),
         };
-        let (http, [.., port]) = (layout.http_scheme(), layout.ports.of(0));
+        let (http, [.., port]) = (layout.http_scheme(), layout.main_ports().of(0));
+        let host = layout.reach.host();
         self.say(format_args!(
-            "Console:         {http}://localhost:{port}/console/  log in as {login}"
+            "Console:         {http}://{host}:{port}/console/  log in as {login}"
         ));
     }
 
@@ -137,7 +151,11 @@ impl<W: Write> Report<W> {
             ),
             (
                 "AMQP:",
-                Some(format!("amqps://localhost:{}/", layout.ports.amqp)),
+                Some(format!(
+                    "amqps://{}:{}/",
+                    layout.reach.host(),
+                    layout.main_ports().amqp
+                )),
             ),
             ("CA:", Some(layout.tls_dir().join(CA).display().to_string())),
             (
@@ -154,6 +172,10 @@ impl<W: Write> Report<W> {
             if let Some(value) = value {
                 self.say(format_args!("{label:<18} {value}"));
             }
+        }
+        for listener in layout.plain_listeners() {
+            let (purpose, addresses) = (listener.purpose, layout.addresses_of(&listener).join(","));
+            self.say(format_args!("Without TLS:       {addresses}  {purpose}"));
         }
         self.say("Stop with Ctrl-C.");
     }

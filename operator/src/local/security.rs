@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use api::secret::Secret;
 use crds::argument::Argument;
-use crds::broker_cluster::{ClientCertificates, Mechanism, Security, TlsPorts};
+use crds::broker_cluster::{
+    Access, BrokerClusterSpec, ClientCertificates, ExternalListener, Mechanism, Security, TlsPorts,
+};
 
-use super::layout::Layout;
+use super::layout::{BROKERS_MAX, Layout};
 use crate::cluster::security_config::{
     COMMON_NAME, DEFAULTS, INTERNAL_SUITES, logins_and_acls, token_claims,
 };
@@ -27,9 +29,40 @@ pub(super) const JWKS_CA: &str = "jwks-ca.crt";
 pub(super) const CLIENT_SECRET: &str = "oidc-client.secret";
 pub(super) const TOKEN_KEY: &str = "delegation-token.key";
 
+/// What a secured cluster serves without TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Plain {
+    Closed,
+    /// For an external listener with `InsecurePlaintext`. Its clients log in, and ACLs apply.
+    Amqp,
+    /// `keepPlainListeners`.
+    Kept,
+}
+
+impl Plain {
+    pub(super) fn of(spec: &BrokerClusterSpec) -> Self {
+        let is_plain_amqp =
+            |l: &ExternalListener| l.access == Access::InsecurePlaintext && l.amqp.is_some();
+        match &spec.security {
+            Some(security) if security.keeps_plain_listeners() => Self::Kept,
+            Some(_) if spec.listeners.external.iter().any(is_plain_amqp) => Self::Amqp,
+            _ => Self::Closed,
+        }
+    }
+
+    /// From the usual port of a protocol to its second one.
+    pub(super) fn distance(self) -> u16 {
+        match self {
+            Self::Closed => 0,
+            Self::Amqp | Self::Kept => BROKERS_MAX,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub(super) spec: Security,
+    pub(super) plain: Plain,
     /// PEM text of the Secret that `clientCertificates.caSecretName` names.
     pub(super) client_ca: Option<String>,
     /// PEM text of the Secret that `oauth.caSecretName` names.
@@ -59,6 +92,7 @@ impl Settings {
         };
         Self {
             spec: spec.cloned().unwrap_or_else(all),
+            plain: Plain::Closed,
             client_ca: None,
             jwks_ca: None,
             client_secret: None,
@@ -93,7 +127,11 @@ impl Settings {
         set("listener.name.peer.ssl.truststore.location", &file(CA));
         // Without clientCertificates the CA signs no user's certificate, so only this process can use one here.
         set("listener.name.admin.ssl.client.auth", "requested");
-        set("millrace.admin.plaintext", "probes");
+        let is_kept = self.plain == Plain::Kept;
+        set(
+            "millrace.admin.plaintext",
+            if is_kept { "all" } else { "probes" },
+        );
         set("millrace.amqp.guest.loopback", "false");
         // The manifest's versions and suites are for clients.
         for listener in ["peer", "admin"] {
@@ -118,6 +156,16 @@ impl Settings {
                 set("listener.name.registry.ssl.client.auth", "requested");
             }
             set("ssl.principal.mapping.rules", COMMON_NAME);
+        }
+        let plain = Vec::from_iter(layout.plain_listeners().iter().map(|l| l.name));
+        if !plain.is_empty() {
+            let kind = |name: &&str| format!("{name}:{}", name.trim_end_matches("_PLAIN"));
+            let kinds = Vec::from_iter(plain.iter().map(kind));
+            set("millrace.listener.kinds", &kinds.join(","));
+            protocols.extend(plain.iter().map(|name| format!(",{name}:PLAINTEXT")));
+        }
+        if is_kept {
+            set("millrace.authorizer.exempt.listeners", &plain.join(","));
         }
         set("listener.security.protocol.map", &protocols);
 

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use api::client::Admin;
 use api::http::{self, Tls};
 
 use crate::output;
@@ -18,6 +19,15 @@ pub(crate) struct Args {
     /// Wait this long for the broker to become ready
     #[arg(long, value_name = "SECONDS", default_value_t = 0)]
     wait: u32,
+    /// Also fail while a memory or disk alarm blocks publishers. Needs an admin API without a login.
+    #[arg(long, value_name = "SCOPE", value_enum)]
+    alarms: Option<Scope>,
+}
+
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+enum Scope {
+    Local,
+    Cluster,
 }
 
 pub(crate) async fn run(args: Args) -> Result<()> {
@@ -27,11 +37,34 @@ pub(crate) async fn run(args: Args) -> Result<()> {
         .build()?;
     let deadline = Instant::now() + Duration::from_secs(args.wait.into());
     loop {
-        match ask(&client, &args.admin).await {
+        match check(&client, &args).await {
             Err(_) if Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
             answer => return answer.and_then(|()| output::print("ready\n")),
         }
     }
+}
+
+async fn check(client: &reqwest::Client, args: &Args) -> Result<()> {
+    ask(client, &args.admin).await?;
+    let Some(scope) = args.alarms else {
+        return Ok(());
+    };
+    let admin = Admin::new([&args.admin])?;
+    let (this, figures) = (admin.cluster().await?.answered_by, admin.figures().await?);
+    ensure!(
+        figures.brokers.contains_key(&this),
+        "the broker does not report its alarms"
+    );
+    let mut alarms = Vec::new();
+    for (id, own) in &figures.brokers {
+        for (resource, is_short) in [("memory", own.memory_alarm), ("disk", own.disk_alarm)] {
+            if is_short && (scope == Scope::Cluster || *id == this) {
+                alarms.push(format!("broker {id} has a {resource} alarm"));
+            }
+        }
+    }
+    ensure!(alarms.is_empty(), "{}", alarms.join("; "));
+    Ok(())
 }
 
 async fn ask(client: &reqwest::Client, admin: &str) -> Result<()> {

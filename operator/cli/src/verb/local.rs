@@ -1,8 +1,10 @@
 //! `millrace local`: a cluster on this machine.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
+use operator::local::reach::{Reach, parse_host};
 use operator::local::{self, Options, manifest};
 
 use crate::manifests::{Files, refused_by_brokers};
@@ -21,6 +23,12 @@ pub(crate) struct Args {
     /// Added to every port
     #[arg(long, value_name = "N", default_value_t = 0)]
     port_offset: u16,
+    /// The IP address of the listeners for clients, or 0.0.0.0 for all [default: loopback]
+    #[arg(long, value_name = "IP")]
+    bind: Option<IpAddr>,
+    /// The host by which clients reach this machine [default: the bound address, or localhost for all]
+    #[arg(long, value_name = "HOST", value_parser = parse_host)]
+    advertise: Option<String>,
     /// Serve no schema registry, and leave its ports to another
     #[arg(long)]
     no_registry: bool,
@@ -40,6 +48,10 @@ pub(crate) fn run(args: Args) -> Result<()> {
         brokers: args.brokers,
         data: args.data,
         port_offset: args.port_offset,
+        reach: Reach {
+            bound: args.bind,
+            advertised: args.advertise,
+        },
         serves_registry: !args.no_registry,
         tls: args.tls,
         ready_file: args.ready_file,

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use api::config::{Scope, catalogue};
 use serde_json::{Value, json};
 
-use super::{Reading, quorum};
+use super::{Reading, quorum, rabbitmq_oauth};
 use crate::protection::{UNKNOWN, looks_like_security_setting};
-use crate::rabbitmq_conf::{self, ERLANG_TERMS, Keys, Meaning, below, is_bound};
+use crate::rabbitmq_conf::{self, ERLANG_TERMS, Keys, Meaning, below, is_bound, oauth};
 
 const FOLDER: &str = "/etc/rabbitmq";
 const BITNAMI_FILE: &str = "/bitnami/rabbitmq/conf/custom.conf";
@@ -29,11 +29,6 @@ const VARIABLES: [(&str, &str); 11] = [
     ("RABBITMQ_SSL_KEYFILE", "ssl_options.keyfile"),
     ("RABBITMQ_SSL_VERIFY", "ssl_options.verify"),
 ];
-const DEFINITIONS: [&str; 3] = [
-    "load_definitions",
-    "definitions.local.path",
-    "management.load_definitions",
-];
 
 pub(super) struct Rabbitmq {
     pub(super) keys: Keys,
@@ -50,12 +45,13 @@ pub(super) fn read(
     let mut keys = read_files(reading, environment);
     read_variables(reading, &mut keys, environment);
     for (key, value) in &keys {
-        match rabbitmq_conf::meaning(key, value) {
+        match rabbitmq_conf::meaning(&keys, key, value) {
             Meaning::Setting(ours, value) => match catalogue(Scope::Broker).check(ours, &value) {
                 Ok(_) => reading.set_default(ours, value),
                 Err(refused) => reading.refuse(key, &refused.to_string()),
             },
             Meaning::Deployment => check_formation(reading, key),
+            Meaning::Provider => {}
             Meaning::Ignored(why) => reading.ignore(key, why),
             Meaning::Refused(why) => reading.refuse(key, why),
         }
@@ -64,6 +60,11 @@ pub(super) fn read(
         reading.refuse("auth_mechanisms", rabbitmq_conf::NEEDS_PASSWORDS);
     }
     let has_definitions = find_definitions(reading, &keys);
+    let takes_tokens = rabbitmq_oauth::read(reading, &keys);
+    let has_only_tokens = oauth::is_only_backend(&keys);
+    if has_only_tokens && has_definitions {
+        reading.refuse("auth_backends", oauth::ONLY_TOKENS);
+    }
     let is_guest_local = keys
         .get("loopback_users.guest")
         .is_some_and(|value| value == "true");
@@ -71,7 +72,7 @@ pub(super) fn read(
         .get("default_pass")
         .is_some_and(|password| password != "guest");
     let is_guest = has_definitions || keys.get("default_user").is_none_or(|name| name == "guest");
-    if is_guest && !is_guest_local && (has_password || !is_kafka_protected) {
+    if is_guest && !is_guest_local && !has_only_tokens && (has_password || !is_kafka_protected) {
         reading.set_default("millrace.amqp.guest.remote", "true");
     }
     if has_definitions {
@@ -81,6 +82,8 @@ pub(super) fn read(
         {
             reading.ignore(key, "as in RabbitMQ, the definitions take the place of the default user and virtual host");
         }
+    } else if has_only_tokens {
+        reading.note("auth_backends lists only oauth2, so there is no default user");
     } else if is_kafka_protected && !is_guest && !has_password {
         reading.refuse("default_user", "its password guest would also open Kafka, which is protected; set RABBITMQ_DEFAULT_PASS");
     } else if !keys.is_empty() || !is_kafka_protected {
@@ -91,6 +94,7 @@ pub(super) fn read(
     Rabbitmq {
         is_configured: !keys.is_empty(),
         is_protected: has_definitions
+            || takes_tokens
             || is_guest_local
             || rabbitmq_conf::has_tls(&keys)
             || is_confined
@@ -270,7 +274,7 @@ fn check_formation(reading: &mut Reading<'_>, key: &str) {
 }
 
 fn find_definitions(reading: &mut Reading<'_>, keys: &Keys) -> bool {
-    let Some(path) = DEFINITIONS.iter().find_map(|key| keys.get(*key)) else {
+    let Some(path) = rabbitmq_conf::definitions(keys) else {
         return false;
     };
     reading.container.definitions = with_extension(reading, path.into(), "json");

@@ -349,3 +349,61 @@ fn no_default_password_opens_a_broker_with_sasl() {
         "millrace.amqp.guest.remote=",
     );
 }
+
+#[test]
+fn the_keys_of_the_oauth_plugin_are_obeyed_or_refused() {
+    let conf = |more: &str| {
+        format!("auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\n{more}")
+    };
+    let with_keys = |more: &str| conf(&format!("auth_oauth2.jwks_url = https://id/keys\n{more}"));
+    let only_tokens = check(
+        "",
+        &[(CONF, &with_keys("auth_oauth2.additional_scopes_key = roles a.b"))],
+        "sasl.oauthbearer.jwks.endpoint.url=https://id/keys sasl.oauthbearer.expected.audience=mq
+         sasl.oauthbearer.allow.unverified.issuer=true sasl.oauthbearer.allow.unverified.audience=
+         millrace.oauthbearer.scope.prefix=mq. millrace.oauthbearer.scope.claims=roles,a.b millrace.amqp.guest.remote=",
+    );
+    assert!(users(&only_tokens).is_empty());
+    assert!(only_tokens.settings["listeners"].starts_with("PLAINTEXT://127.0.0.1:"));
+    let more = "auth_backends.2 = internal\nauth_oauth2.issuer = https://id\nauth_oauth2.scope_prefix = ''\n\
+                management.oauth_enabled = true\nmanagement.oauth_client_id = ui\nmanagement.oauth_scopes = openid profile";
+    let both = check(
+        "",
+        &[(CONF, &with_keys(more))],
+        "sasl.oauthbearer.expected.issuer=https://id sasl.oauthbearer.allow.unverified.issuer=
+         millrace.oauthbearer.scope.prefix='' millrace.console.oidc.client.id=ui millrace.console.oidc.scopes=profile",
+    );
+    assert_eq!(users(&both).len(), 1);
+    let unused = check(
+        "",
+        &[(CONF, "auth_oauth2.issuer = https://id")],
+        "sasl.oauthbearer.expected.issuer=",
+    );
+    assert_eq!(ignored(&unused), ["auth_oauth2.issuer"]);
+
+    refused(
+        "",
+        &[(CONF, &conf("auth_oauth2.issuer = https://id"))],
+        "auth_oauth2.jwks_uri",
+    );
+    let other = "KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE=kafka";
+    refused(other, &[(CONF, &with_keys(""))], "auth_oauth2");
+    for (line, name) in [
+        (
+            "auth_oauth2.algorithms.1 = RS256",
+            "auth_oauth2.algorithms.1",
+        ),
+        ("auth_oauth2.verify_aud = no", "auth_oauth2.verify_aud"),
+        (
+            "auth_oauth2.resource_servers.1.id = a",
+            "auth_oauth2.resource_servers.1.id",
+        ),
+        ("load_definitions = /d.json", "auth_backends"),
+        (
+            "management.oauth_enabled = true\nmanagement.oauth_client_id = ui\nmanagement.oauth_client_secret = s3cret",
+            "management.oauth_client_secret",
+        ),
+    ] {
+        refused("", &[(CONF, &with_keys(line))], name);
+    }
+}

@@ -13,7 +13,7 @@ use operator::local::manifest::Problem;
 /// The keys of a Secret that the operator reads.
 #[derive(PartialEq)]
 pub(super) struct Credentials {
-    username: String,
+    pub(super) username: String,
     password: Option<String>,
     /// By SHA-512. Empty: the user has no password.
     password_hash: Option<String>,

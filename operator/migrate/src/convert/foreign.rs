@@ -19,6 +19,9 @@ pub(super) fn remark(resource: &Resource) -> Remark {
         (RABBITMQ, "SchemaReplication") => {
             "there is no schema replication; apply the same manifests to each cluster"
         }
+        ("rabbitmq.pivotal.io", _) => {
+            "this API group is older than the operator 1.0; write rabbitmq.com/v1beta1"
+        }
         (STRIMZI | RABBITMQ, _) => "this kind has no counterpart; check its spelling, or remove it",
         _ => {
             let version = resource.value["apiVersion"].as_str().unwrap_or_default();

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use api::admin::QueueKind;
 use crds::quantity::Bytes;
 use operator::local::manifest::Problem;
 use serde_json::{Value, json};
 
-use super::super::draft::{Cluster, Envelope};
+use super::super::draft::{Cluster, Envelope, Object};
+use super::super::rabbitmq_conf::oauth;
 use super::super::remark::Origin;
 use super::collected::Collected;
 use super::stated;
@@ -26,6 +28,10 @@ pub(super) struct Installation {
     pub(super) spec: Value,
     /// Clients without TLS had all the access that they have on plain listeners here.
     pub(super) keeps_plain_listeners: bool,
+    /// The external listener for RabbitMQ's clients without TLS.
+    pub(super) plain_amqp: Option<Value>,
+    /// No password logged in to RabbitMQ.
+    pub(super) has_only_tokens: bool,
 }
 
 pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
@@ -49,14 +55,25 @@ pub(super) fn add(all: &mut Collected<'_>, new: Installation) {
         ]
         .iter()
         .any(|field| first.spec[*field] != new.spec[*field]);
-    if differs || (is_open(first) && is_secured(&new)) || (is_open(&new) && is_secured(first)) {
+    let opens = (is_open(first) && is_secured(&new)) || (is_open(&new) && is_secured(first));
+    let amqp_differs = !first.is_kafka && !new.is_kafka && first.plain_amqp != new.plain_amqp;
+    if differs || amqp_differs || (opens && first.is_kafka != new.is_kafka) {
         let reason = format!(
             "{} has other settings for data or access; convert them into two clusters",
             first.origin
         );
         return all.problems.push(new.origin.problem("", reason));
     }
+    if first.keeps_plain_listeners != new.keeps_plain_listeners {
+        let reason = format!(
+            "it shares a cluster with {}, so Kafka's clients need TLS and a User",
+            first.origin
+        );
+        all.remarks.push(new.origin.left_out("", reason));
+    }
     first.is_kafka |= new.is_kafka;
+    first.has_only_tokens |= new.has_only_tokens;
+    first.plain_amqp = first.plain_amqp.take().or(new.plain_amqp);
     first.replicas = first.replicas.max(new.replicas);
     first.volume_bytes = first.volume_bytes.saturating_add(new.volume_bytes);
     first.keeps_plain_listeners &= new.keeps_plain_listeners;
@@ -139,9 +156,14 @@ pub(super) fn manifests(all: &mut Collected<'_>) -> Vec<String> {
         one.spec["storage"]["size"] = quantity(one.volume_bytes.max(VOLUME_BYTES_MIN)).into();
         if one.keeps_plain_listeners && one.spec.get("security").is_some() {
             one.spec["security"]["keepPlainListeners"] = true.into();
-            let text = "its plain listeners stay open by keepPlainListeners; remove that field to run it with millrace local";
+            let text = "its plain listeners stay open by keepPlainListeners; remove that field once all clients log in";
             all.remarks.push(one.origin.note("", text));
         }
+        if let Some(listener) = one.plain_amqp.take() {
+            let others = stated::items(&one.spec["listeners"]["external"]).cloned();
+            one.spec["listeners"]["external"] = Vec::from_iter(others.chain([listener])).into();
+        }
+        check_logins(all, &one);
         let name = &one.envelope.cluster.name;
         match stated::text("BrokerCluster", name, &one.envelope, one.spec) {
             Ok(text) => texts.push(text),
@@ -149,6 +171,36 @@ pub(super) fn manifests(all: &mut Collected<'_>) -> Vec<String> {
         }
     }
     texts
+}
+
+/// Names the users that would gain a login, and the streams whose users lose their rights.
+fn check_logins(all: &mut Collected<'_>, one: &Installation) {
+    let cluster = &one.envelope.cluster;
+    let mut declared = all
+        .users
+        .iter()
+        .filter(|user| user.envelope.cluster == *cluster);
+    let has_users = declared
+        .any(|user| !user.spec["permissions"].is_null() || !user.spec["tags"].is_null())
+        || (all.remainder.iter()).any(|of| of.list == "users" && of.cluster == *cluster);
+    if one.has_only_tokens && has_users {
+        all.problems.push(
+            one.origin
+                .problem("", format!("auth_backends: {}", oauth::ONLY_TOKENS)),
+        );
+    }
+    for draft in all
+        .drafts
+        .iter()
+        .filter(|draft| draft.envelope.cluster == *cluster)
+    {
+        let is_stream =
+            matches!(&draft.object, Object::Queue(_, queue) if queue.kind == QueueKind::Stream);
+        if is_stream && one.spec.get("security").is_some() {
+            let reason = "the rights of its users: a stream is a topic here; give them ACLs for it";
+            all.remarks.push(draft.origin.left_out("", reason));
+        }
+    }
 }
 
 /// `None` for an absent field.

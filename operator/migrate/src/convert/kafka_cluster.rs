@@ -12,7 +12,7 @@ use super::resource::Resource;
 use super::shape::Shape::{Flag, List, Mapping, Number, Text};
 use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
-use super::{kafka_listeners, strimzi};
+use super::{kafka_listeners, pod, strimzi};
 
 /// Kafka's keys that are fields here. Each has the default 1 in Kafka, and may have another here.
 const DEFAULTS: [(&str, &str); 3] = [
@@ -65,7 +65,7 @@ const NEEDLESS: [&str; 11] = [
     "version",
 ];
 
-const KAFKA: [(&str, Shape); 11] = [
+const KAFKA: [(&str, Shape); 13] = [
     ("spec", Mapping),
     ("spec.kafka", Mapping),
     ("spec.kafka.authorization|config|storage|template", Mapping),
@@ -80,11 +80,18 @@ const KAFKA: [(&str, Shape); 11] = [
     ("spec.kafka.listeners.*.networkPolicyPeers", List),
     ("spec.kafka.listeners.*.tls", Flag),
     ("spec.kafka.replicas", Number),
+    ("spec.kafka.template.kafkaContainer.env|volumeMounts", List),
+    (
+        "spec.kafka.template.pod.topologySpreadConstraints|volumes",
+        List,
+    ),
 ];
-const POOL: [(&str, Shape); 3] = [
+const POOL: [(&str, Shape); 5] = [
     ("spec", Mapping),
     ("spec.roles", List),
     ("spec.storage|template", Mapping),
+    ("spec.template.kafkaContainer.env|volumeMounts", List),
+    ("spec.template.pod.topologySpreadConstraints|volumes", List),
 ];
 
 pub(super) struct Pool {
@@ -131,6 +138,8 @@ pub(super) fn kafka(all: &mut Collected<'_>, resource: &Resource) -> Result<(), 
         volume_bytes: 0,
         spec: json!({}),
         keeps_plain_listeners: true,
+        plain_amqp: None,
+        has_only_tokens: false,
     };
     let own = Fields {
         origin,
@@ -317,23 +326,23 @@ fn read_pods(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
         "priorityClassName",
         "securityContext",
         "tolerations",
+        "topologySpreadConstraints",
+        "volumes",
     ];
-    Fields {
-        path: &pod_path,
-        value: pod,
-        ..of
-    }
-    .report_unconverted(
+    let own = pod::at(of, &pod_path, pod);
+    pod::read_pod(all, new, own);
+    own.report_unconverted(all, &taken, &["imagePullSecrets"]);
+    let container_path = format!("{path}.kafkaContainer");
+    let container = pod::at(of, &container_path, &template["kafkaContainer"]);
+    pod::read_broker(all, new, container);
+    let to = ["template", "pod", "containerSecurityContext"];
+    copy_first(all, new, &to, &container.value["securityContext"], at);
+    container.report_unconverted(all, &["env", "securityContext", "volumeMounts"], &[]);
+    pod::at(of, &path, template).report_unconverted(
         all,
-        &taken,
-        &["imagePullSecrets", "topologySpreadConstraints"],
+        &["kafkaContainer", "pod"],
+        &["podDisruptionBudget"],
     );
-    Fields {
-        path: &path,
-        value: template,
-        ..of
-    }
-    .report_unconverted(all, &["pod"], &["podDisruptionBudget"]);
 }
 
 fn copy_first(

@@ -17,6 +17,7 @@ const EXTERNAL_OPTIONS: [(&str, &str); 3] = [
     ("externalTrafficPolicy", "externalTrafficPolicy"),
     ("loadBalancerSourceRanges", "loadBalancerSourceRanges"),
 ];
+const TRUSTED: &str = "tlsTrustedCertificates";
 /// Their annotations may keep a load balancer private.
 const SERVICE_TEMPLATES: [&str; 2] = ["externalBootstrapService", "perPodService"];
 
@@ -58,7 +59,13 @@ pub(super) fn read(
             let has_template = SERVICE_TEMPLATES
                 .iter()
                 .any(|name| !kafka["template"][*name].is_null());
-            read_external(all, new, listener, has_template);
+            read_external(
+                all,
+                new,
+                listener,
+                has_template,
+                is_open(value) && !has_acls,
+            );
         } else {
             let configuration = format!("{path}.configuration");
             Fields {
@@ -196,6 +203,18 @@ fn read_oauth(
     fields
         .iter()
         .for_each(|(to, from)| copy(&mut ours, &[*to], &value[*from]));
+    match Vec::from_iter(items(&value[TRUSTED]))[..] {
+        [] if value[TRUSTED].is_null() => {}
+        [one] if one["certificate"] == "ca.crt" && one["secretName"].is_string() => {
+            ours["caSecretName"] = one["secretName"].clone();
+        }
+        _ => {
+            return refused(
+                TRUSTED,
+                "the provider's CAs come from one Secret; put them into its key ca.crt",
+            );
+        }
+    }
     let have = &mut new.spec["security"]["oauth"];
     if !have.is_null() && *have != ours {
         return refused(
@@ -204,12 +223,11 @@ fn read_oauth(
         );
     }
     *have = ours;
-    let taken = Vec::from_iter(
-        fields
-            .iter()
-            .map(|(_, from)| *from)
-            .chain(["checkAudience", "type"]),
-    );
+    let taken = Vec::from_iter(fields.iter().map(|(_, from)| *from).chain([
+        "checkAudience",
+        "type",
+        TRUSTED,
+    ]));
     oauth.report_unconverted(
         all,
         &taken,
@@ -224,6 +242,7 @@ fn read_external(
     new: &mut Installation,
     listener: Fields<'_>,
     has_template: bool,
+    admits_everybody: bool,
 ) {
     let Fields {
         origin,
@@ -243,24 +262,15 @@ fn read_external(
     let is_simple = !has_template
         && items(&value["networkPolicyPeers"]).next().is_none()
         && options.all(|option| EXTERNAL_OPTIONS.iter().any(|(theirs, _)| theirs == option));
-    let access = match (
-        value["authentication"]["type"].as_str(),
-        new.spec.get("security"),
-    ) {
-        (Some("tls"), _) => "ClientCertificate",
-        (_, Some(_)) => "Sasl",
-        (_, None) => "InsecurePlaintext",
+    let access = match value["authentication"]["type"].as_str() {
+        _ if admits_everybody => "InsecurePlaintext",
+        Some("tls") => "ClientCertificate",
+        _ => "Sasl",
     };
     let Some(kind) = kind.filter(|_| is_simple) else {
         let reason = "its type, configuration, networkPolicyPeers or Services' template is not converted, so it is closed; write it in spec.listeners.external";
         return all.remarks.push(origin.left_out(path, reason));
     };
-    if access == "Sasl" && value["tls"] != true && value["authentication"].is_null() {
-        all.remarks.push(origin.left_out(
-            path,
-            "the cluster is secured, so its clients need TLS and a User",
-        ));
-    }
     let mut others = Vec::from_iter(items(&new.spec["listeners"]["external"]).cloned());
     let mut ours = json!({ "name": value["name"], "type": kind, "access": access, "kafka": { "port": EXTERNAL_PORT + others.len() } });
     copy(&mut ours, &["kafka", "servicePort"], &value["port"]);

@@ -89,7 +89,14 @@ pub(super) fn user(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
     let acls =
         acls.map(|(index, rule)| acl(origin, &format!("spec.authorization.acls[{index}]"), rule));
     let acls: Vec<Value> = acls.collect::<Result<_, _>>()?;
-    if !acls.is_empty() {
+    // With allow.everyone.if.no.acl.found, an ACL would close its resource to all other users.
+    let is_unchecked = !kafka.is_null() && kafka["kafka"]["authorization"].is_null();
+    if !acls.is_empty() && is_unchecked {
+        let text =
+            "its Kafka has no authorization, so these ACLs have no effect and are not copied";
+        all.remarks
+            .push(origin.note("spec.authorization.acls", text));
+    } else if !acls.is_empty() {
         spec["acls"] = acls.into();
     }
     QUOTAS
@@ -161,11 +168,6 @@ fn has_same_access(
             "no listener of its Kafka takes its kind of login, so it has no access; remove it",
         ));
         return Ok(false);
-    }
-    if kafka["authorization"].is_null() && items(&spec["authorization"]["acls"]).next().is_some() {
-        let text = "its Kafka has no authorization, so these ACLs had no effect; here they close their resources to other users";
-        all.remarks
-            .push(origin.note("spec.authorization.acls", text));
     }
     Ok(true)
 }

@@ -1,4 +1,7 @@
 //! A `RabbitmqCluster`, or a file `rabbitmq.conf`, as a `BrokerCluster`.
+//!
+//! RabbitMQ asks every client for a login, and only a secured cluster does so on its Kafka and admin ports. So the cluster is
+//! always secured, and an external listener serves the AMQP clients that have no TLS.
 
 use std::path::Path;
 
@@ -16,12 +19,13 @@ use super::resource::Resource;
 use super::shape::Shape::{Flag, List, Mapping, Number, Text};
 use super::shape::{self, Shape};
 use super::stated::{Fields, copy, items};
-use super::users::{self, User};
+use super::{pod, rabbitmq_logins};
 
 /// The kind of the document that stands for a file `*.conf`.
 pub(super) const FILE_KIND: &str = "rabbitmq.conf";
 const ADDITIONAL: &str = "spec.rabbitmq.additionalConfig";
-const BUILT_IN_PLUGINS: [&str; 5] = [
+const BUILT_IN_PLUGINS: [&str; 6] = [
+    "rabbitmq_auth_backend_oauth2",
     "rabbitmq_auth_mechanism_ssl",
     "rabbitmq_consistent_hash_exchange",
     "rabbitmq_management",
@@ -29,9 +33,17 @@ const BUILT_IN_PLUGINS: [&str; 5] = [
     "rabbitmq_prometheus",
 ];
 
-const SHAPES: [(&str, Shape); 6] = [
+const SHAPES: [(&str, Shape); 8] = [
     ("spec", Mapping),
-    ("spec.persistence|rabbitmq|service|tls", Mapping),
+    (
+        "spec.override.statefulSet.spec.template.spec.containers|topologySpreadConstraints|volumes",
+        List,
+    ),
+    (
+        "spec.override.statefulSet.spec.template.spec.containers.*.env|volumeMounts",
+        List,
+    ),
+    ("spec.override|persistence|rabbitmq|service|tls", Mapping),
     ("spec.rabbitmq.additionalConfig|advancedConfig", Text),
     ("spec.rabbitmq.additionalPlugins", List),
     ("spec.replicas", Number),
@@ -63,6 +75,7 @@ pub(super) fn file(all: &mut Collected<'_>, resource: &Resource) -> Result<(), P
         "",
         "the file has no size of a volume, so each broker gets 10Gi",
     ));
+    rabbitmq_logins::add_default_user(all, &new, &keys, None);
     end(all, new);
     Ok(())
 }
@@ -99,24 +112,26 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         &spec["affinity"]["nodeAffinity"],
     );
     read_tls(all, &mut new, &spec["tls"]);
-    read_settings(all, &mut new, &spec["rabbitmq"])?;
+    let keys = read_settings(all, &mut new, &spec["rabbitmq"])?;
     if !spec["secretBackend"].is_null() {
         return Err(origin.problem(
             "spec.secretBackend",
             "passwords and certificates come from Secrets only; move them there, and remove it",
         ));
     }
-    if spec["service"]["type"]
-        .as_str()
-        .is_some_and(|kind| kind != "ClusterIP")
-    {
-        all.remarks.push(origin.left_out(
-            "spec.service.type",
-            "the cluster is closed to the outside; write a listener in spec.listeners.external",
-        ));
-    }
+    read_service(all, &mut new, spec);
+    read_override(
+        all,
+        &mut new,
+        Fields {
+            origin,
+            path: "spec.override",
+            value: &spec["override"],
+        },
+    );
     let taken = [
         "affinity",
+        "override",
         "persistence",
         "rabbitmq",
         "replicas",
@@ -156,10 +171,8 @@ pub(super) fn cluster(all: &mut Collected<'_>, resource: &Resource) -> Result<()
         }
         .report_unconverted(all, taken, needless);
     }
-    let text = format!(
-        "the user of the Secret {name}-default-user is not created; write a User that names this Secret in password.secretKeyRef"
-    );
-    all.remarks.push(origin.note("", text));
+    let secret = resource.key(all, &format!("{name}-default-user"));
+    rabbitmq_logins::add_default_user(all, &new, &keys, Some(secret));
     end(all, new);
     Ok(())
 }
@@ -171,17 +184,95 @@ fn begin(origin: &Origin, envelope: Envelope) -> Installation {
         is_kafka: false,
         replicas: 1,
         volume_bytes: VOLUME_BYTES_DEFAULT,
-        spec: json!({ "listeners": { "management": { "port": 15_672 } } }),
-        keeps_plain_listeners: true,
+        spec: json!({ "listeners": { "management": { "port": 15_672 } }, "security": {} }),
+        keeps_plain_listeners: false,
+        plain_amqp: Some(json!({
+            "name": "amqp", "type": "ClusterIP", "access": "InsecurePlaintext", "amqp": { "port": 5_672 },
+        })),
+        has_only_tokens: false,
     }
 }
 
 fn end(all: &mut Collected<'_>, new: Installation) {
-    if new.keeps_plain_listeners {
-        let reason = "RabbitMQ asks every client for a login, and the plain Kafka and admin ports here do not; add spec.networkPolicy, or spec.security without keepPlainListeners";
-        all.remarks.push(new.origin.left_out("", reason));
+    if new.plain_amqp.is_some() {
+        let name = &new.envelope.cluster.name;
+        let text = format!(
+            "AMQP clients without TLS connect to the Service {name}-amqp-bootstrap; the management API has TLS, on port 15671"
+        );
+        all.remarks.push(new.origin.note("", text));
     }
     installation::add(all, new);
+}
+
+/// A Service with further settings stays inside, because they may restrict who reaches it.
+fn read_service(all: &mut Collected<'_>, new: &mut Installation, spec: &Value) {
+    let service = &spec["service"];
+    let Some(kind) = service["type"].as_str().filter(|kind| *kind != "ClusterIP") else {
+        return;
+    };
+    let is_simple = service.as_object().is_some_and(|fields| fields.len() == 1)
+        && spec["override"]["service"].is_null()
+        && spec["tls"]["secretName"].is_null();
+    match new.plain_amqp.as_mut().filter(|_| is_simple) {
+        Some(listener) => listener["type"] = kind.into(),
+        None => all.remarks.push(new.origin.left_out(
+            "spec.service.type",
+            "the cluster is closed to the outside; write a listener in spec.listeners.external",
+        )),
+    }
+}
+
+/// Only the pod template of the StatefulSet has a counterpart.
+fn read_override(all: &mut Collected<'_>, new: &mut Installation, of: Fields<'_>) {
+    let (mut path, mut value) = (of.path.to_owned(), of.value);
+    for taken in [&["statefulSet"][..], &["spec"], &["template"]] {
+        pod::at(of, &path, value).report_unconverted(all, taken, &[]);
+        (path, value) = (format!("{path}.{}", taken[0]), &value[taken[0]]);
+    }
+    pod::at(of, &path, value).report_unconverted(all, &["metadata", "spec"], &[]);
+    for field in ["annotations", "labels"] {
+        copy(
+            &mut new.spec,
+            &["template", "pod", field],
+            &value["metadata"][field],
+        );
+    }
+    let path = format!("{path}.spec");
+    let own = pod::at(of, &path, &value["spec"]);
+    for field in ["priorityClassName", "securityContext"] {
+        copy(
+            &mut new.spec,
+            &["template", "pod", field],
+            &own.value[field],
+        );
+    }
+    pod::read_pod(all, new, own);
+    for (path, value) in pod::entries(own, "containers") {
+        let container = pod::at(of, &path, value);
+        if value["name"] != "rabbitmq" {
+            pod::read_sidecar(all, new, container);
+            continue;
+        }
+        pod::read_broker(all, new, container);
+        copy(
+            &mut new.spec,
+            &["template", "pod", "containerSecurityContext"],
+            &value["securityContext"],
+        );
+        container.report_unconverted(
+            all,
+            &["env", "name", "securityContext", "volumeMounts"],
+            &[],
+        );
+    }
+    let taken = [
+        "containers",
+        "priorityClassName",
+        "securityContext",
+        "topologySpreadConstraints",
+        "volumes",
+    ];
+    own.report_unconverted(all, &taken, &["imagePullSecrets"]);
 }
 
 fn read_tls(all: &mut Collected<'_>, new: &mut Installation, tls: &Value) {
@@ -193,7 +284,9 @@ fn read_tls(all: &mut Collected<'_>, new: &mut Installation, tls: &Value) {
         &["security", "certificate", "secretName"],
         &tls["secretName"],
     );
-    new.keeps_plain_listeners = tls["disableNonTLSListeners"] != true;
+    if tls["disableNonTLSListeners"] == true {
+        new.plain_amqp = None;
+    }
     let name = &new.envelope.cluster.name;
     let text = format!(
         "the certificate must cover {name}.NAMESPACE.svc and *.{name}-brokers.NAMESPACE.svc"
@@ -212,9 +305,9 @@ fn read_settings(
     all: &mut Collected<'_>,
     new: &mut Installation,
     rabbitmq: &Value,
-) -> Result<(), Problem> {
+) -> Result<Keys, Problem> {
     let origin = new.origin.clone();
-    read_conf(
+    let keys = read_conf(
         all,
         new,
         ADDITIONAL,
@@ -248,7 +341,7 @@ fn read_settings(
         &["additionalConfig", "additionalPlugins", "advancedConfig"],
         &["erlangInetConfig"],
     );
-    Ok(())
+    Ok(keys)
 }
 
 /// No remark quotes a value, which may be a password.
@@ -269,7 +362,7 @@ fn read_conf(
     }
     for (key, value) in &keys {
         let told = |why: &str| format!("{key}: {why}");
-        let meaning = match rabbitmq_conf::meaning(key, value) {
+        let meaning = match rabbitmq_conf::meaning(&keys, key, value) {
             Meaning::Deployment => deployment(key, value),
             Meaning::Setting(..) if key == "anonymous_login_pass" => {
                 Some(Meaning::Ignored("a manifest holds no password"))
@@ -286,26 +379,21 @@ fn read_conf(
             }
             Some(Meaning::Refused(why)) => all.problems.push(origin.problem(field, told(why))),
             Some(Meaning::Ignored(why)) => all.remarks.push(origin.left_out(field, told(why))),
-            Some(Meaning::Deployment) | None => {}
+            Some(Meaning::Deployment | Meaning::Provider) | None => {}
         }
     }
-    if rabbitmq_conf::has_tls(&keys) {
-        new.spec["security"] = new
-            .spec
-            .get("security")
-            .cloned()
-            .unwrap_or_else(|| json!({}));
-    }
-    new.keeps_plain_listeners &= keys
+    if keys
         .get("listeners.tcp")
-        .is_none_or(|value| value != "none");
-    if !new.keeps_plain_listeners && new.spec.get("security").is_none() {
-        return Err(origin.problem(
-            field,
-            "listeners.tcp: it closes the plain listener, and there is none with TLS; add one",
-        ));
+        .is_some_and(|value| value == "none")
+    {
+        if !rabbitmq_conf::has_tls(&keys) && new.spec["security"]["certificate"].is_null() {
+            let reason =
+                "listeners.tcp: it closes the plain listener, and there is none with TLS; add one";
+            return Err(origin.problem(field, reason));
+        }
+        new.plain_amqp = None;
     }
-    add_default_user(all, new, &keys);
+    rabbitmq_logins::read_provider(all, new, field, &keys)?;
     Ok(keys)
 }
 
@@ -333,11 +421,8 @@ fn deployment(key: &str, value: &str) -> Option<Meaning> {
             "the cluster's CA signs the certificate; name your own in spec.security.certificate",
         ),
         ("loopback_users.guest", ..) | ("loopback_users", ..) => {
-            Ignored("guest logs in from loopback only")
+            Ignored("a secured cluster has no guest; write a User")
         }
-        ("default_pass", ..) => Ignored(
-            "a manifest holds no password, so the User gets a new one; to keep it, name a Secret in password.secretKeyRef",
-        ),
         _ if key.contains("definitions") => Ignored("convert that file too, with another -f"),
         ("listeners.tcp", ..) => return None,
         _ if (key.starts_with("listeners.") && is_bound(value))
@@ -353,26 +438,4 @@ fn deployment(key: &str, value: &str) -> Option<Meaning> {
             "the cluster has the usual ports; set others in spec.listeners or spec.security.ports",
         ),
     })
-}
-
-fn add_default_user(all: &mut Collected<'_>, new: &Installation, keys: &Keys) {
-    let Some(name) = keys.get("default_user").cloned() else {
-        return;
-    };
-    let permission = rabbitmq_conf::default_permission(keys);
-    let spec = json!({ "tags": rabbitmq_conf::default_tags(keys), "permissions": [permission] });
-    let envelope = Envelope {
-        cluster: new.envelope.cluster.clone(),
-        namespace: new.envelope.namespace.clone(),
-        ..Envelope::default()
-    };
-    users::add(
-        all,
-        User {
-            origin: new.origin.clone(),
-            envelope,
-            name,
-            spec,
-        },
-    );
 }

@@ -149,15 +149,16 @@ fn endpoints(layout: &Layout, ca: Option<String>) -> Endpoints {
         .security
         .as_ref()
         .and_then(|s| s.spec.mechanisms.first());
-    let (scheme, ports) = (layout.http_scheme(), layout.ports);
+    let (scheme, ports) = (layout.http_scheme(), layout.main_ports());
+    let host = layout.reach.host();
     Endpoints {
         kafka: layout.addresses(0).join(","),
         mechanism: mechanism.map(|mechanism| mechanism.name().to_owned()),
         kafka_by_certificate: layout.kafka_mtls_addresses(),
-        amqp_host: "localhost".to_owned(),
+        amqp_host: host.clone(),
         amqp_port: ports.amqp.into(),
         admin_uri: format!("{scheme}://localhost:{}", ports.admin),
-        management_uri: Some(format!("{scheme}://localhost:{}", ports.management)),
+        management_uri: Some(format!("{scheme}://{host}:{}", ports.management)),
         registry_uri: layout.registry_urls().into_iter().next(),
         external: Vec::new(),
         ca,

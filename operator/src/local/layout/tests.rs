@@ -7,6 +7,7 @@ fn layout(brokers: u16) -> Layout {
         voters: voters(brokers),
         data: PathBuf::from("/data"),
         ports: Ports::moved(100, brokers).unwrap(),
+        reach: Reach::default(),
         queue_memory_bytes: 3000,
         security: None,
     }
@@ -63,4 +64,27 @@ fn ports_past_the_last_one_are_refused() {
     assert!(Ports::moved(65535 - api::port::MANAGEMENT, 1).is_some());
     assert_eq!(Ports::moved(65535 - api::port::MANAGEMENT, 2), None);
     assert_eq!(Ports::moved(u16::MAX, 1), None);
+}
+
+#[test]
+fn a_bound_address_opens_the_clients_listeners_and_guest_unless_the_manifest_decides() {
+    let mut layout = layout(1);
+    layout.reach = Reach {
+        bound: "0.0.0.0".parse().ok(),
+        advertised: Some("lab".to_owned()),
+    };
+    let text = layout.properties(0, None);
+    for line in [
+        "listeners=KAFKA://0.0.0.0:9192,AMQP://0.0.0.0:5772,ADMIN://localhost:9744,PEER://127.0.0.1:7744,MANAGEMENT://0.0.0.0:15772,REGISTRY://0.0.0.0:8181",
+        "advertised.listeners=KAFKA://lab:9192,AMQP://lab:5772,ADMIN://localhost:9744,PEER://127.0.0.1:7744,MANAGEMENT://lab:15772,REGISTRY://lab:8181",
+        "millrace.amqp.users.file=/data/guest.users",
+    ] {
+        assert!(text.lines().any(|l| l == line), "{line} in\n{text}");
+    }
+    let spec = serde_json::json!({
+        "storage": { "size": "1Gi" }, "config": { "millrace.amqp.guest.loopback": false },
+    });
+    assert!(!layout.admits_remote_guest(Some(&serde_json::from_value(spec).unwrap())));
+    layout.security = Some(Settings::new(None));
+    assert!(!layout.admits_remote_guest(None));
 }

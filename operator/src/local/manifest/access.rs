@@ -7,7 +7,7 @@ use kube::ResourceExt;
 
 use super::set::once;
 use super::{Document, Error, Located, Manifests, Place, Problem, Seen, refuse};
-use crate::local::security::{ADMINISTRATOR, Settings};
+use crate::local::security::{ADMINISTRATOR, Plain, Settings};
 use crate::plan::{self, Refusal};
 use crate::user::credentials::parse_password;
 use crate::user::{no_certificates, tenancy};
@@ -56,8 +56,8 @@ impl Manifests {
         let mut problems = Vec::new();
         let mut settings = self.settings(tls);
         if let Some((settings, cluster)) = settings.as_mut().zip(self.cluster.as_ref()) {
-            if settings.spec.keeps_plain_listeners() {
-                let reason = "local mode has one listener for each protocol and cannot keep plain ones; set it to false";
+            if tls && settings.spec.keeps_plain_listeners() {
+                let reason = "--tls secures every listener and cannot keep plain ones; remove the flag or this field";
                 problems.push(
                     cluster
                         .document
@@ -96,7 +96,9 @@ impl Manifests {
         let mut users = self.users.iter().map(|located| &located.resource);
         let is_declared =
             users.any(|u| u.name_any() == ADMINISTRATOR || u.broker_name() == ADMINISTRATOR);
+        let obeyed = self.cluster.as_ref().filter(|_| !tls);
         (tls || block.is_some()).then(|| Settings {
+            plain: obeyed.map_or(Plain::Closed, |c| Plain::of(&c.resource.spec)),
             generates_administrator: !is_declared,
             ..Settings::new(block)
         })

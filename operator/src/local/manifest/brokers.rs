@@ -12,6 +12,7 @@ use kube::ResourceExt;
 use super::{Error, Located, Manifests, Problem, refuse};
 use crate::local::BROKERS_DEFAULT;
 use crate::local::layout::{self, Layout, Ports};
+use crate::local::reach::Reach;
 
 /// Judged by itself.
 #[derive(Default)]
@@ -113,6 +114,7 @@ impl Manifests {
             voters: layout::voters(brokers),
             data: "data".into(),
             ports: Ports::DEFAULT,
+            reach: Reach::default(),
             queue_memory_bytes: usize::from(brokers) << 30,
             security: self.settings(false),
         };

@@ -22,3 +22,35 @@ fn a_refusal_that_quotes_a_client_stays_in_its_row() {
     let text = String::from_utf8(out).unwrap();
     assert!(text.ends_with("current is '\\u001b[2J\\n'\n"), "{text}");
 }
+
+#[test]
+fn what_other_machines_reach_without_a_secret_is_a_warning() {
+    use crate::local::{layout::Ports, reach::Reach};
+    for (bound, plain, warnings) in [
+        ("127.0.0.2", None, 0),
+        ("0.0.0.0", None, 2),
+        ("0.0.0.0", Some(Plain::Kept), 1),
+        ("0.0.0.0", Some(Plain::Amqp), 0),
+    ] {
+        let layout = Layout {
+            cluster_id: "c".to_owned(),
+            brokers: 1,
+            voters: 1,
+            data: "/data".into(),
+            ports: Ports::DEFAULT,
+            reach: Reach {
+                bound: bound.parse().ok(),
+                advertised: None,
+            },
+            queue_memory_bytes: 1,
+            security: plain.map(|plain| Settings {
+                plain,
+                ..Settings::new(None)
+            }),
+        };
+        let mut out = Vec::new();
+        Report::new(&mut out).exposure(&layout, None);
+        let text = String::from_utf8(out).unwrap();
+        assert_eq!(text.matches("warning: ").count(), warnings, "{text}");
+    }
+}

@@ -2,6 +2,7 @@ use serde_json::json;
 
 use super::*;
 use crate::local::layout::Ports;
+use crate::local::reach::Reach;
 
 fn properties(settings: Settings) -> String {
     let layout = Layout {
@@ -10,6 +11,7 @@ fn properties(settings: Settings) -> String {
         voters: 1,
         data: "/data".into(),
         ports: Ports::DEFAULT,
+        reach: Reach::default(),
         queue_memory_bytes: 1,
         security: Some(settings),
     };
@@ -64,4 +66,26 @@ fn a_security_block_decides_the_logins() {
         assert_eq!(value(&text, key), expected, "{key}");
     }
     assert!(!text.contains("KAFKA_MTLS"), "{text}");
+}
+
+#[test]
+fn only_kept_listeners_are_exempt_from_acls_and_open_the_admin_api() {
+    let kept = "KAFKA_PLAIN,AMQP_PLAIN,MANAGEMENT_PLAIN,REGISTRY_PLAIN";
+    for (plain, exempt, admin, ports) in [
+        (Plain::Amqp, None, "probes", [5673, 5773]),
+        (Plain::Kept, Some(kept), "all", [5773, 5673]),
+    ] {
+        let text = properties(Settings {
+            plain,
+            ..Settings::new(None)
+        });
+        assert_eq!(value(&text, "millrace.authorizer.exempt.listeners"), exempt);
+        assert_eq!(value(&text, "millrace.admin.plaintext"), Some(admin));
+        for (name, port) in ["AMQP", "AMQP_PLAIN"].into_iter().zip(ports) {
+            assert!(
+                text.contains(&format!("{name}://localhost:{port}")),
+                "{text}"
+            );
+        }
+    }
 }

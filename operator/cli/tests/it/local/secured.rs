@@ -50,6 +50,17 @@ impl Place {
 }
 
 #[test]
+fn the_certificate_covers_the_bound_address() {
+    let (place, offset) = (Place::with(&one_broker("security: {}")), Offset::claim());
+    place.refuses("local --bind 192.0.2.1", "no address of this machine");
+    let _cluster = Cluster::start_with(&place, &offset, &["--bind", "127.0.0.2"]);
+    let uri = format!("https://127.0.0.2:{}", 15672 + offset.offset);
+    assert_eq!(place.text("data/users/admin/management-uri"), uri);
+    let users = place.printed("amqpctl --credentials data/users/admin list_users");
+    assert!(users.contains("admin"), "{users}");
+}
+
+#[test]
 fn a_secured_cluster_gives_each_user_its_role_and_prints_no_password() {
     let acl = "acls: [{resource: Topic, name: orders, operations: [Read]}]";
     let users = [

@@ -88,7 +88,7 @@ fn a_queue_without_a_name_is_malformed() {
 }
 
 #[test]
-fn a_mirrored_queue_becomes_a_quorum_queue_unless_it_would_lose_a_setting() {
+fn a_durable_mirrored_queue_becomes_a_quorum_queue() {
     let policy = |name: &str, priority: i32, definition| json!({"vhost": "/", "name": name, "pattern": name, "priority": priority, "definition": definition});
     let queue = |name: &str, arguments| json!({"vhost": "/", "name": name, "durable": true, "arguments": arguments});
     let (output, _) = with_definitions(&[json!({
@@ -100,7 +100,7 @@ fn a_mirrored_queue_becomes_a_quorum_queue_unless_it_would_lose_a_setting() {
         "queues": [
             queue("lazy", json!({"x-queue-mode": "lazy"})),
             queue("own", json!({})),
-            queue("ranked", json!({"x-max-priority": 3})),
+            json!({"vhost": "/", "name": "passing", "durable": false}),
             queue("single", json!({})),
             queue("tmp", json!({})),
         ],
@@ -114,5 +114,63 @@ fn a_mirrored_queue_becomes_a_quorum_queue_unless_it_would_lose_a_setting() {
         json!({"x-former-type": "classic"})
     );
     let remarks = format!("{:?}", output.remarks);
-    assert!(remarks.contains("has no x-max-priority"), "{remarks}");
+    assert!(remarks.contains("it stays a classic queue"), "{remarks}");
 }
+
+#[test]
+fn a_mirrored_queue_that_would_lose_a_setting_fails_the_conversion() {
+    let policy = |name: &str, to: &str, priority: i32, definition: Value| json!({"vhost": "/", "name": name, "pattern": "q", "apply-to": to, "priority": priority, "definition": definition});
+    let queue = |arguments: Value| json!([{"vhost": "/", "name": "q", "durable": true, "arguments": arguments}]);
+    let (mirrors, limit) = (json!({"ha-mode": "all"}), json!({"max-length": 5}));
+    let limited = json!({"ha-mode": "all", "max-length": 5});
+    let file = |mut file: Value| {
+        for (list, default) in [
+            ("queues", queue(json!({}))),
+            ("policies", json!([policy("ha", "all", 0, mirrors.clone())])),
+        ] {
+            file.as_object_mut().unwrap().entry(list).or_insert(default);
+        }
+        [file]
+    };
+    for (stated, named) in [
+        (
+            json!({"queues": queue(json!({"x-max-priority": 3}))}),
+            "has no x-max-priority",
+        ),
+        (
+            json!({"queues": queue(json!({"x-overflow": "reject-publish-dlx"}))}),
+            "has no reject-publish-dlx",
+        ),
+        (
+            json!({
+                "exchanges": [{"vhost": "/", "name": "near", "type": "x-local-random"}],
+                "bindings": [{"vhost": "/", "source": "near", "destination": "q", "destination_type": "queue", "routing_key": ""}],
+            }),
+            "'near' of type x-local-random",
+        ),
+        (
+            json!({"policies": [policy("ha", CLASSIC, 0, limited.clone())]}),
+            "its max-length would change, because policy 'ha' applies only to classic_queues",
+        ),
+        (
+            json!({"policies": [policy("ha", "all", 0, mirrors.clone()), policy("new", QUORUM, 1, limit.clone())]}),
+            "policy 'new' applies only to quorum_queues",
+        ),
+        (
+            json!({"parameters": [{"vhost": "/", "component": "operator_policy", "name": "cap", "value": policy("cap", QUORUM, 0, limit.clone())}]}),
+            "policy 'cap' applies only to quorum_queues",
+        ),
+    ] {
+        let text = refusal(&file(stated));
+        assert!(text.contains(named), "{named}: {text}");
+    }
+    let twins =
+        json!({"policies": [policy("ha", CLASSIC, 0, limited), policy("new", QUORUM, 0, limit)]});
+    assert_eq!(
+        each(&converted(&file(twins)), "/spec/type"),
+        json!(["Quorum"])
+    );
+}
+
+const CLASSIC: &str = "classic_queues";
+const QUORUM: &str = "quorum_queues";

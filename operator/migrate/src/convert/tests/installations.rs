@@ -207,9 +207,9 @@ fn a_protection_that_would_be_lost_fails_the_conversion() {
         (
             rabbitmq(
                 "RabbitmqCluster",
-                json!({ "rabbitmq": { "additionalPlugins": ["rabbitmq_auth_backend_oauth2"] } }),
+                json!({ "rabbitmq": { "additionalPlugins": ["rabbitmq_auth_backend_ldap"] } }),
             ),
-            "oauth2",
+            "ldap",
         ),
     ] {
         let text = refusal(&[resource]);
@@ -226,6 +226,12 @@ fn a_kafka_user_keeps_its_password_acls_and_quotas() {
     let user = json!({ "authentication": { "type": "scram-sha-512" }, "authorization": { "acls": acls }, "quotas": { "producerByteRate": 1024 } });
     let mut cluster =
         kafka(json!({ "listeners": [listener("internal", true, Some("scram-sha-512"))] }));
+    let unchecked = converted(&[
+        strimzi("KafkaUser", "billing", user.clone()),
+        cluster.clone(),
+    ]);
+    assert_eq!(specs(&unchecked)[1]["acls"], Value::Null);
+    cluster["spec"]["kafka"]["authorization"] = json!({ "type": "simple" });
     cluster["spec"]["entityOperator"] = json!({ "userOperator": { "secretPrefix": "kafka-" } });
     let expected = json!({
         "clusterRef": { "name": "shop" }, "password": { "secretKeyRef": { "name": "kafka-billing" } }, "quotas": { "producerByteRate": 1024 },
@@ -344,4 +350,176 @@ fn a_queue_gets_the_default_type_of_its_cluster_and_a_pod_its_tolerations() {
         spec(&[kafka(json!({ "template": template }))])["tolerations"],
         tolerations
     );
+}
+
+fn with_conf(text: &str) -> Value {
+    rabbitmq(
+        "RabbitmqCluster",
+        json!({ "rabbitmq": { "additionalConfig": text } }),
+    )
+}
+
+#[test]
+fn a_rabbitmq_asks_every_client_for_a_login_and_keeps_its_plain_amqp() {
+    let of = |stated: Value| {
+        let spec = spec(&[rabbitmq("RabbitmqCluster", stated)]);
+        assert!(spec["security"].is_object() && spec["security"]["keepPlainListeners"].is_null());
+        spec["listeners"]["external"][0].clone()
+    };
+    let plain = |kind: &str| json!({ "name": "amqp", "type": kind, "access": "InsecurePlaintext", "amqp": { "port": 5672 } });
+    assert_eq!(of(json!({})), plain("ClusterIP"));
+    assert_eq!(
+        of(json!({ "service": { "type": "LoadBalancer" } })),
+        plain("LoadBalancer")
+    );
+    let private = json!({ "type": "LoadBalancer", "annotations": { "internal": "true" } });
+    assert_eq!(of(json!({ "service": private })), plain("ClusterIP"));
+    let tls = json!({ "secretName": "tls", "disableNonTLSListeners": true });
+    assert_eq!(of(json!({ "tls": tls })), Value::Null);
+
+    let stream = json!({ "name": "s", "type": "stream", "durable": true, "rabbitmqClusterReference": { "name": "shop" } });
+    let output = converted(&[
+        with_conf(""),
+        rabbitmq("Queue", stream),
+        kafka(json!({ "listeners": [listener("internal", false, None)] })),
+    ]);
+    for named in ["give them ACLs", "Kafka's clients need TLS and a User"] {
+        assert!(left_out(&output).contains(named), "{named}");
+    }
+}
+
+#[test]
+fn the_default_user_keeps_its_secret_unless_definitions_replace_it() {
+    let secret = json!({ "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "shop-default-user" }, "stringData": { "username": "default_user_1" } });
+    let user = &specs(&converted(&[with_conf(""), secret.clone()]))[1];
+    assert_eq!(
+        json!([user["name"], user["password"], user["tags"]]),
+        json!(["default_user_1", { "secretKeyRef": { "name": "shop-default-user" } }, ["administrator"]])
+    );
+    assert!(left_out(&converted(&[with_conf("")])).contains("add the Secret shop-default-user"));
+    assert_eq!(
+        converted(&[with_conf("load_definitions = /d.json"), secret]).resources,
+        1
+    );
+}
+
+#[test]
+fn an_open_external_listener_stays_open_only_without_acls() {
+    let listeners = [
+        listener("nodeport", false, None),
+        listener("internal", true, None),
+    ];
+    for (authorization, access) in [
+        (Value::Null, "InsecurePlaintext"),
+        (json!({ "type": "simple" }), "Sasl"),
+    ] {
+        let spec = spec(&[kafka(
+            json!({ "listeners": listeners, "authorization": authorization }),
+        )]);
+        assert_eq!(spec["listeners"]["external"][0]["access"], access);
+    }
+}
+
+#[test]
+fn a_provider_of_tokens_is_carried_over_or_refused_by_name() {
+    let keys = "auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\nauth_oauth2.jwks_uri = https://id/keys\n";
+    let conf = |more: &str| with_conf(&format!("{keys}auth_oauth2.issuer = https://id\n{more}"));
+    let output = converted(&[conf(
+        "auth_oauth2.preferred_username_claims.1 = azp\nauth_oauth2.https.cacertfile = /ca.pem\nmanagement.oauth_enabled = true\n\
+         management.oauth_client_id = ui\nmanagement.oauth_client_secret = s3cret\ndefault_user = shop",
+    )]);
+    let mut expected = json!({ "jwksUrl": "https://id/keys", "issuer": "https://id", "audience": "mq", "usernameClaim": "azp", "caSecretName": "shop-oauth" });
+    let mut oauth = listener("internal", true, Some("oauth"));
+    oauth["authentication"] = json!({
+        "type": "oauth", "jwksEndpointUri": "https://id/keys", "validIssuerUri": "https://id", "clientId": "mq", "checkAudience": true,
+        "userNameClaim": "azp", "tlsTrustedCertificates": [{ "secretName": "shop-oauth", "certificate": "ca.crt" }],
+    });
+    assert_eq!(
+        spec(&[kafka(json!({ "listeners": [oauth] }))])["security"]["oauth"],
+        expected
+    );
+    expected["scopePrefix"] = "mq.".into();
+    expected["console"] = json!({ "clientId": "ui", "clientSecretName": "shop-oauth" });
+    assert_eq!(
+        (&specs(&output)[0]["security"]["oauth"], output.resources),
+        (&expected, 1)
+    );
+    assert!(!format!("{output:?}").contains("s3cret"));
+
+    let user = rabbitmq(
+        "User",
+        json!({ "tags": ["management"], "rabbitmqClusterReference": { "name": "shop" } }),
+    );
+    for (resources, named) in [
+        (vec![with_conf(keys)], "auth_oauth2.issuer"),
+        (
+            vec![conf("auth_oauth2.verify_aud = false")],
+            "auth_oauth2.verify_aud",
+        ),
+        (
+            vec![conf("auth_oauth2.scope_aliases.admin = a")],
+            "auth_oauth2.scope_aliases.admin",
+        ),
+        (vec![conf(""), user.clone()], "add the backend internal"),
+    ] {
+        assert!(refusal(&resources).contains(named), "{named}");
+    }
+    assert_eq!(
+        converted(&[conf("auth_backends.2 = internal"), user]).resources,
+        2
+    );
+}
+
+#[test]
+fn pods_keep_their_variables_volumes_sidecars_and_spread() {
+    let spread =
+        json!({ "maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "DoNotSchedule" });
+    let mut selecting = spread.clone();
+    selecting["labelSelector"] = json!({ "matchLabels": { "app": "old" } });
+    let (volume, mount) = (
+        json!({ "name": "extra", "emptyDir": {} }),
+        json!({ "name": "extra", "mountPath": "/mnt/extra" }),
+    );
+    let variable = json!({ "name": "TZ", "value": "UTC" });
+    let mut pod = json!({ "topologySpreadConstraints": [selecting], "volumes": [volume, { "name": "host", "hostPath": { "path": "/a" } }] });
+    let mut broker = json!({ "env": [variable, { "name": "KAFKA_HEAP_OPTS", "value": "-Xmx1G" }], "volumeMounts": [mount] });
+    let mut expected = json!({ "env": [variable], "topologySpreadConstraints": [spread], "volumes": [volume], "volumeMounts": [mount] });
+    let output = converted(&[kafka(
+        json!({ "template": { "pod": pod, "kafkaContainer": broker } }),
+    )]);
+    assert_eq!(specs(&output)[0]["template"]["pod"], expected);
+    for named in ["template.pod.volumes[1]", "KAFKA_HEAP_OPTS"] {
+        assert!(left_out(&output).contains(named), "{named}");
+    }
+
+    let overridden = |pod: &Value| {
+        let set = json!({ "spec": { "template": { "spec": pod } } });
+        [rabbitmq(
+            "RabbitmqCluster",
+            json!({ "override": { "statefulSet": set } }),
+        )]
+    };
+    let sidecar = json!({ "name": "shipper", "image": "shipper:1", "volumeMounts": [mount] });
+    broker["name"] = "rabbitmq".into();
+    pod["containers"] = json!([broker, sidecar]);
+    expected["sidecars"] = json!([sidecar]);
+    assert_eq!(spec(&overridden(&pod))["template"]["pod"], expected);
+    for (list, entry) in [
+        (
+            "env",
+            json!({ "name": "RABBITMQ_DEFAULT_PASS", "value": "s3cret" }),
+        ),
+        (
+            "volumeMounts",
+            json!({ "name": "extra", "mountPath": "/etc/rabbitmq/conf.d/90.conf" }),
+        ),
+    ] {
+        let text = refusal(&overridden(
+            &json!({ "containers": [{ "name": "rabbitmq", list: [entry] }] }),
+        ));
+        assert!(
+            text.contains(&format!("containers[0].{list}[0]")) && !text.contains("s3cret"),
+            "{text}"
+        );
+    }
 }

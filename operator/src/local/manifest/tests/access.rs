@@ -149,6 +149,7 @@ fn local_mode_obeys_a_security_block_or_refuses_it() {
             true,
             Err("cannot keep plain ones"),
         ),
+        (with("{keepPlainListeners: true}"), false, Ok(Some(true))),
         (foreign_ca.clone(), false, Err("no Secret 'ca'")),
         (foreign_ca + &bad_ca, false, Err("no valid PEM certificate")),
     ] {
