@@ -47,6 +47,34 @@ def read(topic: str) -> None:
     consumer.close()
 
 
+def member(group: str, topics: tuple[str, ...]) -> kafka.Consumer:
+    consumer = kafka.Consumer({**bootstrap(), "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+    consumer.subscribe(list(topics))
+    return consumer
+
+
+def fall_behind(group: str, count: str, *topics: str) -> None:
+    """Runs members that never commit. Holds once each of them has a partition."""
+    members = [member(group, topics) for _ in range(int(count))]
+
+    def poll() -> None:
+        for consumer in members:
+            consumer.poll(0.05)
+
+    while not all(consumer.assignment() for consumer in members):
+        poll()
+    hold(poll)
+    for consumer in members:
+        consumer.close()
+
+
+def catch_up(group: str, records: str, *topics: str) -> None:
+    consumer = member(group, topics)
+    assert len(consumer.consume(int(records), timeout=120)) == int(records)
+    consumer.commit(asynchronous=False)
+    consumer.close()
+
+
 def commit(groups: str) -> None:
     """Has each group gN commit an offset on the topic tN."""
     admin = AdminClient({**bootstrap()})
