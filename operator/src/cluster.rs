@@ -82,6 +82,7 @@ pub(crate) use validated::{check_access, check_name, check_resources};
 pub(crate) struct Brokers {
     desk: Desk,
     upgrades: upgrade::Upgrades,
+    has_new_crds: bool,
     /// The operator's own namespace, if it is known.
     namespace: Option<String>,
     applied: apply::Applied,
@@ -113,7 +114,7 @@ impl Reconciler for Brokers {
         }
         match &parsed {
             Parsed::Valid(object) => {
-                let mut pass = Pass::new(&self.desk, object);
+                let mut pass = Pass::new(&self.desk, object, self.has_new_crds);
                 let converged = match set {
                     Ok(set) => Box::pin(self.converge(&mut pass, set.as_ref())).await,
                     Err(error) => Err(error),
@@ -145,7 +146,8 @@ impl Brokers {
     ) -> Self {
         Self {
             desk,
-            upgrades: upgrade::Upgrades::new(args, clusters, has_new_crds),
+            upgrades: upgrade::Upgrades::new(args, clusters),
+            has_new_crds,
             namespace: args.lease_namespace.clone(),
             applied: apply::Applied::default(),
             topics,

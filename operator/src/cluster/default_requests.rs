@@ -36,6 +36,8 @@ pub(super) fn fill_in(cluster: &mut Cluster, defaults: Option<Resources>) {
 
 #[cfg(test)]
 mod tests {
+    use axum::http::StatusCode;
+    use axum::routing::get;
     use serde_json::Value;
 
     use super::*;
@@ -64,6 +66,26 @@ mod tests {
         let older = Deployed::of(&statefulset::build(&validated(json!({}))).unwrap());
         let (after, asked) = deploy(json!({}), older.default_resources);
         assert_eq!((after.target, asked), (older.target, Value::Null));
+    }
+
+    /// The outcome in the namespace `shop`, whose LimitRanges the API server lists with this answer.
+    async fn with_answer(code: u16, body: Value) -> Result<Option<Resources>, Error> {
+        let answer = (StatusCode::from_u16(code).unwrap(), body.to_string());
+        let list = get(move || std::future::ready(answer.clone()));
+        let server = axum::Router::new().route("/api/v1/namespaces/shop/limitranges", list);
+        of_new_cluster(&Client::new(server, "other"), "shop").await
+    }
+
+    #[tokio::test]
+    async fn a_namespace_that_has_or_may_have_a_limit_range_gets_no_defaults() {
+        let list = |items| with_answer(200, json!({ "metadata": {}, "items": items }));
+        let failure = |code| with_answer(code, json!({ "status": "Failure", "code": code }));
+        assert_eq!(list(json!([])).await.unwrap(), requests().ok());
+        let one = json!([{ "metadata": { "name": "small" } }]);
+        assert_eq!(list(one).await.unwrap(), None);
+        assert_eq!(failure(403).await.unwrap(), None);
+        // The choice is made once, so a passing failure must not make it.
+        assert!(failure(500).await.is_err());
     }
 
     #[test]

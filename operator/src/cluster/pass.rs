@@ -23,6 +23,8 @@ pub(super) struct Pass<'a> {
     pub(super) desk: &'a Desk,
     pub(super) object: &'a BrokerCluster,
     pub(super) now: Timestamp,
+    /// False with the CRDs of 0.2.0. The API server then refuses a whole status that has a newer field.
+    pub(super) has_new_crds: bool,
     /// Starts as the stored status, so a part that fails keeps its record.
     pub(super) status: BrokerClusterStatus,
     pub(super) work: Vec<Work>,
@@ -47,11 +49,12 @@ pub(super) struct Work {
 }
 
 impl<'a> Pass<'a> {
-    pub(super) fn new(desk: &'a Desk, object: &'a BrokerCluster) -> Self {
+    pub(super) fn new(desk: &'a Desk, object: &'a BrokerCluster, has_new_crds: bool) -> Self {
         Self {
             desk,
             object,
             now: Timestamp::now(),
+            has_new_crds,
             status: object.status.clone().unwrap_or_default(),
             work: Vec::new(),
             findings: Vec::new(),

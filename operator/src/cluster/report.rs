@@ -54,7 +54,8 @@ pub(super) fn brokers(
     status.ready_replicas = Some(count(brokers.iter().filter(|b| b.ready).count()));
     add_missing(&mut brokers, &deployed.name, deployed.replicas);
     status.brokers = brokers;
-    status.cluster_id = Some(deployed.cluster_id.clone()).filter(|id| !id.is_empty());
+    let cluster_id = pass.has_new_crds.then(|| deployed.cluster_id.clone());
+    status.cluster_id = cluster_id.filter(|id| !id.is_empty());
     status.selector = Some(deployed.selector.clone());
     status.image.clone_from(&deployed.image);
     status.kafka_bootstrap = deployed.kafka_port.map(|port| format!("{service}:{port}"));

@@ -327,7 +327,9 @@ async fn verdict(view: &View, id: i32) -> Option<Verdict> {
 }
 
 fn forbidden(pass: &Pass<'_>, is_applied: bool) -> Option<&'static str> {
-    if !is_applied {
+    if !pass.has_new_crds {
+        Some("the CRDs are older than the operator")
+    } else if !is_applied {
         Some("the spec is paused or refused")
     } else if pass.object.spec.update.strategy == UpdateStrategy::Paused {
         Some("spec.update.strategy is Paused")

@@ -4,7 +4,7 @@
 //! cluster is down, the operator only renews its certificates: nothing is rolled, moved, rebuilt or counted as lost.
 
 use crds::broker_cluster::{BrokerClusterStatus, RelocationPhase, RollPhase, Stop, StopPhase};
-use crds::condition::{AVAILABLE, DEGRADED, Finding, STOPPED, Summary};
+use crds::condition::{AVAILABLE, DEGRADED, Finding, PAUSE, STOPPED, Summary};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -97,8 +97,8 @@ pub(super) async fn step(
         pass.findings.push(secured);
     }
     let pods: Vec<String> = view.pods.iter().map(ResourceExt::name_any).collect();
-    rest(&mut pass.status, pods.len());
-    let (summary, findings) = conditions(world.has_pods.then_some(pods.as_slice()));
+    clear_observations(&mut pass.status, pods.len());
+    let (summary, findings) = conditions(world, &pods);
     pass.state = Some(summary);
     pass.findings.extend(findings);
     Ok(true)
@@ -132,7 +132,7 @@ async fn scale(pass: &Pass<'_>, deployed: &Deployed, pods: i32) -> Result<(), Er
 
 /// Drops what was observed of the brokers, and every time from which a rebuild or an alert counts. The records of a
 /// restart, a scale-in and a rebuild stay, and the start goes on from them.
-fn rest(status: &mut BrokerClusterStatus, pods: usize) {
+fn clear_observations(status: &mut BrokerClusterStatus, pods: usize) {
     // A resource whose brokers have never started keeps no count. By that a restored `spec.recovery` is refused.
     status.replicas = status.replicas.and_then(|_| i32::try_from(pods).ok());
     status.ready_replicas = Some(0);
@@ -151,24 +151,34 @@ fn rest(status: &mut BrokerClusterStatus, pods: usize) {
     }
 }
 
-/// `stopping` has the pods that are left, and is absent once the cluster has stopped.
-fn conditions(stopping: Option<&[String]>) -> (Summary, [Finding; 2]) {
-    let summary = match stopping {
-        Some(pods) => Summary::Reconciling {
+/// Of a cluster that is down. `pods` are those that are left.
+fn conditions(world: World, pods: &[String]) -> (Summary, [Finding; 2]) {
+    let summary = if world.has_pods {
+        Summary::Reconciling {
             reason: "Stopping",
             message: format!("these pods still exist: {}", report::first_of(pods, ", ")),
-        },
-        None => Summary::Stopped {
+        }
+    } else {
+        let field = world.is_asked.then(|| "spec.stopped".to_owned());
+        let pause = world.is_paused.then(|| format!("the annotation {PAUSE}"));
+        let obstacles = Vec::from_iter(field.into_iter().chain(pause)).join(" and ");
+        Summary::Stopped {
             reason: STOPPED,
-            message: "no broker runs, and the volumes are kept; remove spec.stopped to start"
-                .to_owned(),
-        },
+            message: format!(
+                "no broker runs, and the volumes are kept; remove {obstacles} to start"
+            ),
+        }
+    };
+    let cause = if world.is_asked {
+        "spec.stopped is true"
+    } else {
+        "the cluster was paused while it was stopped"
     };
     let findings = [AVAILABLE, DEGRADED].map(|kind| Finding {
         kind,
         holds: Some(false),
         reason: STOPPED.to_owned(),
-        message: "spec.stopped is true".to_owned(),
+        message: cause.to_owned(),
     });
     (summary, findings)
 }

@@ -31,8 +31,6 @@ pub(super) struct Upgrades {
     /// For clusters without their own.
     window: Option<Window>,
     clusters: Store<Parsed<BrokerCluster>>,
-    /// The CRDs of 0.2.0 have no `status.upgrade`. With them all clusters get the image at once, or with a window never.
-    takes_turns: bool,
     /// The uid of the cluster that got the turn last. The store shows its record only later.
     granted: Mutex<Option<String>>,
 }
@@ -55,13 +53,8 @@ struct World<'a> {
 }
 
 impl Upgrades {
-    pub(super) fn new(
-        args: &Args,
-        clusters: Store<Parsed<BrokerCluster>>,
-        takes_turns: bool,
-    ) -> Self {
+    pub(super) fn new(args: &Args, clusters: Store<Parsed<BrokerCluster>>) -> Self {
         Self {
-            takes_turns,
             image: args.broker_image.clone(),
             window: args.upgrade_window.clone(),
             clusters,
@@ -86,12 +79,8 @@ impl Upgrades {
         else {
             return self.image.clone();
         };
-        if !self.takes_turns {
-            return self
-                .window
-                .as_ref()
-                .map_or(&self.image, |_| deployed)
-                .clone();
+        if !pass.has_new_crds {
+            return without_turns(&self.image, deployed, self.window.as_ref()).to_owned();
         }
         let window = object.spec.update.upgrade_window.as_ref();
         let world = World {
@@ -116,6 +105,11 @@ impl Upgrades {
         pass.status.upgrade = next;
         image.to_owned()
     }
+}
+
+/// The image of the pod template with the CRDs of 0.2.0, which cannot record a turn. With a window no upgrade begins.
+fn without_turns<'a>(wanted: &'a str, deployed: &'a str, window: Option<&Window>) -> &'a str {
+    window.map_or(wanted, |_| deployed)
 }
 
 /// The image of the pod template, and the next record.

@@ -210,7 +210,7 @@ impl<K: Declared> Declarer<K> {
             Ok(brokers) => Ok((cluster, brokers)),
             Err(_) if cluster.valid().is_some_and(is_down) => {
                 let reason = "ClusterStopped";
-                let message = format!("BrokerCluster {namespace}/{name} has spec.stopped");
+                let message = format!("BrokerCluster {namespace}/{name} is stopped");
                 Err(Box::new(Outcome {
                     health: Health::absent(Cause::new(reason, &message)),
                     ..Outcome::unobserved(object, Summary::Stopped { reason, message })

@@ -48,6 +48,33 @@ fn a_paused_cluster_neither_stops_nor_starts() {
 }
 
 #[test]
+fn a_stopped_cluster_names_what_keeps_it_from_starting() {
+    let annotation = "the annotation millrace.dev/pause-reconciliation";
+    let both = format!("spec.stopped and {annotation}");
+    for (is_asked, is_paused, obstacles) in [
+        (true, false, "spec.stopped"),
+        (true, true, &both),
+        (false, true, annotation),
+    ] {
+        let world = World {
+            is_asked,
+            is_paused,
+            ..World::default()
+        };
+        let (Summary::Stopped { message, .. }, findings) = conditions(world, &[]) else {
+            panic!("not stopped");
+        };
+        assert!(
+            message.ends_with(&format!("; remove {obstacles} to start")),
+            "{message}"
+        );
+        for finding in findings {
+            assert_eq!(finding.message.contains("spec.stopped"), is_asked);
+        }
+    }
+}
+
+#[test]
 fn a_start_that_fails_stops_hiding_the_brokers() {
     assert_eq!(after(Some(Starting), "pods", START_SECONDS), None);
 }
@@ -73,13 +100,13 @@ fn a_stop_ends_the_times_of_a_loss_and_of_a_blocked_roll_and_keeps_the_permit() 
         "roll": { "target": "t", "phase": "Blocked", "done": 1, "total": 3, "current": current, "waitingFor": ["x"], "waitingSince": long_ago },
     }))
     .unwrap();
-    rest(&mut status, 0);
+    clear_observations(&mut status, 0);
     let roll = json!({ "target": "t", "phase": "Idle", "done": 0, "total": 3, "current": current });
     assert_eq!(
         json!(status),
         json!({ "replicas": 0, "readyReplicas": 0, "roll": roll })
     );
     let mut restored = BrokerClusterStatus::default();
-    rest(&mut restored, 0);
+    clear_observations(&mut restored, 0);
     assert_eq!(restored.replicas, None);
 }

@@ -132,6 +132,30 @@ fn only_another_cluster_that_rolls_by_itself_holds_the_turn() {
 }
 
 #[test]
+fn a_roll_that_is_paused_gives_its_turn_up_and_a_blocked_one_keeps_it() {
+    let asking = with_storage(json!({}));
+    let holds = |phase: &str, is_paused: bool| {
+        let mut other = with_storage(json!({}));
+        other.metadata.uid = Some("u-2".to_owned());
+        let pause = crds::condition::PAUSE.to_owned();
+        other.annotations_mut().insert(pause, is_paused.to_string());
+        let roll = json!({ "target": "t", "phase": phase, "done": 1, "total": 3 });
+        let status = json!({ "upgrade": turn("new"), "roll": roll });
+        other.status = serde_json::from_value(status).unwrap();
+        holder(&[Arc::new(Parsed::Valid(Box::new(other)))], &asking, None).is_some()
+    };
+    assert!(holds("Rolling", false) && holds("Blocked", false));
+    assert!(!holds("Paused", false) && !holds("Rolling", true));
+}
+
+#[test]
+fn with_the_crds_of_0_2_0_a_cluster_upgrades_at_once_or_with_a_window_never() {
+    let always = "00:00-00:00".parse().unwrap();
+    assert_eq!(without_turns("new", "old", None), "new");
+    assert_eq!(without_turns("new", "old", Some(&always)), "old");
+}
+
+#[test]
 fn the_stateful_set_tells_a_followed_image_from_a_pinned_one() {
     let build = |spec| statefulset::build(&validated(spec)).unwrap();
     let followed = |set: &_| Deployed::of(set).followed_image;
