@@ -46,4 +46,4 @@ pub use security::{
     Unauthenticated,
 };
 pub use settings::{AdminPlaintext, Limits, Settings};
-pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, users_file_line};
+pub use users::{InvalidUsers, Users, algorithm_of, hashed, is_hash, is_password, users_file_line};

@@ -147,7 +147,7 @@ pub fn is_hash(hash: &str) -> bool {
 
 /// Does the password fit a hash as RabbitMQ keeps it? None fits an empty hash, or one by an algorithm that is
 /// not known.
-pub(super) fn is_password(hash: &str, algorithm: &str, password: &[u8]) -> bool {
+pub fn is_password(hash: &str, algorithm: &str, password: &[u8]) -> bool {
     let Ok(bytes) = STANDARD.decode(hash) else {
         return false;
     };

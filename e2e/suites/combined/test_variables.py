@@ -1,0 +1,96 @@
+"""The users of a container's variables at later starts. Each broker runs outside the image, with variables and no file."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pika
+from broker import LISTENERS, Broker, free_port, until
+from cases import Case
+from confluent_kafka import KafkaException
+from confluent_kafka.admin import AdminClient
+
+SASL = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "KAFKA:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"}
+APP = {"RABBITMQ_DEFAULT_USER": "app", "RABBITMQ_DEFAULT_PASS": "pw"}
+
+
+class Container(Broker):
+    def __init__(self, number):
+        self.folder, self.ports = tempfile.TemporaryDirectory(), {name: free_port() for name in LISTENERS}
+        self.data, self.log = Path(self.folder.name, "data"), Path(self.folder.name, "log")
+        listeners = ",".join(f"{name.replace('PEER', 'CONTROLLER')}://127.0.0.1:{port}" for name, port in self.ports.items())
+        self.variables = {"KAFKA_NODE_ID": str(number), "KAFKA_LOG_DIRS": str(self.data), "KAFKA_LISTENERS": listeners}
+
+    def start(self):
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen([os.environ["MILLRACE"], "broker"], env=self.variables, stdout=log, stderr=log)
+        until("the broker", lambda: self.is_ready() and "startup complete" in self.log.read_text())
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def admits(self, user, password):
+        try:
+            self.channel(credentials=pika.PlainCredentials(user, password)).connection.close()
+        except pika.exceptions.ProbableAuthenticationError:
+            return False
+        return True
+
+    def admits_by_scram(self, user, password):
+        login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-512", "sasl.username": user, "sasl.password": password}
+        try:
+            AdminClient({"bootstrap.servers": f"127.0.0.1:{self.ports['KAFKA']}", "log_level": 0} | login).list_topics(timeout=10)
+        except KafkaException:
+            return False
+        return True
+
+
+def start(containers, variables):
+    for container in containers:
+        container.variables |= variables
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(Container.start, containers))
+
+
+class Users(Case):
+    def containers(self, count, variables):
+        containers = [Container(number) for number in range(1, count + 1)]
+        for container in containers:
+            self.addCleanup(container.close)
+        voters = ",".join(f"{number}@127.0.0.1:{one.ports['PEER']}" for number, one in enumerate(containers, 1))
+        start(containers, variables | {"KAFKA_CONTROLLER_QUORUM_VOTERS": voters})
+        return containers
+
+    def test_a_changed_password_takes_effect_without_the_first_voter(self):
+        first, *others = self.containers(3, SASL | APP | {"KAFKA_CLIENT_USERS": "ann", "KAFKA_CLIENT_PASSWORDS": "old"})
+        for container in (first, *others):
+            container.kill()
+        start(others, {"KAFKA_CLIENT_USERS": "ann,bob", "KAFKA_CLIENT_PASSWORDS": "new,his"})
+        self.assertTrue(others[1].admits_by_scram("ann", "new") and others[1].admits_by_scram("bob", "his"))
+        self.assertFalse(others[1].admits("ann", "old"))
+
+    def test_a_later_password_replaces_only_the_default_one(self):
+        (one,) = self.containers(1, {"RABBITMQ_DEFAULT_VHOST": "/"})
+        self.assertTrue(one.admits("guest", "guest"))
+        for password, is_ignored in ("strong", False), ("strong", False), ("other", True):
+            one.kill()
+            start([one], {"RABBITMQ_DEFAULT_PASS": password})
+            self.assertEqual([one.admits("guest", tried) for tried in ("guest", "strong", "other")], [False, True, False])
+            self.assertEqual("default_pass is ignored" in one.log.read_text(), is_ignored)
+        self.assertIn("administrator", one.millrace("user", "list"))
+        one.kill()
+        start([one], {"RABBITMQ_DEFAULT_USER": "shop"})
+        self.assertIn("default_user and default_pass are ignored", one.log.read_text())
+
+    def test_a_deleted_default_user_stays_deleted_after_the_loss_of_a_volume(self):
+        first, second, _ = self.containers(3, APP)
+        self.assertTrue(second.admits("app", "pw"))
+        first.admin("DELETE", "users/app")
+        first.kill()
+        shutil.rmtree(first.data)
+        first.start()
+        self.assertFalse(first.admits("app", "pw"))
