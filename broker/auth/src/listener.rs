@@ -159,6 +159,14 @@ impl Listeners {
         self.all.iter().find(|listener| *listener.name == *name)
     }
 
+    /// Each group with each of its scopes, by `millrace.oauthbearer.group.scopes` of the listeners that serve queues.
+    pub fn group_scopes(&self) -> impl Iterator<Item = &(String, String)> {
+        let all = self.all.iter();
+        all.filter(|listener| matches!(listener.kind, Kind::Amqp | Kind::Management))
+            .filter_map(|listener| listener.provider.as_deref())
+            .flat_map(|provider| &provider.settings.grants.group_scopes)
+    }
+
     pub fn with_tls(&self) -> impl Iterator<Item = (&str, &Tls)> {
         self.all
             .iter()

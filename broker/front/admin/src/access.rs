@@ -1,15 +1,16 @@
 //! `/v1/access`: who may do one operation on one object, and why.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api::admin::{AccessKind, AccessQuery, AccessReport, AccessRight, AccessVerdict, ErrorCode};
+use api::oauth::{self, Scope};
 use axum::Json;
 use axum::extract::State;
 use broker_auth::topics::{self, DEFAULT_VHOST};
 use broker_config::effective::with_layers;
 use machine::access::acl::{ANY_USER, Acl, Operation, Range, ResourceType, WILDCARD};
 use machine::access::{Action, Rights};
-use machine::metadata::image::{ConfigResource, Image};
+use machine::metadata::image::{ConfigResource, ExchangeKind, Image};
 use machine::metadata::security::principal_of;
 
 use super::Api;
@@ -202,25 +203,54 @@ fn by_permissions(
             "for a queue or an exchange, ask about read, write or alter",
         )
     })?;
+    let exchange = Some(asked.name.as_str()).filter(|_| asked.kind == AccessKind::Exchange);
+    // Permissions and scopes know the default exchange by this name.
+    let name = if exchange == Some("") {
+        "amq.default"
+    } else {
+        asked.name.as_str()
+    };
+    let checks_keys = action != Action::Configure
+        && exchange
+            .and_then(|name| vhost.exchanges.get(name))
+            .is_some_and(|exchange| exchange.kind == ExchangeKind::Topic);
     let rights = vhost.permissions.iter().filter_map(|(user, permission)| {
         let pattern = match action {
             Action::Configure => &permission.configure,
             Action::Write => &permission.write,
             Action::Read => &permission.read,
         };
-        let is_allowed =
-            Rights::new(user, within, &vhost.granted(user), false).allow(action, &asked.name);
-        is_allowed.then(|| {
-            allowed(
-                &principal_of(user),
-                &format!("the permission to {action} {pattern}"),
-            )
-        })
+        let granted = vhost.granted(user);
+        let mut right = allowed(
+            &principal_of(user),
+            &format!("the permission to {action} {pattern}"),
+        );
+        if let Some(topics) = granted.topics.get(name).filter(|_| checks_keys) {
+            let keys = if action == Action::Write {
+                &topics.write
+            } else {
+                &topics.read
+            };
+            right.reasons.push(format!(
+                "only with routing keys that match the topic permission {keys}"
+            ));
+        }
+        Rights::new(user, within, &granted, false)
+            .allow(action, name)
+            .then_some(right)
     });
     let mut notes = vec![
         "a user of the users file needs no permission, and the scopes of a token can grant one"
             .to_owned(),
     ];
+    let scopes = api.parts.security.listeners().group_scopes().collect();
+    let groups = by_scopes(&scopes, within, action, name, &mut notes);
+    if checks_keys && !groups.is_empty() {
+        notes.push(
+            "on a topic exchange, a scope allows only the routing keys of its third part"
+                .to_owned(),
+        );
+    }
     if asked.kind == AccessKind::Queue && action == Action::Write {
         notes.push("this right only lets a user bind the queue; publishing needs write on amq.default or on a bound exchange".to_owned());
     }
@@ -236,9 +266,45 @@ fn by_permissions(
         ));
     }
     Ok(AccessReport {
-        rights: rights.collect(),
+        rights: groups.into_iter().chain(rights).collect(),
         notes,
     })
+}
+
+/// The groups that one of their `scopes` allows the action. A scope with a claim gets a note, because each token fills it in.
+fn by_scopes(
+    scopes: &BTreeSet<&(String, String)>,
+    vhost: &str,
+    action: Action,
+    name: &str,
+    notes: &mut Vec<String>,
+) -> Vec<AccessRight> {
+    let asked = match action {
+        Action::Configure => oauth::Action::Configure,
+        Action::Write => oauth::Action::Write,
+        Action::Read => oauth::Action::Read,
+    };
+    let mut reasons = BTreeMap::<&str, Vec<String>>::new();
+    for (group, text) in scopes.iter().copied() {
+        match Scope::parse(text, |_| None) {
+            Some(scope) if scope.allows(vhost, asked, name) => {
+                reasons
+                    .entry(group)
+                    .or_default()
+                    .push(format!("the scope {text}"));
+            }
+            None if text.starts_with(&format!("{action}:")) => notes.push(format!(
+                "Group:{group} has the scope {text}, which depends on the claims of each token"
+            )),
+            _ => {}
+        }
+    }
+    let right = |(group, reasons)| AccessRight {
+        principal: format!("Group:{group}"),
+        verdict: AccessVerdict::Allowed,
+        reasons,
+    };
+    reasons.into_iter().map(right).collect()
 }
 
 fn allowed(principal: &str, reason: &str) -> AccessRight {
