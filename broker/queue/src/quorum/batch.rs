@@ -100,7 +100,10 @@ impl Shard {
                     }
                 }
             }
-            Op::Get { call, .. } if hosted.machine.config().single_active_consumer => {
+            Op::Get { call, .. }
+                if hosted.machine.config().single_active_consumer
+                    && !hosted.machine.config().was_classic =>
+            {
                 answers.call(session, call, Reply::SingleActiveConsumer);
             }
             Op::Browse { call, skip, count } => {

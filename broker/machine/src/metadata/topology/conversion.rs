@@ -116,13 +116,22 @@ fn obstacle(vhost: &Vhost, queue: &Queue) -> Option<String> {
         ));
     }
     let matcher = Matcher::new(vhost);
-    let [before, after] =
-        [queue, &converted(queue, ShardId(0))].map(|queue| matcher.queue_arguments(queue));
+    let both = [queue, &converted(queue, ShardId(0))];
+    let [before, after] = both.map(|queue| matcher.queue_arguments(queue));
+    let [old, new] = both.map(|queue| matcher.held_by_queue(queue).definition());
+    // A key for quorum queues takes effect without a refusal only if the classic queue's policy has it too.
+    let changed = old.keys().chain(new.keys());
+    let changed = changed.filter(|key| old.get(*key) != new.get(*key));
     let mut names = equivalence::QUEUE_ARGUMENTS
         .iter()
-        .chain(&checks::ARGUMENTS);
-    let differs =
-        |name: &&&str| **name != "x-queue-type" && before.get(**name) != after.get(**name);
+        .chain(&checks::ARGUMENTS)
+        .map(|name| (*name).to_owned())
+        .chain(changed.map(|key| format!("x-{key}")));
+    let differs = |name: &String| {
+        name != "x-queue-type"
+            && !OBSOLETE.contains(&name.as_str())
+            && before.get(name) != after.get(name)
+    };
     if let Some(name) = names.find(differs) {
         return Some(format!(
             "policies would give it another '{name}'; let its policy apply to all queues first"
