@@ -79,6 +79,7 @@ impl DeadLetters {
             store,
             shown,
             topic: None,
+            reserved: None,
             left: Vec::new(),
             transfer: Transfer::default(),
         };

@@ -4,6 +4,7 @@
 
 mod chosen;
 mod moving;
+mod reservation;
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,13 +17,14 @@ use api::admin::{
 use broker_queue::Message;
 use broker_queue::browse::BrowseError;
 use broker_queue::browse::page::{MESSAGES_MAX, SKIP_MAX};
-use broker_queue::replay::{Report, Selection, Supervisor};
+use broker_queue::replay::{Allowance, ReplayError, Report, Selection, Supervisor};
 use machine::metadata::feature::Level;
 use machine::metadata::image::Queue;
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use self::chosen::Chosen;
+use self::reservation::Reservation;
 use crate::search::PageBudget;
 use crate::state::{Change, Job, Session};
 use crate::view::{self, Detail};
@@ -41,6 +43,7 @@ struct Running<'a> {
     chosen: Mutex<Chosen>,
     drops: bool,
     chosen_max: u64,
+    reservation: Option<Reservation>,
     is_cancelled: AtomicBool,
     /// Examined, done and refused.
     counts: Mutex<[u64; 3]>,
@@ -74,6 +77,10 @@ impl Supervisor for Running<'_> {
             .is_none()
     }
 
+    fn allowance(&self) -> Option<&Allowance> {
+        self.reservation.as_ref().map(|own| &own.allowance)
+    }
+
     fn goes_on(&self, report: &Report, chosen: u64) -> bool {
         *self.counts.lock() = [report.examined, report.replayed, report.refused];
         chosen < self.chosen_max
@@ -84,6 +91,25 @@ impl Supervisor for Running<'_> {
 }
 
 impl Running<'_> {
+    /// Waits until the job needs a further reservation.
+    async fn used_up(&self) -> &Reservation {
+        let Some(reservation) = &self.reservation else {
+            return std::future::pending().await;
+        };
+        reservation.allowance.used_up().await;
+        reservation
+    }
+
+    fn check_end(&self, report: &Report) -> Result<(), Error> {
+        self.check_refusals(report)?;
+        match report.blocked {
+            0 => Ok(()),
+            count => Err(Error::Invalid(format!(
+                "the queue has x-group-key, and {count} of the selected messages wait behind an earlier one of their key; select the earlier ones too, or let a consumer settle them"
+            ))),
+        }
+    }
+
     fn check_refusals(&self, report: &Report) -> Result<(), Error> {
         let why = match (self.fault.get(), &self.moves_to) {
             (Some(fault), _) => fault.clone(),
@@ -129,7 +155,10 @@ impl DeadLetters {
             )));
         }
         let LetterAction::ReplayTo(name) = action else {
-            return Ok(None);
+            let checked = self.0.parts.queues.check_replay(&*self.queue(store)?);
+            return checked
+                .map(|()| None)
+                .map_err(|error| replay_failed(&error, store));
         };
         let from = self.queue(store)?;
         let to = self.queue(&LetterStore {
@@ -280,13 +309,14 @@ impl DeadLetters {
             );
         }
         let named = (!filter.ids.is_empty()).then_some(filter.ids.len() as u64);
+        let reservation = Reservation::of(job);
         let chosen_max = spec
             .limit
             .into_iter()
             .chain(named)
             .min()
             .unwrap_or(u64::MAX)
-            .saturating_sub(done);
+            .saturating_sub(reservation.as_ref().map_or(done, |own| own.spent));
         let running = Running {
             service: self,
             moves_to,
@@ -295,6 +325,7 @@ impl DeadLetters {
             filter,
             drops: spec.action == LetterAction::Drop,
             chosen_max,
+            reservation,
             is_cancelled: AtomicBool::new(false),
             counts: Mutex::default(),
         };
@@ -314,7 +345,12 @@ impl DeadLetters {
             Some(&running)
         ));
         loop {
-            let ended = timeout(PROGRESS_EVERY, &mut replaying).await.ok();
+            let (ended, grant) = tokio::select! {
+                biased;
+                ended = &mut replaying => (Some(ended), None),
+                own = running.used_up() => (None, Some((&own.allowance, own.extend(job)))),
+                () = sleep(PROGRESS_EVERY) => (None, None),
+            };
             let [examined, now_done, refused] = match &ended {
                 Some(Ok(report)) => [report.examined, report.replayed, report.refused],
                 _ => *running.counts.lock(),
@@ -323,12 +359,17 @@ impl DeadLetters {
             (shown.examined, shown.done, shown.refused) =
                 (done + examined, done + now_done, refused);
             shown.message = (refused > 0)
-                .then(|| "the queue of a letter does not exist, or has refused it".to_owned());
+                .then(|| "the queue of a letter does not exist, or has refused it".to_owned())
+                .or_else(|| running.reservation.as_ref()?.note());
             session
                 .change(vec![Change::Job(job.clone().into())])
                 .await?;
             if let Some(ended) = ended {
-                return running.check_refusals(&ended.map_err(|error| failed(&error, &job.store))?);
+                return running
+                    .check_end(&ended.map_err(|error| replay_failed(&error, &job.store))?);
+            }
+            if let Some((allowance, more)) = grant {
+                allowance.grant(more);
             }
             let id = id.clone();
             let is_cancelled = session
@@ -340,6 +381,13 @@ impl DeadLetters {
                 .await?;
             running.is_cancelled.store(is_cancelled, Ordering::Relaxed);
         }
+    }
+}
+
+fn replay_failed(error: &ReplayError, store: &LetterStore) -> Error {
+    match error {
+        ReplayError::HasLedger(_) => Error::Invalid(error.to_string()),
+        ReplayError::Queue(error) => failed(error, store),
     }
 }
 

@@ -4,16 +4,25 @@
 //! Each leaves the queue of dead letters when its own queue has confirmed it. What is not asked for stays, in its place.
 //! A queue that is deleted confirms what comes to it and has none of it, so a confirm counts only if the queue is still
 //! there behind it.
+//!
+//! A replay holds deliveries, which a conversion of their queue would take back. So the conversion waits for its end.
+
+mod allowance;
+mod blocked;
+mod pace;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_contract::Stamper;
 use machine::metadata::image::Queue;
 use machine::value::Value;
 use tokio::time::{Instant, sleep_until};
 
-use super::links::Links;
+pub use self::allowance::Allowance;
+use self::blocked::Keys;
+use self::pace::Pace;
 use super::message::Message;
 use super::session::{ChannelId, Delivery, Event, Events, Receipt, Session};
 use super::{Error, Outcome, Queues, Reason};
@@ -53,6 +62,8 @@ pub struct Report {
     pub replayed: u64,
     /// Asked for, but of a queue that is not there or refused them.
     pub refused: u64,
+    /// Asked for, but behind a message of their `x-group-key` that stays; of a dry run, also those that a ledger keeps.
+    pub blocked: u64,
     /// The first of those that were asked for.
     pub shown: Vec<Shown>,
 }
@@ -66,6 +77,16 @@ pub struct Shown {
     pub bytes: usize,
 }
 
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ReplayError {
+    #[error(
+        "the queue '{0}' has a ledger, which would record each message that a replay or a drop takes as handled or uncertain; let its consumer take the messages, and use millrace ledger replay for refused events"
+    )]
+    HasLedger(Arc<str>),
+    #[error(transparent)]
+    Queue(#[from] Error),
+}
+
 /// Narrows a replay further, and follows its progress.
 pub trait Supervisor: Send + Sync {
     /// The chosen letters are acknowledged and sent nowhere.
@@ -73,12 +94,14 @@ pub trait Supervisor: Send + Sync {
     /// The chosen messages go to this queue as they are, whether they are dead letters or not.
     fn moves_to(&self) -> Option<&Arc<Queue>>;
     fn chooses(&self, letter: &Message) -> bool;
+    /// The replay takes no more letters than this grants.
+    fn allowance(&self) -> Option<&Allowance>;
     /// Asked before each letter, with the number of letters chosen so far.
     fn goes_on(&self, report: &Report, chosen: u64) -> bool;
 }
 
 struct Replaying {
-    links: Arc<Links>,
+    queues: Queues,
     session: Session,
     events: Events,
     channel: ChannelId,
@@ -88,6 +111,8 @@ struct Replaying {
     ahead: VecDeque<Delivery>,
     /// What stays.
     kept: Vec<Receipt>,
+    /// Drops that count once the queue has answered a later request.
+    unanswered_drops: u64,
     report: Report,
 }
 
@@ -101,8 +126,12 @@ impl Queues {
     /// Replays dead letters that are in `queue` now. Whoever stops waiting stops it; letters under way arrive.
     ///
     /// # Errors
-    /// [`Error`] when a queue cannot be asked. Letters that were under way to it then may come twice.
-    pub async fn replay(&self, queue: &Arc<Queue>, selection: &Selection) -> Result<Report, Error> {
+    /// [`ReplayError`] when a queue cannot be asked. Letters that were under way to it then may come twice.
+    pub async fn replay(
+        &self,
+        queue: &Arc<Queue>,
+        selection: &Selection,
+    ) -> Result<Report, ReplayError> {
         self.replay_under(queue, selection, None).await
     }
 
@@ -115,8 +144,9 @@ impl Queues {
         queue: &Arc<Queue>,
         selection: &Selection,
         supervisor: Option<&dyn Supervisor>,
-    ) -> Result<Report, Error> {
+    ) -> Result<Report, ReplayError> {
         let mut replaying = Replaying::new(self);
+        replaying.session.mark_as_replaying(queue);
         let there = replaying.session.stats(queue).await?.ready;
         let limit = selection.limit.min(there);
         let ended = replaying.run(queue, selection, limit, supervisor).await;
@@ -128,7 +158,27 @@ impl Queues {
         kept.sort_unstable_by_key(|receipt| receipt.position);
         replaying.session.give_back(queue, kept);
         replaying.session.flush();
-        ended.map(|()| replaying.report)
+        ended?;
+        // A conversion that holds the last settlements back must still find this session.
+        let answer = replaying.session.stats(queue).await;
+        if replaying.unanswered_drops > 0 {
+            answer?;
+        }
+        replaying.report.replayed += replaying.unanswered_drops;
+        Ok(replaying.report)
+    }
+
+    /// # Errors
+    /// No replay or drop may take the messages of `queue`.
+    pub fn check_replay(&self, queue: &Queue) -> Result<(), ReplayError> {
+        match self.ledger_of(queue) {
+            Some(_) => Err(ReplayError::HasLedger(queue.name.clone())),
+            None => Ok(()),
+        }
+    }
+
+    fn ledger_of(&self, queue: &Queue) -> Option<Stamper> {
+        Stamper::of_queue(self.checks(), &self.links.image(), queue)
     }
 }
 
@@ -137,13 +187,14 @@ impl Replaying {
         let (mut session, events) = queues.open();
         session.mark_as_moving_messages();
         Self {
-            links: queues.links.clone(),
+            queues: queues.clone(),
             channel: session.open_channel(),
             session,
             events,
             open: BTreeMap::new(),
             ahead: VecDeque::new(),
             kept: Vec::new(),
+            unanswered_drops: 0,
             report: Report::default(),
         }
     }
@@ -154,10 +205,15 @@ impl Replaying {
         selection: &Selection,
         limit: u64,
         supervisor: Option<&dyn Supervisor>,
-    ) -> Result<(), Error> {
-        let pause = selection.rate.filter(|rate| *rate > 0.0);
-        let pause = pause.and_then(|rate| Duration::try_from_secs_f64(1.0 / rate).ok());
-        let mut due = Instant::now();
+    ) -> Result<(), ReplayError> {
+        let ledger = self.queues.ledger_of(queue);
+        if selection.dry_run && ledger.is_some_and(|ledger| !ledger.consumer().external) {
+            return self.survey(queue, selection, limit, None, None).await;
+        }
+        self.queues.check_replay(queue)?;
+        let mut pace = Pace::of(selection.rate, Instant::now());
+        let is_slow = pace.as_ref().is_some_and(|pace| pace.pause >= SLOW);
+        let mut keys = Keys::of(&self.queues.links, queue);
         let (mut chosen, mut round) = (0, 1);
         // A destination with a limit may refuse one message and accept the next.
         let may_overtake = supervisor
@@ -166,43 +222,45 @@ impl Replaying {
         while self.report.examined < limit
             && supervisor.is_none_or(|it| it.goes_on(&self.report, chosen))
         {
-            if self.ahead.is_empty() {
-                self.take(queue, (limit - self.report.examined).min(round))
-                    .await?;
-            }
-            let Some(delivery) = self.ahead.pop_front() else {
+            let wanted = (limit - self.report.examined).min(round);
+            let Some(delivery) = self.next(queue, wanted).await? else {
+                if keys.is_some() {
+                    let keys = keys.as_mut().filter(|_| selection.dry_run);
+                    self.survey(queue, selection, limit, supervisor, keys)
+                        .await?;
+                }
                 break;
             };
-            self.report.examined += 1;
             let letter = &delivery.message.unpack();
             let moves_to = supervisor.and_then(Supervisor::moves_to);
-            if moves_to.is_some() && pause.is_none_or(|pause| pause < SLOW) {
+            if moves_to.is_some() && !is_slow {
                 round = (AHEAD_BYTES_MAX / letter.size().max(1)).clamp(1, AHEAD_MAX) as u64;
             }
-            let origin = origin(letter)
-                .filter(|origin| moves_to.is_none() && selection.asks_for(letter, origin));
-            if (origin.is_none() && moves_to.is_none())
-                || supervisor.is_some_and(|it| !it.chooses(letter))
-            {
+            let (is_chosen, origin) = self.examine(letter, selection, supervisor);
+            if !is_chosen {
+                if let Some(keys) = keys.as_mut().filter(|_| selection.dry_run) {
+                    keys.block(letter);
+                }
                 self.kept.push(delivery.receipt);
                 continue;
             }
             chosen += 1;
-            if self.report.shown.len() < SHOWN_MAX {
-                self.report.shown.extend(origin.clone());
-            }
-            if let Some(pause) = pause.filter(|_| !selection.dry_run) {
+            if let Some(pace) = pace.as_mut().filter(|_| !selection.dry_run)
+                && let Some(due) = pace.next(Instant::now())
+            {
                 sleep_until(due).await;
-                due = due.max(Instant::now()) + pause;
+            }
+            if let Some(allowance) = supervisor.and_then(Supervisor::allowance) {
+                allowance.reach(chosen).await;
             }
             if supervisor.is_some_and(Supervisor::drops) {
-                self.report.replayed += 1;
+                self.unanswered_drops += 1;
                 self.session.settle(vec![delivery.receipt], Outcome::Ack);
                 self.session.flush();
                 continue;
             }
             // As it is now: a replay may take hours.
-            let image = self.links.image();
+            let image = self.queues.links.image();
             let vhost = image.vhosts.get(&queue.vhost);
             match moves_to.or_else(|| vhost?.queues.get(&origin.as_ref()?.queue)) {
                 None => {
@@ -225,22 +283,56 @@ impl Replaying {
                     };
                     self.send(target, message, delivery.receipt);
                     // A slow replay must not leave confirmed letters unacknowledged for long.
-                    self.hear(
-                        if may_overtake || pause.is_some_and(|pause| pause >= SLOW) {
-                            0
-                        } else {
-                            UNDER_WAY_MAX
-                        },
-                    )
+                    self.hear(if may_overtake || is_slow {
+                        0
+                    } else {
+                        UNDER_WAY_MAX
+                    })
                     .await?;
                 }
             }
         }
-        self.hear(0).await
+        Ok(self.hear(0).await?)
+    }
+
+    /// Counts the letter. Returns whether it is chosen, and where a replay sends it.
+    fn examine(
+        &mut self,
+        letter: &Message,
+        selection: &Selection,
+        supervisor: Option<&dyn Supervisor>,
+    ) -> (bool, Option<Shown>) {
+        self.report.examined += 1;
+        let is_move = supervisor.and_then(Supervisor::moves_to).is_some();
+        let origin = origin(letter).filter(|origin| !is_move && selection.asks_for(letter, origin));
+        let is_chosen =
+            (is_move || origin.is_some()) && supervisor.is_none_or(|it| it.chooses(letter));
+        if is_chosen && self.report.shown.len() < SHOWN_MAX {
+            self.report.shown.extend(origin.clone());
+        }
+        (is_chosen, origin)
+    }
+
+    /// Asks for `count` messages if none is at hand.
+    async fn next(
+        &mut self,
+        queue: &Arc<Queue>,
+        count: u64,
+    ) -> Result<Option<Delivery>, ReplayError> {
+        if self.ahead.is_empty() {
+            self.take(queue, count).await?;
+        }
+        // A letter under way holds back the next one of its key.
+        if self.ahead.is_empty() && !self.open.is_empty() {
+            self.hear(0).await?;
+            self.take(queue, count).await?;
+        }
+        Ok(self.ahead.pop_front())
     }
 
     fn is_bounded(&self, queue: &Queue) -> bool {
-        self.links
+        self.queues
+            .links
             .image()
             .vhosts
             .get(&queue.vhost)
@@ -251,7 +343,9 @@ impl Replaying {
             })
     }
 
-    async fn take(&mut self, queue: &Arc<Queue>, count: u64) -> Result<(), Error> {
+    async fn take(&mut self, queue: &Arc<Queue>, count: u64) -> Result<(), ReplayError> {
+        // A contract may name the queue during a replay.
+        self.queues.check_replay(queue)?;
         // All requests are sent before the first answer is awaited.
         let gets: Vec<_> = (0..count)
             .map(|_| self.session.get(self.channel, queue, false))
@@ -260,6 +354,7 @@ impl Replaying {
             let got = get.await?;
             self.ahead.extend(got.map(|(delivery, _)| delivery));
         }
+        self.report.replayed += std::mem::take(&mut self.unanswered_drops);
         Ok(())
     }
 

@@ -16,8 +16,8 @@ mod shared;
 mod tests;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use broker_runtime::clock::now;
@@ -168,6 +168,7 @@ pub(super) fn open(links: Arc<Links>) -> (Session, Events) {
             links.budget().clone(),
         )),
         moves_messages: false.into(),
+        replayed: OnceLock::new(),
     });
     links.register(key, &shared);
     let session = Session {
@@ -346,6 +347,18 @@ impl Session {
     /// consumers may be the only way to free space.
     pub(super) fn mark_as_moving_messages(&self) {
         self.shared.moves_messages.store(true, Ordering::Relaxed);
+    }
+
+    /// A conversion of `queue` waits until this session has ended.
+    pub(super) fn mark_as_replaying(&self, queue: &Queue) {
+        self.shared.replayed.get_or_init(|| queue.id);
+    }
+
+    /// Whether the conversion of its queue has taken this delivery back, so that a settlement has no effect.
+    pub fn is_void(&self, receipt: Receipt) -> bool {
+        let consumers = self.shared.consumers.lock();
+        let attached = consumers.get(&receipt.consumer.0);
+        attached.is_some_and(|attached| attached.is_void(receipt.position))
     }
 
     pub(super) fn has_room(&self) -> bool {

@@ -27,6 +27,7 @@ fn job(id: &str, action: LetterAction) -> Box<Job> {
         },
         shown,
         topic: None,
+        reserved: None,
         left: vec![(0, 3..9)],
         transfer: Transfer::default(),
     })

@@ -4,7 +4,7 @@ use api::admin::{DeadLetter, ErrorCode, Replay, Replayed};
 use axum::Json;
 use axum::extract::{Path, State};
 use broker_queue::Reason;
-use broker_queue::replay::Selection;
+use broker_queue::replay::{ReplayError, Selection};
 
 use super::Api;
 use super::error::{Body, Failure};
@@ -35,8 +35,13 @@ pub(super) async fn replay(
         dry_run: asked.dry_run,
     };
     let replayed = api.parts.queues.replay(&queue, &selection).await;
-    let report =
-        replayed.map_err(|error| Failure::new(ErrorCode::Unavailable, error.to_string()))?;
+    let report = replayed.map_err(|error| {
+        let code = match error {
+            ReplayError::HasLedger(_) => ErrorCode::Invalid,
+            ReplayError::Queue(_) => ErrorCode::Unavailable,
+        };
+        Failure::new(code, error.to_string())
+    })?;
     let letters = report.shown.iter().map(|letter| DeadLetter {
         queue: letter.queue.to_string(),
         reason: letter.reason.as_str().to_owned(),
@@ -47,7 +52,7 @@ pub(super) async fn replay(
     Ok(Json(Replayed {
         examined: report.examined,
         replayed: report.replayed,
-        refused: report.refused,
+        refused: report.refused + report.blocked,
         letters: letters.collect(),
     }))
 }

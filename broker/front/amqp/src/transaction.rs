@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use broker_queue::{Outcome, Receipt};
+use broker_queue::{Outcome, Receipt, Session};
 
 use super::Front;
 use super::memory_charge::MemoryCharge;
@@ -21,6 +21,10 @@ pub(super) enum Error {
     Committing,
     #[error("partial tx completion")]
     Partial,
+    #[error(
+        "the transaction settles a delivery that the conversion of its queue has taken back; nothing is committed, and the message is delivered again"
+    )]
+    VoidSettlement,
     #[error("a transaction of {bytes} bytes is larger than the limit of {max}")]
     TooLarge { bytes: usize, max: usize },
     #[error("the open transactions of this broker hold more than {max} bytes; commit smaller ones")]
@@ -71,6 +75,18 @@ impl Transaction {
         }
         self.bytes = bytes;
         self.publishes.push(publish);
+        Ok(())
+    }
+
+    /// A commit must not send the publishes if an ack or a reject of the transaction would have no effect.
+    pub(super) fn check_settlements(&self, session: &Session) -> Result<(), Error> {
+        let settles = self.settles.iter();
+        let ending =
+            settles.filter(|(_, outcome)| matches!(outcome, Outcome::Ack | Outcome::Reject));
+        let mut receipts = ending.flat_map(|(taken, _)| taken);
+        if receipts.any(|(_, receipt)| session.is_void(*receipt)) {
+            return Err(Error::VoidSettlement);
+        }
         Ok(())
     }
 

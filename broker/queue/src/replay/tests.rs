@@ -74,6 +74,52 @@ async fn letters_go_back_to_the_queue_that_gave_them_up_and_the_others_stay() {
     assert_eq!(text(&client.deliveries[0].message), "payments 0");
 }
 
+/// A queue with `x-group-key`, and one dead letter of each of these queues in it. All have the same key.
+async fn keyed_letters(broker: &Broker, origins: &[&str]) -> Arc<Queue> {
+    let text = |text: &str| Value::String(text.to_owned());
+    let dead = broker
+        .declare_quorum("dead", &[("x-group-key", text("routing-key"))])
+        .await;
+    let to_dead = [
+        ("x-dead-letter-exchange", text("")),
+        ("x-dead-letter-routing-key", text("dead")),
+    ];
+    for (count, name) in (1..).zip(origins) {
+        let (queue, mut client) = (broker.declare(name, true, &to_dead).await, broker.client());
+        client.put(&queue, message(&count.to_string())).await;
+        client.consume(&queue, 0).await;
+        client.bodies(1).await;
+        client.settle_all(Outcome::Reject);
+        while ready(broker, &dead).await < count {}
+    }
+    dead
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn letters_of_one_key_go_back_up_to_one_that_stays_and_the_rest_counts_as_blocked() {
+    let broker = Broker::new();
+    let dead = keyed_letters(&broker, &["a", "a", "a", "b", "a", "b"]).await;
+    for (from, dry_run, expected) in [
+        (Some("a"), true, (6, 3, 1)),
+        (Some("a"), false, (6, 3, 1)),
+        (None, true, (3, 3, 0)),
+        (None, false, (3, 3, 0)),
+    ] {
+        let selection = Selection {
+            from: from.map(str::to_owned),
+            limit: u64::MAX,
+            dry_run,
+            ..Selection::default()
+        };
+        let report = broker.queues.replay(&dead, &selection).await.unwrap();
+        let found = (report.examined, report.replayed, report.blocked);
+        assert_eq!(found, expected, "{selection:?}");
+    }
+    let mut client = broker.client();
+    client.consume(&broker.find("a").unwrap(), 0).await;
+    assert_eq!(client.bodies(4).await, ["1", "2", "3", "5"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_letter_stays_whose_queue_was_deleted_while_it_was_under_way() {
     let broker = Broker::new();

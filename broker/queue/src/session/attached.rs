@@ -34,6 +34,8 @@ pub(super) struct Attached {
     is_known: bool,
     /// It has consumed from the classic queue that its queue was before.
     is_converted: bool,
+    /// Its consume has yet to be accepted.
+    pub(super) is_attaching: bool,
 }
 
 /// Deliveries that are written, of which their host does not know that.
@@ -72,6 +74,7 @@ impl Attached {
         Self {
             is_known: !moves,
             is_converted: false,
+            is_attaching: !resume.holding,
             channel,
             queue,
             resume,
@@ -96,6 +99,12 @@ impl Attached {
         self.resume(true)
     }
 
+    /// A conversion resumes a consumer even before its consume is answered, and a queue in exclusive use cancels it then.
+    /// The front would take that cancel for a consume-ok, so only the answer to the consume counts.
+    pub(super) fn ignores_cancel(&self) -> bool {
+        self.is_converted && self.is_attaching
+    }
+
     /// Returns the resume that ends this consumer, and makes its queue take back what it holds.
     pub(super) fn give_back(&mut self) -> Op {
         self.held = Ring::default();
@@ -110,6 +119,11 @@ impl Attached {
                 delivered.position |= CONVERTED_MARK;
             }
         }
+    }
+
+    /// Whether the receipt is from before a conversion.
+    pub(super) fn is_void(&self, receipt: u64) -> bool {
+        self.is_converted && receipt & CONVERTED_MARK == 0
     }
 
     /// Turns receipts into positions, and drops those from before a conversion.

@@ -32,7 +32,8 @@ impl Session {
     /// Ends the consumers of these deliveries. A quorum queue gets them back as if they had never arrived: in their order,
     /// ahead of the rest, and without a count or a retry delay.
     pub(crate) fn give_back(&mut self, queue: &Queue, receipts: Vec<Receipt>) {
-        if !matches!(queue.kind, QueueKind::Quorum { .. }) {
+        if !matches!(queue.kind, QueueKind::Quorum { .. }) && self.links.converted(queue).is_none()
+        {
             return self.settle(receipts, Outcome::Requeue);
         }
         let consumers: BTreeSet<_> = receipts.iter().map(|one| one.consumer.0).collect();

@@ -1,8 +1,8 @@
 //! What the sending and the hearing half of a session both know, and hosts reach it by.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use machine::metadata::image::Queue;
 use model::BrokerId;
@@ -25,6 +25,7 @@ pub(crate) struct Shared {
     pub(super) publishes: Mutex<Publishes>,
     pub(super) inflight: Arc<Inflight>,
     pub(super) moves_messages: AtomicBool,
+    pub(super) replayed: OnceLock<QueueId>,
 }
 
 /// What `Events` has to know of a consumer for one batch.
@@ -37,6 +38,11 @@ impl Shared {
     /// See [`super::Session::mark_as_moving_messages`].
     pub(crate) fn moves_messages(&self) -> bool {
         self.moves_messages.load(Ordering::Relaxed)
+    }
+
+    /// See [`super::Session::mark_as_replaying`].
+    pub(crate) fn replays(&self, queue: QueueId) -> bool {
+        self.replayed.get() == Some(&queue)
     }
 
     /// `None` when the consumer's channel is closed.
@@ -203,6 +209,15 @@ impl Shared {
                 if let (Some(attached), Some(from)) = (consumers.get_mut(consumer), from) {
                     attached.resumed(*token, from);
                 }
+                false
+            }
+            Response::Cancelled {
+                consumer,
+                by_client: true,
+            } if consumers
+                .get(consumer)
+                .is_some_and(Attached::ignores_cancel) =>
+            {
                 false
             }
             Response::Cancelled { consumer, .. } | Response::TimedOut { consumer, .. } => {

@@ -234,7 +234,10 @@ impl Connection {
                 }
                 self.wire.send(number, &tx::SelectOk {});
             }
-            (tx::Method::Commit(_), Mode::Transaction(_)) => self.commit(number),
+            (tx::Method::Commit(_), Mode::Transaction(transaction)) => {
+                transaction.check_settlements(&self.session)?;
+                self.commit(number);
+            }
             (tx::Method::Rollback(_), Mode::Transaction(transaction)) => {
                 let taken = transaction.roll_back();
                 channel.unacked.put_back(taken);
