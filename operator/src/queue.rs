@@ -129,7 +129,7 @@ impl Declared for Queue {
             .status
             .as_ref()
             .map_or(&[][..], |s| &s.overridden_arguments);
-        let altered = alter::run(brokers, &self.spec, queue, overridden).await;
+        let altered = alter::step(brokers, &self.spec, queue, overridden).await;
         let altered = altered.doing("change the queue")?;
         let note = (!altered.changes.is_empty()).then(|| {
             let message = format!("changed queue {name}: {}", altered.changes.join(", "));
@@ -165,6 +165,10 @@ impl Declared for Queue {
         let mut message = format!("{:?} queue in virtual host {}", queue.kind, queue.vhost);
         if queue.converting {
             message.push_str(", which is becoming a quorum queue");
+        }
+        if let Some(cause) = &queue.conversion_failure {
+            message.push_str("; the last attempt has failed: ");
+            message.push_str(cause);
         }
         Report {
             again: Some(queue.ready.map_or(SILENCE_INTERVAL, |_| DEPTH_INTERVAL)),

@@ -426,19 +426,18 @@ impl Machine {
         attach: Attach,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ExclusiveInUse> {
-        let heeds_exclusive = self.config.kind == Kind::Classic || self.config.was_classic;
+        let is_as_classic = self.config.kind == Kind::Classic || self.config.was_classic;
         if self.consumers.is_consuming(attach.key) {
             // Told again, perhaps with another prefetch.
             self.consumers.limit(attach.key, attach.prefetch);
             self.advance(now_ms, effects);
             return Ok(());
         }
-        if heeds_exclusive && !self.consumers.admits(attach.exclusive) {
+        if is_as_classic && !self.consumers.admits(attach.exclusive) {
             return Err(ExclusiveInUse);
         }
         self.disuse.attached(now_ms);
-        let drains = self.config.kind == Kind::Quorum;
-        self.consumers.attach(Consumer::new(attach), drains);
+        self.consumers.attach(Consumer::new(attach), !is_as_classic);
         self.advance(now_ms, effects);
         Ok(())
     }
@@ -636,12 +635,14 @@ impl Machine {
             .next_ms(&self.config, self.consumers.active_len());
         let waiting = self.ready.next_deadline_ms().min(self.delayed.next_ms());
         let next = waiting.min(self.next_look_ms()).min(unused);
+        let next = next.min(self.consumers.awaited_until_ms);
         (next != NEVER).then_some(next)
     }
 
     /// Expires what is due at the heads, and the queue itself; takes back what consumers keep for too long.
     pub fn tick(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
         self.take_back_overdue(now_ms, effects);
+        self.give_up_awaited(now_ms, effects);
         self.advance(now_ms, effects);
         self.say_if_unused(now_ms, effects);
     }

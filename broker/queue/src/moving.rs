@@ -10,6 +10,7 @@
 //! A conversion into a quorum queue is a move into a shard (`attempt::conversion`).
 
 mod attempt;
+mod failures;
 mod pace;
 mod renumbering;
 pub(crate) mod routes;
@@ -18,7 +19,6 @@ mod serving;
 mod testing;
 pub(crate) mod wire;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use machine::metadata::changes::Changes;
@@ -27,10 +27,10 @@ use model::{BrokerId, ShardId};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
+use self::failures::Failures;
 use self::pace::Pace;
 pub(crate) use self::serving::answer;
 use super::links::Links;
-use super::protocol::QueueId;
 
 /// Queues that one broker copies at a time. Each keeps one part in memory.
 const COPIES_MAX: usize = 4;
@@ -62,14 +62,20 @@ pub(crate) enum MoveError {
     Disturbed,
     #[error("shard {0} did not take the copy; it may have no majority")]
     Shard(ShardId),
-    #[error("a broker is short of disk space; free space or enlarge the disk")]
-    DiskAlarm,
+    #[error("broker {0} is short of disk space; free space or enlarge the disk")]
+    DiskAlarm(BrokerId),
     #[error("shard {0} has lost the copy, or has begun a later attempt")]
     ShardRefused(ShardId),
     #[error(
         "a consumer holds an unacknowledged message, and a redelivery could break the queue's order; stop the consumers for a moment"
     )]
     Unsettled,
+    #[error(
+        "a move, a replay or a drop takes messages from the queue; wait for its end, or stop it with `millrace dlq cancel`"
+    )]
+    Replaying,
+    #[error("{0}")]
+    Earlier(String),
     #[error(transparent)]
     Unfit(machine::metadata::command::Refusal),
 }
@@ -79,8 +85,7 @@ pub(crate) struct Moves {
     copies: Semaphore,
     sent: Mutex<Pace>,
     received: Mutex<Pace>,
-    /// Attempts that have failed in a row, of queues that are leaving.
-    failures: Mutex<HashMap<QueueId, u32>>,
+    failures: Failures,
 }
 
 impl Default for Moves {
@@ -89,7 +94,7 @@ impl Default for Moves {
             copies: Semaphore::new(COPIES_MAX),
             sent: Mutex::default(),
             received: Mutex::default(),
-            failures: Mutex::default(),
+            failures: Failures::default(),
         }
     }
 }
@@ -120,7 +125,7 @@ pub(crate) fn follow(links: &Arc<Links>, before: &Image, image: &Image) {
             }
             let target = |queue: &Queue| (queue.moving_to, queue.converting_to);
             if old.is_leaving() && new.is_none_or(|new| target(new) != target(old)) {
-                links.moves().failures.lock().remove(&old.id);
+                links.moves().failures.forget(old.id);
             }
         }
         if let Some(new) = new.filter(|new| new.kind == here && new.is_leaving())

@@ -1,18 +1,30 @@
 """A classic queue becomes a quorum queue while it serves."""
 
 import contextlib
+import errno
 import itertools
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pika
 from broker import Broker, Refused, until
-from capped import slow
-from cases import metric
+from capped import MIB, slow
+from cases import Case, metric
 from raw import publish
 from test_limits_cluster import Cluster, paused, publish_confirmed, ready
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "lib"))
+import cluster
+
+PORT_OFFSET = 12730
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 RATE = "millrace.rebalance.bytes.per.second"
 
@@ -194,6 +206,50 @@ class Conversion(Cluster):
         await_count(2)
         self.assertEqual([body for _, body in got], [b"first", b"second"])
 
+    def test_the_active_consumer_stays_active_and_its_successors_keep_their_order(self):
+        home, second, third = self.cluster()
+        publisher = home.channel()
+        publisher.queue_declare("q", durable=True, arguments={"x-single-active-consumer": True})
+        # A broker attaches the consumers anew in the order of their connections, which is the reverse of their places here.
+        channels = [broker.channel() for broker in (home, second, third, third, third)][::-1]
+        places = [(channel, *consumer(channel, "q", auto_ack=True)) for channel in channels]
+        second.millrace("queue", "convert", "q")
+        for number, (channel, got, _) in enumerate(places):
+            publisher.basic_publish("", "q", str(number).encode())
+            until("a delivery", lambda number=number: [c.connection.process_data_events(0) for c in channels[number:]] and any(g for _, g, _ in places[number:]))
+            self.assertEqual([int(body) for _, body in got], [number])
+            until("its settlement", lambda: shown(home, "q")["unacked"] == 0)
+            channel.connection.close()
+            until("its successor", lambda number=number: shown(home, "q")["consumers"] == len(places) - number - 1)
+
+    def test_a_client_that_waits_for_an_exclusive_consumer_does_not_displace_it(self):
+        home, second, third = self.cluster()
+        publisher, stops = home.channel(), threading.Event()
+        rivals = [broker.channel().connection for broker in (home, second, third)]
+
+        def refusals(connection, name):
+            count = 0
+            while not stops.is_set():
+                with self.assertRaisesRegex(pika.exceptions.ChannelClosedByBroker, "403"):
+                    consumer(connection.channel(), name, exclusive=True)
+                count += 1
+            return count
+
+        for name, broker in (("near", home), ("far", third)):
+            publisher.queue_declare(name, durable=True)
+            got, await_count = consumer(broker.channel(), name, exclusive=True)
+            stops.clear()
+            with ThreadPoolExecutor(3) as pool:
+                counts = pool.map(refusals, rivals, itertools.repeat(name))
+                try:
+                    second.millrace("queue", "convert", name)
+                finally:
+                    stops.set()
+                self.assertTrue(all(list(counts)))
+            publisher.basic_publish("", name, b"for the holder")
+            await_count(1)
+            self.assertEqual(got[0][1], b"for the holder")
+
     def test_a_queue_that_would_lose_a_setting_is_refused(self):
         broker = self.start()
         channel = broker.channel()
@@ -269,3 +325,108 @@ class Conversion(Cluster):
             until("a further publish", lambda: load.confirmed > seen + 5)
         print(f"longest wait for a confirm {load.longest_wait_s:.2f} s ... ", end="", flush=True)
         self.assertEqual(ready(channel, "q"), 1_000_000 + load.confirmed)
+
+
+class FullDisk(Cluster):
+    """The queue `q` of broker 0 has 16 MB of numbered messages. One broker has a small volume."""
+
+    COUNT = 160
+
+    def prepare(self, small, rate):
+        self.volume = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=160m", "millrace-conversion", self.volume], check=True)
+        self.addCleanup(subprocess.run, ["umount", self.volume], check=True)
+        own = [{"log.dirs": self.volume / "data"} if number == small else {} for number in range(3)]
+        settings = {RATE: rate, "millrace.disk.free.limit.bytes": 16 * MIB, "millrace.wal.file.bytes": 4 * MIB}
+        self.brokers = self.cluster(settings, own)
+        self.channel, self.ballast = self.brokers[0].channel(), self.volume / "ballast"
+        self.channel.queue_declare("q", durable=True)
+        for number in range(self.COUNT):
+            self.publish(number)
+
+    def publish(self, number):
+        self.channel.basic_publish("", "q", str(number).encode().ljust(100_000), PERSISTENT)
+
+    def leave_free(self, size):
+        with self.ballast.open("ab", buffering=0) as file:
+            try:
+                while (excess := shutil.disk_usage(self.volume).free - size) > 0:
+                    file.write(bytes(min(excess, MIB)))
+            except OSError as error:
+                self.assertEqual(error.errno, errno.ENOSPC)
+
+    def await_failure(self, text):
+        until(f"a failure with '{text}'", lambda: text in shown(self.brokers[1], "q").get("conversion_failure", ""))
+
+    def expect_converted(self, numbers):
+        until("the conversion", lambda: is_converted(self.brokers[1], "q"))
+        self.assertNotIn("conversion_failure", shown(self.brokers[1], "q"))
+        channel = self.brokers[1].channel()
+        got, await_count = consumer(channel, "q", auto_ack=True)
+        await_count(len(numbers))
+        self.assertEqual(([int(body) for _, body in got], ready(channel, "q")), (list(numbers), 0))
+
+    def test_a_conversion_waits_for_room_on_each_member_and_blocks_no_publisher(self):
+        self.prepare(small=2, rate=50 * MIB)
+        self.leave_free(40 * MIB)
+        command = [os.environ["MILLRACE"], "queue", "convert", "q", "--admin", f"127.0.0.1:{self.brokers[1].ports['ADMIN']}"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as verb:
+            try:
+                self.await_failure("broker 2 says: the disk has")
+                self.assertIn("free space or enlarge the disk", next(line for line in verb.stderr if "failed" in line))
+                self.publish(self.COUNT)
+                self.assertNotIn("low on disk", self.brokers[2].log.read_text())
+                self.ballast.unlink()
+                self.expect_converted(range(self.COUNT + 1))
+                self.assertIn("is a quorum queue", verb.communicate()[0])
+            finally:
+                verb.kill()
+
+    def fills_during_the_copy(self, small):
+        self.prepare(small, rate=2 * MIB)
+        free = shutil.disk_usage(self.volume).free
+        begin(self.brokers[1], "q")
+        until("a part of the copy", lambda: shutil.disk_usage(self.volume).free < free - 6 * MIB)
+        self.leave_free(0)
+        self.await_failure(f"broker {small} is short of disk space")
+        self.assertEqual(shown(self.brokers[1], "q")["kind"], "classic")
+        self.assertEqual(int(self.brokers[1].channel().basic_get("q", auto_ack=True)[2]), 0)
+        # There is room for one copy now. After an alarm the conversion asks for twice that.
+        self.ballast.unlink()
+        self.leave_free(56 * MIB)
+        self.await_failure(f"broker {small} says: the disk has")
+        self.publish(self.COUNT)
+        self.ballast.unlink()
+        self.expect_converted(range(1, self.COUNT + 1))
+
+    def test_the_disk_of_another_member_fills_during_the_copy(self):
+        self.fills_during_the_copy(2)
+
+    def test_the_disk_of_the_queues_broker_fills_during_the_copy(self):
+        self.fills_during_the_copy(0)
+
+
+class LocalMode(Case):
+    def running(self, **spec):
+        queue = {"apiVersion": "millrace.dev/v1", "kind": "Queue", "metadata": {"name": "q"}, "spec": {"clusterRef": {"name": "main"}} | spec}
+        return cluster.running(os.environ["MILLRACE"], self.folder / "data", "--port-offset", PORT_OFFSET, "-f", self.write("q.yaml", json.dumps(queue)))
+
+    def channel(self):
+        channel = pika.BlockingConnection(pika.ConnectionParameters("127.0.0.1", 5672 + PORT_OFFSET, heartbeat=0)).channel()
+        channel.confirm_delivery()
+        return channel
+
+    def test_an_edit_of_the_type_converts_the_queue_and_sets_what_only_a_quorum_queue_has(self):
+        with self.running(type="Classic"):
+            channel = self.channel()
+            for number in range(20):
+                channel.basic_publish("", "q", str(number).encode(), PERSISTENT)
+        with self.running(type="Quorum", deliveryLimit=3) as local:
+            self.assertIn("type: classic -> quorum; x-delivery-limit: none -> 3", local.log.read_text())
+            queue = json.loads(self.millrace("queue", "show", "q", "-o", "json", MILLRACE_ADMIN=f"127.0.0.1:{9644 + PORT_OFFSET}")[1])
+            self.assertEqual((queue["kind"], len(queue["members"]), queue["overrides"]), ("quorum", 3, {"x-delivery-limit": 3}))
+            channel = self.channel()
+            channel.queue_declare("q", durable=True, arguments={"x-queue-type": "classic"})
+            self.assertEqual([int(channel.basic_get("q", auto_ack=True)[2]) for _ in range(20)], list(range(20)))
+        with self.assertRaisesRegex(RuntimeError, "declared otherwise.*type"), self.running(type="Classic"):
+            pass

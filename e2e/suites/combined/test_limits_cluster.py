@@ -79,13 +79,13 @@ def await_copies(broker):
 
 
 class Cluster(Capped):
-    def cluster(self, settings=None):
+    def cluster(self, settings=None, own=({}, {}, {})):
         members = []
         for number in range(3):
             (cgroup := self.cgroup.with_name(f"{self.cgroup.name}-{number}")).mkdir()
             self.addCleanup(cgroup.rmdir)
             (cgroup / "memory.limit_in_bytes").write_text(str(CAP_BYTES))
-            members.append(Member(PROMPT | {"node.id": number, "default.replication.factor": 3, "min.insync.replicas": 2} | (settings or {}), cgroup))
+            members.append(Member(PROMPT | {"node.id": number, "default.replication.factor": 3, "min.insync.replicas": 2} | (settings or {}) | own[number], cgroup))
         voters = ",".join(f"{number}@127.0.0.1:{member.ports['PEER']}" for number, member in enumerate(members))
         for member in members:
             member.config.write_text(re.sub(r"voters=.*", f"voters={voters}\nmillrace.cluster.brokers={voters}", member.config.read_text()))

@@ -52,6 +52,8 @@ pub struct Alteration {
     pub conversion: Option<bool>,
     /// The classic queue is to become a quorum queue, or is becoming one.
     pub converts: bool,
+    /// Arguments that change once the conversion has ended.
+    pub postponed: Vec<&'static str>,
 }
 
 /// `overridden_before` names the overrides of an earlier queue of this resource.
@@ -105,10 +107,11 @@ pub fn alteration(
     }
     let (in_effect, mut overrides) = (effective(have), Arguments::new());
     for name in OVERRIDABLE_ARGUMENTS {
+        let (now, wanted) = (in_effect.get(name), want.arguments.get(name));
         if converts && QUORUM_ONLY.contains(&name) {
+            plan.postponed.extend((now != wanted).then_some(name));
             continue;
         }
-        let (now, wanted) = (in_effect.get(name), want.arguments.get(name));
         if now != wanted {
             let [now, wanted] =
                 [now, wanted].map(|v| v.map_or_else(|| "none".to_owned(), Value::to_string));

@@ -1,13 +1,20 @@
 //! Overrides the arguments of an existing queue, for the operator and for local mode.
 
+use std::time::Duration;
+
 use api::admin::{self, Arguments, QueueOverrides};
 use api::client::{Admin, Error};
 use crds::queue::QueueSpec;
+use tokio::time::{Instant, sleep};
 
 use crate::plan::queue::{DEAD_LETTER_UNIT, UNITS, alteration};
 use crate::plan::{NEEDS_LEVEL, Refusal, needs_level};
 
 const CONVERSION_LEVEL: i16 = 10;
+
+/// How long [`run`] waits for the end of a conversion.
+const CONVERSION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) struct Altered {
     /// The changes made, as `name: have -> want`.
@@ -15,9 +22,39 @@ pub(crate) struct Altered {
     pub(crate) refusals: Vec<Refusal>,
 }
 
+/// As [`step`], for a caller that does not come again. Waits for a conversion if some arguments can change only after it.
+pub(crate) async fn run(
+    brokers: &Admin,
+    spec: &QueueSpec,
+    queue: &mut admin::Queue,
+    overridden_before: &[String],
+) -> Result<Altered, Error> {
+    let mut altered = step(brokers, spec, queue, overridden_before).await?;
+    let postponed = alteration(spec, queue, overridden_before).postponed;
+    if postponed.is_empty() || !altered.refusals.is_empty() {
+        return Ok(altered);
+    }
+    let deadline = Instant::now() + CONVERSION_TIMEOUT;
+    while queue.converting && Instant::now() < deadline {
+        sleep(POLL_INTERVAL).await;
+        *queue = brokers.queue(&queue.vhost, &queue.name).await?;
+    }
+    if queue.kind == admin::QueueKind::Quorum {
+        let rest = step(brokers, spec, queue, overridden_before).await?;
+        altered.changes.extend(rest.changes);
+        altered.refusals = rest.refusals;
+    } else {
+        altered.changes.push(format!(
+            "the first start after the end of the conversion sets {}",
+            postponed.join(" and ")
+        ));
+    }
+    Ok(altered)
+}
+
 /// Sets all overrides in one request. Only if the brokers refuse that, it finds the bad units by adding each alone.
 /// Updates `queue` with each answer.
-pub(crate) async fn run(
+pub(crate) async fn step(
     brokers: &Admin,
     spec: &QueueSpec,
     queue: &mut admin::Queue,

@@ -68,6 +68,9 @@ pub struct Queue {
     /// A classic queue is becoming a quorum queue.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub converting: bool,
+    /// Why the last attempt at the conversion has failed. Absent while another attempt copies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conversion_failure: Option<String>,
 }
 
 /// With the value `classic`, this argument marks a quorum queue that clients may declare as a classic one.

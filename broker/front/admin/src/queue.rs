@@ -275,7 +275,8 @@ async fn shown_with_leaders(
 }
 
 async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
-    let stats = stats(api, queue).await;
+    let failure = tokio::time::timeout(STATS_TIMEOUT, api.parts.queues.conversion_failure(queue));
+    let (stats, failure) = tokio::join!(stats(api, queue), failure);
     let (kind, members) = match queue.kind {
         image::QueueKind::Classic { home } => (QueueKind::Classic, vec![home.0]),
         image::QueueKind::Quorum { shard } => {
@@ -307,6 +308,7 @@ async fn shown(api: &Api, image: &Image, queue: &Arc<image::Queue>) -> Queue {
     Queue {
         overrides: overrides.unwrap_or_default(),
         converting: queue.converting_to.is_some(),
+        conversion_failure: failure.ok().flatten(),
         online: Some(members.iter().copied().filter(is_online).collect()),
         vhost: queue.vhost.to_string(),
         name: queue.name.to_string(),

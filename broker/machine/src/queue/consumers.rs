@@ -26,6 +26,10 @@ pub(super) struct Consumers {
     timeout_ms: Option<u64>,
     /// No consumer gets a message. Of classic queues only, so no snapshot has it.
     pub(super) is_paused: bool,
+    /// How many consumers are [awaited](Consumer::is_awaited).
+    awaited: usize,
+    /// When those lose their places. `NEVER` without any, and until the converted queue opens.
+    pub(super) awaited_until_ms: i64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -41,6 +45,8 @@ pub(super) struct Consumer {
     /// What the window in bytes counts, where there is one.
     window_used: u64,
     waiting: bool,
+    /// A consumer of the classic queue that has yet to attach to the converted one. It keeps its place, and gets nothing.
+    pub(super) is_awaited: bool,
 }
 
 /// A delivery that is not settled.
@@ -73,6 +79,7 @@ impl Consumer {
             unwritten_sizes: VecDeque::new(),
             window_used: 0,
             waiting: false,
+            is_awaited: false,
         }
     }
 
@@ -89,6 +96,7 @@ impl Consumer {
     fn has_credit(&self) -> bool {
         let below = |max: u32, now: usize| max == 0 || now < max as usize;
         self.state == State::Consuming
+            && !self.is_awaited
             && below(self.attach.prefetch, self.taken.len())
             && below(self.attach.window, self.unwritten as usize)
             && (self.attach.window_bytes == 0 || self.window_used < self.attach.window_bytes)
@@ -137,6 +145,8 @@ impl Consumers {
             taken: 0,
             consuming: 0,
             is_paused: false,
+            awaited: 0,
+            awaited_until_ms: NEVER,
             timeout_ms: None,
         }
     }
@@ -306,10 +316,24 @@ impl Consumers {
         consumer.is_some_and(|consumer| consumer.state != State::Holding)
     }
 
-    /// Changes how much `key` may hold; what it holds beyond that it keeps.
+    pub(super) fn awaits_any(&self) -> bool {
+        self.awaited > 0
+    }
+
+    fn count_out_awaited(&mut self) {
+        self.awaited -= 1;
+        if self.awaited == 0 {
+            self.awaited_until_ms = NEVER;
+        }
+    }
+
+    /// `key` has attached again. Changes how much it may hold; what it holds beyond that it keeps.
     pub(super) fn limit(&mut self, key: ConsumerKey, prefetch: u32) {
         if let Some(consumer) = self.by_key.get_mut(&key) {
             consumer.attach.prefetch = prefetch;
+            if std::mem::take(&mut consumer.is_awaited) {
+                self.count_out_awaited();
+            }
             self.refresh(key);
         }
     }
@@ -430,11 +454,15 @@ impl Consumers {
     fn enter(&mut self, consumer: Consumer) {
         let timeouts = [self.timeout_ms, consumer.timeout_ms(None)];
         self.timeout_ms = timeouts.into_iter().flatten().min();
+        self.awaited += usize::from(consumer.is_awaited);
         self.by_key.insert(consumer.attach.key, consumer);
     }
 
     fn forget(&mut self, key: ConsumerKey) -> Option<Consumer> {
         let consumer = self.by_key.remove(&key)?;
+        if consumer.is_awaited {
+            self.count_out_awaited();
+        }
         if consumer.timeout_ms(None).is_some() {
             let consumers = self.by_key.values();
             self.timeout_ms = consumers.filter_map(|left| left.timeout_ms(None)).min();

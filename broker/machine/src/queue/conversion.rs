@@ -1,10 +1,13 @@
 //! The pause, the renumbering and the copies by which a classic queue's machine becomes that of a quorum queue.
 
+use super::consumers::{Consumer, State};
 use super::ready::Place;
-use super::{Config, Effect, Machine, Message, NEVER};
+use super::{Attach, Config, Effect, Machine, Message, NEVER};
 
 /// A queue whose messages may expire sooner than this is not paused.
 const PAUSED_TTL_MS_MIN: u64 = 60_000;
+/// How long a converted queue keeps the place of a consumer whose broker does not attach it again.
+const AWAIT_MS: u64 = 10_000;
 
 fn is_short(ttl_ms: u64) -> bool {
     ttl_ms < PAUSED_TTL_MS_MIN
@@ -43,7 +46,7 @@ impl Machine {
         }
     }
 
-    /// The messages of this queue in a queue of `config` without consumers. Delivered messages are back in their places.
+    /// The messages of this queue in a queue of `config` that awaits its consumers. Delivered messages are back in their places.
     /// `renumber` gives the new positions, which must keep their order. A message without one is left out.
     pub fn converted(
         &self,
@@ -87,7 +90,33 @@ impl Machine {
                 new.delayed.add(due_ms, message);
             }
         }
+        for (old, is_active) in self.consumers.iter() {
+            if old.state != State::Holding {
+                let mut consumer = Consumer::new(Attach {
+                    window: 0,
+                    window_bytes: 0,
+                    ..old.attach
+                });
+                (consumer.order, consumer.is_awaited) = (old.order, true);
+                new.consumers.restore(consumer, is_active);
+            }
+        }
         new
+    }
+
+    /// The converted queue goes into service, and its consumers have [`AWAIT_MS`] to attach.
+    pub fn open_converted(&mut self, now_ms: i64) {
+        if self.consumers.awaits_any() {
+            self.consumers.awaited_until_ms = super::after(now_ms, AWAIT_MS);
+        }
+    }
+
+    pub(super) fn give_up_awaited(&mut self, now_ms: i64, effects: &mut Vec<Effect>) {
+        if self.consumers.awaited_until_ms <= now_ms {
+            let awaited = self.consumers.iter().filter(|(c, _)| c.is_awaited);
+            let keys = Vec::from_iter(awaited.map(|(c, _)| c.attach.key));
+            self.leave(now_ms, &keys, false, effects);
+        }
     }
 
     /// Lists a copied body, so that the shard keeps it until the converted machine takes this one's place.
@@ -115,7 +144,7 @@ impl Machine {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Arrival, Attach, ConsumerKey, Kind, Outcome};
+    use super::super::{Arrival, ConsumerKey, ExclusiveInUse, Kind, Outcome, Version};
     use super::*;
 
     const KEY: ConsumerKey = ConsumerKey {
@@ -124,19 +153,92 @@ mod tests {
         number: 1,
     };
 
-    fn attach(machine: &mut Machine, prefetch: u32) -> Vec<(u64, bool)> {
-        let attach = Attach {
-            key: KEY,
+    fn consumer(number: u32) -> Attach {
+        Attach {
+            key: ConsumerKey { number, ..KEY },
             exclusive: false,
-            prefetch,
+            prefetch: 1,
             window: 0,
             window_bytes: 0,
             priority: 0,
             timeout_ms: None,
-        };
+        }
+    }
+
+    fn join(machine: &mut Machine, attach: Attach) -> Result<Vec<(u64, bool)>, ExclusiveInUse> {
         let mut effects = Vec::new();
-        assert_eq!(machine.attach(0, attach, &mut effects), Ok(()));
-        delivered(effects)
+        machine.attach(0, attach, &mut effects)?;
+        Ok(delivered(effects))
+    }
+
+    fn attach(machine: &mut Machine, prefetch: u32) -> Vec<(u64, bool)> {
+        let attach = Attach {
+            prefetch,
+            ..consumer(KEY.number)
+        };
+        join(machine, attach).unwrap()
+    }
+
+    /// A queue with one message, opened at 0 and restored from a snapshot. Its consumers attached in this order.
+    fn converted_with(single_active_consumer: bool, consumers: &[Attach]) -> Machine {
+        let config = |kind| Config {
+            single_active_consumer,
+            was_classic: kind == Kind::Quorum,
+            ..Config::new(kind)
+        };
+        let mut old = Machine::new(config(Kind::Classic), 0);
+        for attach in consumers {
+            join(&mut old, *attach).unwrap();
+        }
+        old.pause(0);
+        old.enqueue(0, Arrival::default(), &mut Vec::new());
+        let (mut new, mut bytes) = (old.converted(config(Kind::Quorum), 0, Some), Vec::new());
+        assert_eq!(new.next_deadline_ms(), None);
+        new.open_converted(0);
+        new.encode(Version::Packed, &mut bytes);
+        Machine::decode(config(Kind::Quorum), &mut &bytes[..]).unwrap()
+    }
+
+    #[test]
+    fn the_active_consumer_and_the_order_of_its_successors_stay() {
+        let eager = Attach {
+            priority: 9,
+            ..consumer(4)
+        };
+        let mut new = converted_with(true, &[consumer(3), consumer(2), consumer(1)]);
+        for standby in [consumer(1), consumer(2), eager] {
+            assert_eq!(join(&mut new, standby), Ok(vec![]));
+        }
+        assert_eq!(join(&mut new, consumer(3)), Ok(vec![(0, false)]));
+        assert_eq!(new.consumers.awaited_until_ms, NEVER);
+        new.leave(0, &[eager.key, consumer(3).key], false, &mut Vec::new());
+        assert_eq!(new.single_active_consumer(), Some(consumer(2).key));
+    }
+
+    #[test]
+    fn an_exclusive_consumer_keeps_the_queue_before_it_has_attached_again() {
+        let exclusive = |number| Attach {
+            exclusive: true,
+            ..consumer(number)
+        };
+        let mut new = converted_with(false, &[exclusive(1)]);
+        for other in [exclusive(2), consumer(2)] {
+            assert_eq!(join(&mut new, other), Err(ExclusiveInUse));
+        }
+        assert_eq!(join(&mut new, exclusive(1)), Ok(vec![(0, false)]));
+    }
+
+    #[test]
+    fn a_consumer_that_does_not_come_back_loses_its_place() {
+        let mut new = converted_with(true, &[consumer(1), consumer(2)]);
+        assert_eq!(join(&mut new, consumer(2)), Ok(vec![]));
+        let (until_ms, mut effects) = (AWAIT_MS.cast_signed(), Vec::new());
+        assert_eq!(new.next_deadline_ms(), Some(until_ms));
+        new.tick(until_ms - 1, &mut effects);
+        assert_eq!(effects, []);
+        new.tick(until_ms, &mut effects);
+        assert_eq!(delivered(effects), [(0, false)]);
+        assert_eq!(new.consumers(), [consumer(2).key]);
     }
 
     fn delivered(effects: Vec<Effect>) -> Vec<(u64, bool)> {

@@ -12,6 +12,7 @@
 //! Version 3 is written where keys are parked, and adds those: `varint n, n x (key, u8 reason, i64 since, varint
 //! deliveries, varint m, m x message)`.
 //! In [`Version::Packed`] `u8 3, varint m, varint size, bytes` stands for m of the n ready messages (`backlog::block`).
+//! Bit 2 of a consumer's flags says that a converted queue awaits it. With such a consumer, `i64 until` follows the consumers.
 //! Numbers are LEB128 varints; times zig-zag.
 
 use std::collections::VecDeque;
@@ -80,6 +81,9 @@ impl Machine {
             let order = orders.partition_point(|order| *order < consumer.order);
             put_consumer(out, version, consumer, active, order as u64 + 1);
         }
+        if self.consumers.awaits_any() {
+            put_signed(out, self.consumers.awaited_until_ms);
+        }
         put(out, self.consumers.turns().count() as u64);
         for key in self.consumers.turns() {
             put_key(out, key);
@@ -131,6 +135,9 @@ impl Machine {
         for _ in 0..take(bytes)? {
             let (consumer, active) = take_consumer(version, bytes)?;
             machine.consumers.restore(consumer, active);
+        }
+        if machine.consumers.awaits_any() {
+            machine.consumers.awaited_until_ms = take_signed(bytes)?;
         }
         for _ in 0..take(bytes)? {
             let key = take_key(bytes)?;
@@ -278,7 +285,8 @@ fn put_consumer(
 ) {
     put_key(out, consumer.attach.key);
     let timeout_ms = consumer.attach.timeout_ms;
-    out.push(u8::from(consumer.attach.exclusive) | (u8::from(timeout_ms.is_some()) << 1));
+    let flags = u8::from(consumer.attach.exclusive) | (u8::from(timeout_ms.is_some()) << 1);
+    out.push(flags | (u8::from(consumer.is_awaited) << 2));
     if let Some(timeout_ms) = timeout_ms {
         put(out, timeout_ms);
     }
@@ -320,6 +328,7 @@ fn take_consumer(version: Version, bytes: &mut &[u8]) -> Result<(Consumer, bool)
         priority: i32::try_from(take_signed(bytes)?).map_err(|_| Corrupt)?,
         timeout_ms,
     });
+    consumer.is_awaited = flags & 4 != 0;
     consumer.state = match byte(bytes)? {
         0 => State::Consuming,
         1 => State::Draining,

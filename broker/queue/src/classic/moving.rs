@@ -79,7 +79,7 @@ impl<'a> OnDriver<'a> {
         .await
     }
 
-    /// Whether this broker's disk has room for a second copy of so many bytes.
+    /// Whether this broker's disk has room for a copy of so many bytes.
     pub(crate) async fn check_room(&self, bytes: u64) -> Result<(), MoveError> {
         self.step(move |driver, _| check_room(bytes, &driver.context))
             .await

@@ -35,9 +35,6 @@ const REPORT_EVERY: Duration = Duration::from_secs(300);
 /// The pause after the first failure. It doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_millis(250);
 const RETRY_MAX: Duration = Duration::from_secs(30);
-/// A conversion's copy may have caused a disk alarm, which blocks all publishers. Its count of failures then jumps to [`ALARMED`].
-const RETRY_AFTER_ALARM: Duration = Duration::from_secs(3_600);
-const ALARMED: u32 = 1 << 30;
 
 /// Runs until the metadata show that the attempt has ended.
 pub(super) async fn run(links: Arc<Links>, queue: Arc<Queue>) {
@@ -72,15 +69,9 @@ struct Attempt<'a> {
 impl Attempt<'_> {
     async fn run(&self) {
         let (moves, queue) = (self.links.moves(), self.queue);
-        let failures = moves.failures.lock().get(&queue.id).copied();
-        if let Some(failures) = failures {
-            let pause = RETRY_MIN.saturating_mul(2_u32.saturating_pow(failures - 1));
-            let longest = if failures >= ALARMED {
-                RETRY_AFTER_ALARM
-            } else {
-                RETRY_MAX
-            };
-            sleep(pause.min(longest)).await;
+        if let Some(doublings) = moves.failures.of(queue.id).count.checked_sub(1) {
+            let pause = RETRY_MIN.saturating_mul(2_u32.saturating_pow(doublings));
+            sleep(pause.min(RETRY_MAX)).await;
         }
         let _turn = moves.copies.acquire().await;
         let copied = async {
@@ -103,12 +94,7 @@ impl Attempt<'_> {
                     "a queue could not be moved; it stays in service and the move is tried again"
                 );
             }
-            let mut failures = moves.failures.lock();
-            let failures = failures.entry(queue.id).or_default();
-            *failures += 1;
-            if matches!(error, MoveError::DiskAlarm) {
-                *failures = ALARMED.max(*failures);
-            }
+            moves.failures.add(queue.id, error);
         }
         // Until the metadata have decided, the queue stays frozen: an unanswered switch may still be carried out.
         let end = moving::end_command(queue, copied.is_ok());

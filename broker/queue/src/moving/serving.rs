@@ -27,14 +27,28 @@ pub(crate) async fn answer(links: Arc<Links>, request: Bytes) -> Bytes {
 
 async fn carry_out(links: &Arc<Links>, request: Bytes) -> Result<Duration, MoveError> {
     let (subject, call) = wire::decode(request).map_err(|_| MoveError::Malformed)?;
-    let queue = find(links, &subject).await.ok_or(MoveError::Ended)?;
+    let queue = async { find(links, &subject).await.ok_or(MoveError::Ended) };
     let bytes = match call {
-        Call::Hold => return hold(links, &queue).await.map(|()| Duration::ZERO),
-        Call::AwaitEnd => return await_end(links, &queue).await.map(|()| Duration::ZERO),
-        Call::Pause => 0,
+        Call::LastFailure => {
+            let cause = links.moves().failures.of(subject.id).cause;
+            return cause.map_or(Ok(Duration::ZERO), |cause| Err(MoveError::Earlier(cause)));
+        }
+        Call::NoReplay => return check_no_replay(links, subject.id).map(|()| Duration::ZERO),
+        Call::Hold => return hold(links, &queue.await?).await.map(|()| Duration::ZERO),
+        Call::AwaitEnd => {
+            return await_end(links, &*queue.await?)
+                .await
+                .map(|()| Duration::ZERO);
+        }
+        Call::Room { bytes } => {
+            let queue = queue.await?;
+            let room = OnDriver::new(links, &queue).check_room(bytes).await;
+            return room.map(|()| Duration::ZERO);
+        }
+        Call::Pause => queue.await.map(|_| 0)?,
         Call::Copy(piece) => {
             let bytes = piece.bytes();
-            take(links, &queue, piece).await?;
+            take(links, &queue.await?, piece).await?;
             bytes
         }
     };
@@ -75,6 +89,22 @@ async fn hold(links: &Arc<Links>, queue: &Arc<Queue>) -> Result<(), MoveError> {
     }
     for session in links.sessions() {
         session.expect_another_host(queue.id);
+    }
+    // A replay may have begun during the copy.
+    if queue.converting_to.is_some() {
+        check_no_replay(links, queue.id)?;
+    }
+    Ok(())
+}
+
+/// A conversion would take back what a replay holds, and the replay would send those messages again.
+fn check_no_replay(links: &Links, queue: u64) -> Result<(), MoveError> {
+    if links
+        .sessions()
+        .iter()
+        .any(|session| session.replays(queue))
+    {
+        return Err(MoveError::Replaying);
     }
     Ok(())
 }

@@ -26,6 +26,14 @@ pub(super) enum Call {
     Copy(Piece),
     /// To the home: answered when its metadata show the end of the attempt, so that the queue is not frozen any more.
     AwaitEnd,
+    /// To a member of a conversion's shard: has its disk room for so many bytes? Needs level 10.
+    Room {
+        bytes: u64,
+    },
+    /// To the home, about any attempt: fails with the cause of the last failure, if there is one. Needs level 10.
+    LastFailure,
+    /// To every broker: fails while a replay there takes messages from the queue. Needs level 10.
+    NoReplay,
 }
 
 /// The pieces that the target receives, in this order.
@@ -48,6 +56,9 @@ const BEGIN: u8 = 3;
 const MESSAGES: u8 = 4;
 const STATE: u8 = 5;
 const AWAIT_END: u8 = 6;
+const ROOM: u8 = 7;
+const LAST_FAILURE: u8 = 8;
+const NO_REPLAY: u8 = 9;
 
 /// Bytes of a copied message beside its encoding, at most.
 const COPIED_BYTES: usize = 18;
@@ -72,6 +83,12 @@ pub(super) fn encode(queue: &Queue, call: &Call) -> Bytes {
         Call::Hold => out.put_u8(HOLD),
         Call::AwaitEnd => out.put_u8(AWAIT_END),
         Call::Pause => out.put_u8(PAUSE),
+        Call::LastFailure => out.put_u8(LAST_FAILURE),
+        Call::NoReplay => out.put_u8(NO_REPLAY),
+        Call::Room { bytes } => {
+            out.put_u8(ROOM);
+            put_uint(&mut out, *bytes);
+        }
         Call::Copy(Piece::Begin { bytes }) => {
             out.put_u8(BEGIN);
             put_uint(&mut out, *bytes);
@@ -106,6 +123,11 @@ pub(super) fn decode(mut input: Bytes) -> Result<(Subject, Call), Malformed> {
         HOLD => Call::Hold,
         AWAIT_END => Call::AwaitEnd,
         PAUSE => Call::Pause,
+        LAST_FAILURE => Call::LastFailure,
+        NO_REPLAY => Call::NoReplay,
+        ROOM => Call::Room {
+            bytes: uint(&mut input)?,
+        },
         BEGIN => Call::Copy(Piece::Begin {
             bytes: uint(&mut input)?,
         }),

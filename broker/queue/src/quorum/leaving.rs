@@ -53,7 +53,9 @@ impl Shard {
         let ids: Vec<QueueId> = self.state.queues.keys().copied().collect();
         for id in ids {
             let mut effects = Vec::new();
-            if let Some(hosted) = self.state.queues.get_mut(&id) {
+            // An arriving queue must not expire messages: the classic queue may live on.
+            let hosted = self.state.queues.get_mut(&id);
+            if let Some(hosted) = hosted.filter(|hosted| hosted.stage.is_none()) {
                 let machine = &mut hosted.machine;
                 for consumers in machine.consumers_of(broker.0).chunks(together) {
                     if counted || self.state.level < ABANDONED_COUNT_LEVEL {

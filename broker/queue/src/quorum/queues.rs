@@ -77,7 +77,11 @@ impl Shard {
             return;
         };
         if let Some(arguments) = arguments {
+            let was_arriving = hosted.stage.is_some();
             hosted.stage = Stage::of(&arguments);
+            if was_arriving && hosted.stage.is_none() {
+                hosted.machine.open_converted(now_ms);
+            }
             hosted.queue = Arc::new(Queue {
                 arguments: arguments.into(),
                 ..Queue::clone(&hosted.queue)

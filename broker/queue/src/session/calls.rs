@@ -357,6 +357,10 @@ impl Entered {
     /// By method, so that the whole of it moves into the future that calls this.
     pub(super) fn stay(&mut self) {
         self.stays = true;
+        let mut consumers = self.caller.shared.consumers.lock();
+        if let Some(attached) = consumers.get_mut(&self.consumer.0) {
+            attached.is_attaching = false;
+        }
     }
 }
 

@@ -25,6 +25,7 @@ fn there(spec: &QueueSpec) -> admin::Queue {
         parked: None,
         held: None,
         converting: false,
+        conversion_failure: None,
         consumers: None,
     }
 }
@@ -158,6 +159,7 @@ fn a_classic_queue_is_converted_before_it_gets_the_overrides_of_a_quorum_queue()
     let mut have = there(&queue(json!({ "type": "Classic" })));
     let plan = alteration(&wanted, &have, &[]);
     assert!(plan.converts && plan.refusals.is_empty() && plan.overrides.is_none());
+    assert_eq!(plan.postponed, ["x-delivery-limit"]);
     have.kind = QueueKind::Quorum;
     have.arguments
         .insert(FORMER_TYPE.to_owned(), json!("classic"));

@@ -1,12 +1,14 @@
 //! One attempt to convert a classic queue into a quorum queue, as its home carries it out.
 //!
 //! The home copies the bodies into the shard while the queue serves. Then it pauses the deliveries until the consumers
-//! have settled what they hold. The hand-over is that of a move, except that the consumers' brokers attach them anew.
+//! have settled what they hold. The hand-over is that of a move, except that the consumers' brokers attach them
+//! anew, in the places that the converted machine keeps for them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use broker_runtime::clock::{now, sleep, timeout};
+use futures::future::join_all;
 use machine::metadata::topology::conversion;
 use machine::queue::{Config, Kind, Version};
 use model::ShardId;
@@ -17,6 +19,7 @@ use crate::host;
 use crate::message::Message;
 use crate::moving::MoveError;
 use crate::moving::renumbering::Renumbering;
+use crate::moving::wire::Call;
 use crate::pack::Packed;
 use crate::quorum::arriving::{Arrive, Step};
 use crate::quorum::command::Command;
@@ -27,11 +30,14 @@ const PAUSE_MAX: Duration = Duration::from_secs(3);
 const DRAIN_LOOK_AGAIN: Duration = Duration::from_millis(10);
 /// How long the shard may take for one step. Publishers wait for the last steps.
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a member may take to measure its disk. A silent one does not hold the conversion up.
+const ROOM_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct Conversion<'a> {
     attempt: &'a Attempt<'a>,
     shard: ShardId,
     positions: Renumbering,
+    copied_bytes: u64,
 }
 
 impl Attempt<'_> {
@@ -40,9 +46,18 @@ impl Attempt<'_> {
             attempt: self,
             shard,
             positions: Renumbering::default(),
+            copied_bytes: 0,
         };
-        conversion.begin().await?;
-        conversion.catch_up().await?;
+        let room_bytes = conversion.begin().await?;
+        if let Err(error) = conversion.catch_up().await {
+            // The copy may have caused the alarm, which blocks all publishers. The next one must not do that again.
+            conversion.check_no_alarm().inspect_err(|_| {
+                let bytes = room_bytes.max(conversion.copied_bytes).saturating_mul(2);
+                let failures = &self.links.moves().failures;
+                failures.require_room(self.queue.id, bytes);
+            })?;
+            return Err(error);
+        }
         self.home.pause().await?;
         let rest = async {
             conversion.drain().await?;
@@ -67,17 +82,58 @@ impl Attempt<'_> {
 }
 
 impl Conversion<'_> {
-    async fn begin(&self) -> Result<(), MoveError> {
+    /// Returns the bytes for which each member has room.
+    async fn begin(&self) -> Result<u64, MoveError> {
         let Attempt { links, queue, .. } = self.attempt;
+        let failures = &links.moves().failures;
         self.check()?;
+        self.check_no_alarm()?;
+        self.check_no_replay().await?;
         let bytes = self.attempt.home.begin_leaving().await?;
-        self.attempt.home.check_room(bytes).await?;
+        let bytes = bytes.max(failures.of(queue.id).room_bytes);
+        self.check_room(bytes).await?;
         let level = links.image().level.0;
         self.propose(&Command::Adopt { level }).await?;
         let (vhost, name) = (queue.vhost.to_string(), queue.name.to_string());
-        self.send(Step::Begin { vhost, name }, Vec::new())
-            .await
-            .map(drop)
+        self.send(Step::Begin { vhost, name }, Vec::new()).await?;
+        failures.clear_cause(queue.id);
+        Ok(bytes)
+    }
+
+    fn check_no_alarm(&self) -> Result<(), MoveError> {
+        let links = self.attempt.links;
+        let full = links.pressure().full_disks(links.broker());
+        full.first()
+            .map_or(Ok(()), |id| Err(MoveError::DiskAlarm(*id)))
+    }
+
+    /// Spares a copy that the hand-over would refuse.
+    async fn check_no_replay(&self) -> Result<(), MoveError> {
+        let brokers = self.attempt.links.answering_brokers().into_iter();
+        let ask = |broker| timeout(ROOM_TIMEOUT, self.attempt.call(broker, Call::NoReplay));
+        let mut answers = join_all(brokers.map(ask)).await.into_iter().flatten();
+        let refusal = answers.find(|answer| matches!(answer, Err(MoveError::Refused(..))));
+        refusal.transpose().map(drop)
+    }
+
+    async fn check_room(&self, bytes: u64) -> Result<(), MoveError> {
+        let (image, answering) = (
+            self.attempt.links.image(),
+            self.attempt.links.answering_brokers(),
+        );
+        let shard = image.shards.get(&self.shard);
+        let members = shard.into_iter().flat_map(|shard| &shard.members);
+        let members = members.filter(|member| answering.contains(member));
+        let ask = |member: &_| {
+            timeout(
+                ROOM_TIMEOUT,
+                self.attempt.call(*member, Call::Room { bytes }),
+            )
+        };
+        let calls = Vec::from_iter(members.map(ask));
+        let mut answers = join_all(calls).await.into_iter().flatten();
+        let refusal = answers.find(|answer| matches!(answer, Err(MoveError::Refused(..))));
+        refusal.transpose().map(drop)
     }
 
     fn check(&self) -> Result<(), MoveError> {
@@ -89,9 +145,7 @@ impl Conversion<'_> {
     async fn catch_up(&mut self) -> Result<(), MoveError> {
         let pressure = self.attempt.links.pressure();
         loop {
-            if pressure.lacks_disk() {
-                return Err(MoveError::DiskAlarm);
-            }
+            self.check_no_alarm()?;
             let pause = self.attempt.count_sent(0);
             if pressure.episode().is_some() || pause > LOOK_AGAIN {
                 sleep(LOOK_AGAIN).await;
@@ -162,6 +216,7 @@ impl Conversion<'_> {
     async fn copy_part(&mut self, bytes: usize) -> Result<Progress, MoveError> {
         let (part, progress) = self.attempt.home.read(bytes).await?;
         self.attempt.count_sent(part.bytes());
+        self.copied_bytes += part.bytes() as u64;
         let floor = self.positions.forget_below(part.needed_from);
         // A message of the largest size fills a command.
         let is_small = |message: &Packed| message.encoded().len() < PART_BYTES_MAX / 8;

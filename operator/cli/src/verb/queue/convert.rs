@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use api::admin::{Queue, QueueKind};
 use api::client::Admin;
 
-use crate::output::{Format, Progress, done, list};
+use crate::output::{Format, Progress, done, note};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -37,13 +37,27 @@ impl Convert {
     }
 }
 
+pub(super) fn note_state(queue: &Queue) {
+    let name = &queue.name;
+    match &queue.conversion_failure {
+        Some(cause) => note(&format!(
+            "the conversion of queue {name} is tried again, because its last attempt has failed: {cause}"
+        )),
+        None if queue.converting => note(&format!("queue {name} is becoming a quorum queue")),
+        None => {}
+    }
+}
+
 async fn converted(admin: &Admin, mut queue: Queue) -> Result<Queue> {
-    let mut progress = Progress::new();
+    let (mut progress, mut told) = (Progress::new(), None);
     while queue.converting {
-        progress.update(&format!(
-            "converting; broker {} logs the cause of each failed attempt",
-            list(&queue.members)
-        ));
+        if queue.conversion_failure.is_some() && queue.conversion_failure != told {
+            // Erases the line of the progress.
+            progress = Progress::new();
+            note_state(&queue);
+            told.clone_from(&queue.conversion_failure);
+        }
+        progress.update("converting");
         tokio::time::sleep(POLL_INTERVAL).await;
         queue = admin.queue(&queue.vhost, &queue.name).await?;
     }

@@ -63,6 +63,7 @@ pub(super) async fn run(target: &Target, vhost: &str, args: Args) -> Result<()> 
         section(&settings(&description))?;
         section(&bindings(&description))?;
         section(&consumer_table(&description))?;
+        super::convert::note_state(&description.queue);
         if description.details.is_none() {
             note("an older broker does not tell the policies and the bindings of a queue");
         }
